@@ -8,15 +8,15 @@ import { failuresOf, failuresOfQuorate } from './compare/failures.ts'
 import type { Effort } from './compare/loads.ts'
 import { report } from './compare/report.ts'
 import { rowsOf } from './compare/rows.ts'
-import { steadyTurns, type Turn } from './compare/steady.ts'
+import { steadyTrials, type Trial } from './compare/steady.ts'
 import { type CompiledPeer, compilePeer, packageVersion, requirePackages } from './support/compile.ts'
 import { diskFolder } from './support/disk-folder.ts'
 import { schedulingClass } from './support/line-program.ts'
 import { etcd } from './support/servers/etcd.ts'
 import { zookeeper } from './support/servers/zookeeper.ts'
 
-const thorough: Effort = { turns: 5, warmUpMs: 10_000, measureMs: 500, megabytes: 100 }
-const quick: Effort = { turns: 1, warmUpMs: 4000, measureMs: 300, megabytes: 20 }
+const thorough: Effort = { trials: 5, warmUpMs: 10_000, measureMs: 500, megabytes: 100 }
+const quick: Effort = { trials: 1, warmUpMs: 4000, measureMs: 300, megabytes: 20 }
 
 export const bench: Bench = {
   description: 'Quorate, etcd and ZooKeeper compared: writes, reads, locks, fail-over, catching up',
@@ -24,23 +24,23 @@ export const bench: Bench = {
   async run(context) {
     const effort = context.quick ? quick : thorough
     requirePackages([...etcd.packages, ...zookeeper.packages, 'gcc', 'libc6-dev'])
-    const turns = await measure(effort, context)
-    return { rows: rowsOf(turns), versions: versions(turns.length) }
+    const trials = await measure(effort, context)
+    return { rows: rowsOf(trials), versions: versions(trials.length) }
   },
   report,
 }
 
-async function measure(effort: Effort, context: BenchContext): Promise<Turn[]> {
+async function measure(effort: Effort, context: BenchContext): Promise<Trial[]> {
   const folder = diskFolder()
   const { program } = compilePeer(folder, context.progress) as CompiledPeer
-  const turns: Turn[] = []
+  const trials: Trial[] = []
   for (const [place, steady] of (
-    await steadyTurns([program, 'raw'], join(folder, 'steady'), effort, context)
+    await steadyTrials([program, 'raw'], join(folder, 'steady'), effort, context)
   ).entries()) {
-    context.progress(`Killing nodes, turn ${place + 1} of ${effort.turns} ...`)
+    context.progress(`Killing nodes, trial ${place + 1} of ${effort.trials} ...`)
     const own = join(folder, 'failures')
     const { inside, http } = await failuresOfQuorate(own, effort)
-    turns.push({
+    trials.push({
       ...steady,
       inside: { ...steady.inside, ...inside },
       http: { ...steady.http, ...http },
@@ -49,12 +49,12 @@ async function measure(effort: Effort, context: BenchContext): Promise<Turn[]> {
     })
     rmSync(own, { recursive: true })
   }
-  return turns
+  return trials
 }
 
-function versions(turns: number): Record<string, string> {
+function versions(trials: number): Record<string, string> {
   return {
-    turns: String(turns),
+    trials: String(trials),
     corosync: packageVersion('corosync'),
     etcd: packageVersion('etcd-server'),
     zookeeper: packageVersion('libzookeeper-java'),

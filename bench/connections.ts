@@ -18,13 +18,13 @@ import { figure, ratio } from './support/figures.ts'
 import { LineProgram, schedulingClass, sourceCommand } from './support/line-program.ts'
 
 interface Effort {
-  readonly turns: number
+  readonly trials: number
   readonly warmUpMs: number
   readonly measureMs: number
 }
 
-const thorough: Effort = { turns: 9, warmUpMs: 10_000, measureMs: 1500 }
-const quick: Effort = { turns: 3, warmUpMs: 5000, measureMs: 1000 }
+const thorough: Effort = { trials: 9, warmUpMs: 10_000, measureMs: 1500 }
+const quick: Effort = { trials: 3, warmUpMs: 5000, measureMs: 1000 }
 
 const pages = 200
 const clients = 2000
@@ -39,7 +39,7 @@ export const bench: Bench = {
   description: `commits of quorate, without and with ${pages} open pages and ${clients} clients`,
   needsCluster: true,
   async run({ quick: isQuick, progress }) {
-    const { turns, warmUpMs, measureMs } = isQuick ? quick : thorough
+    const { trials, warmUpMs, measureMs } = isQuick ? quick : thorough
     progress('Starting three nodes ...')
     await using cluster = await BenchCluster.start({ corosync: true, tokenMs: patientTokenMs })
     const nodes = await startNodes(cluster, diskFolder())
@@ -53,7 +53,7 @@ export const bench: Bench = {
       const beforeMs = cpuMs()
       return [await write(measureMs, perSecond), cpuMs() - beforeMs]
     }
-    const measureTurn = async (): Promise<Figures> => {
+    const measureTrial = async (): Promise<Figures> => {
       // The moderate rate comes first, because nodes still tidy up for a while after many commits.
       await write(settleMs, moderatePerSecond)
       const [{ p50Us }, moderateCpuMs] = await measure(moderatePerSecond)
@@ -72,18 +72,18 @@ export const bench: Bench = {
     await crowd.call(`join ${pages}`)
     await write(warmUpMs)
     const [alone, crowded]: [Figures[], Figures[]] = [[], []]
-    for (let turn = 1; turn <= turns; turn++) {
-      progress(`Turn ${turn} of ${turns} ...`)
+    for (let trial = 1; trial <= trials; trial++) {
+      progress(`Trial ${trial} of ${trials} ...`)
       await crowd.call('leave')
-      alone.push(await measureTurn())
+      alone.push(await measureTrial())
       await crowd.call(`join ${pages}`)
-      crowded.push(await measureTurn())
+      crowded.push(await measureTrial())
     }
-    return { rows: rowsOf(alone, crowded), versions: { turns: `${turns}`, scheduling: schedulingClass } }
+    return { rows: rowsOf(alone, crowded), versions: { trials: `${trials}`, scheduling: schedulingClass } }
   },
 }
 
-/** Figures of one turn, either without or with the pages and clients. */
+/** Figures of one trial, either without or with the pages and clients. */
 interface Figures {
   /** Median latency at the moderate rate. */
   readonly p50Us: number
@@ -121,7 +121,7 @@ async function startCrowd(cluster: BenchCluster): Promise<LineProgram> {
 
 function rowsOf(alone: readonly Figures[], crowded: readonly Figures[]): Row[] {
   const of = (figures: readonly Figures[], key: keyof Figures): number[] => figures.map((each) => each[key])
-  const load = crowded.map(({ busyPercent }, turn) => busyPercent - (alone[turn] as Figures).busyPercent)
+  const load = crowded.map(({ busyPercent }, trial) => busyPercent - (alone[trial] as Figures).busyPercent)
   return [
     ratio('p50_vs_alone', of(crowded, 'p50Us'), of(alone, 'p50Us')),
     figure('load_percent', load, '%'),

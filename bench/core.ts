@@ -10,18 +10,18 @@ const loads: readonly (Load & { readonly name: string })[] = [
   { name: '256', clients: 1, inFlight: 256 },
   { name: '3x256', clients: 3, inFlight: 256 },
 ]
-const thorough = { rounds: 9, warmUpMs: 3000, measureMs: 1500 }
-const quick = { rounds: 3, warmUpMs: 1500, measureMs: 500 }
+const thorough = { trials: 9, warmUpMs: 3000, measureMs: 1500 }
+const quick = { trials: 3, warmUpMs: 1500, measureMs: 500 }
 
 export const bench: Bench = {
   description: 'replication core: three replicas on the in-memory network in one process, commands of 100 B',
   async run(context) {
-    const { rounds, warmUpMs, measureMs } = context.quick ? quick : thorough
+    const { trials, warmUpMs, measureMs } = context.quick ? quick : thorough
     const replicas = await openGroup()
     const results = new Map<string, Measured[]>(loads.map(({ name }) => [name, []]))
     for (const load of loads) await measure(replicas, load, warmUpMs)
-    for (let round = 1; round <= rounds; round++) {
-      context.progress(`Round ${round} of ${rounds} ...`)
+    for (let trial = 1; trial <= trials; trial++) {
+      context.progress(`Trial ${trial} of ${trials} ...`)
       for (const load of loads) results.get(load.name)?.push(await measure(replicas, load, measureMs))
     }
     await checkGroup(replicas)

@@ -88,9 +88,9 @@ export const bench: Bench = {
     progress('Warming up ...')
     await measure(due, 0)
     const [all, thirds, bareS]: [Burst[], Burst[], number[]] = [[], [], []]
-    const turns = quick ? 2 : 7
-    for (let turn = 1; turn <= turns; turn++) {
-      progress(`Turn ${turn} of ${turns} ...`)
+    const trials = quick ? 2 : 7
+    for (let trial = 1; trial <= trials; trial++) {
+      progress(`Trial ${trial} of ${trials} ...`)
       all.push(await measure(due, 0))
       thirds.push(await measure(third, everyMs / 2))
       bareS.push(await startBare(cluster, command))
@@ -108,7 +108,7 @@ export const bench: Bench = {
       figure('page_p99_ms', valuesOf(all, 'pageMs'), 'ms'),
       figure('page_calm_p99_ms', valuesOf([...all, ...thirds], 'calmMs'), 'ms'),
     ]
-    return { rows, versions: { turns: `${turns}`, scheduling: schedulingClass } }
+    return { rows, versions: { trials: `${trials}`, scheduling: schedulingClass } }
   },
 }
 

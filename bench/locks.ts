@@ -10,20 +10,20 @@ import { packageVersion, requirePackages } from './support/compile.ts'
 import { diskFolder } from './support/disk-folder.ts'
 import { figure, ratio, row } from './support/figures.ts'
 import { type LineProgram, schedulingClass } from './support/line-program.ts'
-import type { Holdings } from './support/replicas/memory-use.ts'
+import type { MemoryUse } from './support/replicas/memory-use.ts'
 import { etcd } from './support/servers/etcd.ts'
 import { Servers } from './support/servers/servers.ts'
 
 interface Effort {
-  readonly turns: number
+  readonly trials: number
   readonly warmUpMs: number
   readonly measureMs: number
   readonly sessions: number
   readonly locks: number
 }
 
-const thorough: Effort = { turns: 9, warmUpMs: 10_000, measureMs: 1000, sessions: 10_000, locks: 100_000 }
-const quick: Effort = { turns: 3, warmUpMs: 2000, measureMs: 500, sessions: 1000, locks: 10_000 }
+const thorough: Effort = { trials: 9, warmUpMs: 10_000, measureMs: 1000, sessions: 10_000, locks: 100_000 }
+const quick: Effort = { trials: 3, warmUpMs: 2000, measureMs: 500, sessions: 1000, locks: 10_000 }
 
 export const bench: Bench = {
   description: 'lock service: acquiring and handing over a lock, compared with etcd; 100,000 held locks',
@@ -41,7 +41,7 @@ export const bench: Bench = {
         ...(await manyLocks(node, effort, context)),
       ],
       versions: {
-        turns: String(effort.turns),
+        trials: String(effort.trials),
         etcd: packageVersion('etcd-server'),
         scheduling: schedulingClass,
       },
@@ -49,7 +49,7 @@ export const bench: Bench = {
   },
 }
 
-/** Medians of one turn, in µs. */
+/** Medians of one trial, in µs. */
 interface Medians {
   /** Time to acquire and release a lock that nobody else wants. */
   readonly acquireUs: number
@@ -60,7 +60,7 @@ interface Medians {
 async function compareWithEtcd(
   own: BenchCluster,
   folder: string,
-  { turns, warmUpMs, measureMs }: Effort,
+  { trials, warmUpMs, measureMs }: Effort,
   { progress }: BenchContext,
 ): Promise<Row[]> {
   await using other = await BenchCluster.start({ corosync: false })
@@ -73,8 +73,8 @@ async function compareWithEtcd(
   progress('Warming up ...')
   for (const client of clients) await measureClient(client, warmUpMs / 2)
   const medians: Medians[][] = clients.map(() => [])
-  for (let turn = 1; turn <= turns; turn++) {
-    progress(`One client of each service, turn ${turn} of ${turns} ...`)
+  for (let trial = 1; trial <= trials; trial++) {
+    progress(`One client of each service, trial ${trial} of ${trials} ...`)
     for (const [place, client] of clients.entries())
       medians[place]?.push(await measureClient(client, measureMs))
   }
@@ -84,9 +84,9 @@ async function compareWithEtcd(
   ]
 }
 
-/** @param medians three lists with one item per turn: for our service, etcd and the minimal lock service floor.c */
+/** @param medians three lists with one item per trial: for our service, etcd and the minimal lock service floor.c */
 function compared(name: string, medians: readonly (readonly Medians[])[], of: keyof Medians): Row[] {
-  const [own, other, floor] = medians.map((turns) => turns.map((turn) => turn[of])) as [
+  const [own, other, floor] = medians.map((trials) => trials.map((trial) => trial[of])) as [
     number[],
     number[],
     number[],
@@ -103,15 +103,15 @@ function compared(name: string, medians: readonly (readonly Medians[])[], of: ke
 /** Measures grants and the memory use, first while no locks are held, and then while many are. */
 async function manyLocks(
   node: LineProgram,
-  { turns, warmUpMs, measureMs, sessions, locks }: Effort,
+  { trials, warmUpMs, measureMs, sessions, locks }: Effort,
   { progress }: BenchContext,
 ): Promise<Row[]> {
   const grants = async (): Promise<Measured[]> => {
     const measured: Measured[] = []
-    for (let turn = 1; turn <= turns; turn++) measured.push(await node.call(`grants ${measureMs}`))
+    for (let trial = 1; trial <= trials; trial++) measured.push(await node.call(`grants ${measureMs}`))
     return measured
   }
-  const heapBytes = async (): Promise<number> => (await node.call<Holdings>('holdingsAfterGc')).heap
+  const heapBytes = async (): Promise<number> => (await node.call<MemoryUse>('memoryUseAfterGc')).heap
   progress('Measuring grants while no locks are held ...')
   await node.call(`grants ${warmUpMs}`)
   const [emptyBytes, empty] = [await heapBytes(), await grants()]

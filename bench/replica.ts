@@ -14,7 +14,7 @@ import { Members } from './support/replicas/members.ts'
 import { Peers } from './transport/peers.ts'
 
 interface Effort {
-  readonly rounds: number
+  readonly trials: number
   readonly warmUpMs: number
   readonly measureMs: number
   readonly failovers: number
@@ -23,14 +23,14 @@ interface Effort {
 
 /** Warming up takes long, because V8 optimises the code only after about ten thousand commands. */
 const thorough: Effort = {
-  rounds: 9,
+  trials: 9,
   warmUpMs: 15_000,
   measureMs: 1500,
   failovers: 5,
   transfers: 5,
 }
 const quick: Effort = {
-  rounds: 3,
+  trials: 3,
   warmUpMs: 5000,
   measureMs: 500,
   failovers: 1,
@@ -82,7 +82,7 @@ const nodePeer = sourceCommand(new URL('transport/peer.ts', import.meta.url), 'r
 async function commits(
   cluster: CorosyncCluster,
   members: Members,
-  { rounds, warmUpMs, measureMs }: Effort,
+  { trials, warmUpMs, measureMs }: Effort,
   context: BenchContext,
 ): Promise<Row[]> {
   const compiled = compilePeer(temporaryFolder('bench'), context.progress)
@@ -98,8 +98,8 @@ async function commits(
     many: [] as Measured[],
     all: [] as number[],
   }
-  for (let round = 1; round <= rounds; round++) {
-    context.progress(`Commits, round ${round} of ${rounds} ...`)
+  for (let trial = 1; trial <= trials; trial++) {
+    context.progress(`Commits, trial ${trial} of ${trials} ...`)
     measured.raw.push(quantile(await peers.roundTripsUs(commandBytes, measureMs), 0.5))
     measured.one.push(await members.load(caller, 1, measureMs))
     measured.many.push(await members.load(caller, 256, measureMs))
@@ -108,7 +108,7 @@ async function commits(
   await peers.end()
   const { raw, one, many, all } = measured
   return [
-    row('commit_p50_over_rtt', median(one.map(({ p50Us }, round) => p50Us / (raw[round] as number))), '×'),
+    row('commit_p50_over_rtt', median(one.map(({ p50Us }, trial) => p50Us / (raw[trial] as number))), '×'),
     row('commit_p50_us', median(one.map(({ p50Us }) => p50Us)), 'µs'),
     row('commit_p99_us', median(one.map(({ p99Us }) => p99Us)), 'µs'),
     row('rtt_p50_us', median(raw), 'µs'),

@@ -17,7 +17,7 @@ import { Members } from './support/replicas/members.ts'
 import type { TimedSnapshot } from './support/replicas/timed-storage.ts'
 
 interface Effort {
-  readonly rounds: number
+  readonly trials: number
   readonly warmUpMs: number
   readonly measureMs: number
   readonly entries: number
@@ -27,7 +27,7 @@ interface Effort {
 }
 
 const thorough: Effort = {
-  rounds: 9,
+  trials: 9,
   warmUpMs: 15_000,
   measureMs: 1500,
   entries: 1_000_000,
@@ -35,7 +35,7 @@ const thorough: Effort = {
   seats: 1_000_000,
 }
 const quick: Effort = {
-  rounds: 3,
+  trials: 3,
   warmUpMs: 4000,
   measureMs: 500,
   entries: 100_000,
@@ -81,7 +81,7 @@ export const bench: Bench = {
 async function commits(
   cluster: CorosyncCluster,
   folder: string,
-  { rounds, warmUpMs, measureMs }: Effort,
+  { trials, warmUpMs, measureMs }: Effort,
   { progress }: BenchContext,
 ): Promise<Row[]> {
   const durable = new Members(cluster, { group: 'durable', storageFolder: join(folder, 'commits') })
@@ -100,11 +100,11 @@ async function commits(
   await storage.answer()
   for (const inFlight of [1, 256]) await storage.call(`writes ${inFlight} ${warmUpMs / 5}`)
   const syncUs: number[] = []
-  /** Median duration of a sync in each round, measured while the replicas of `volatile` commit commands. */
+  /** Median duration of a sync in each trial, measured while the replicas of `volatile` commit commands. */
   const besideRingUs: number[] = []
   const alone = { one: [] as Measured[], some: [] as Measured[], many: [] as Measured[] }
-  for (let round = 1; round <= rounds; round++) {
-    progress(`Commits, round ${round} of ${rounds} ...`)
+  for (let trial = 1; trial <= trials; trial++) {
+    progress(`Commits, trial ${trial} of ${trials} ...`)
     syncUs.push(Number(await syncs.ask(String(measureMs))))
     alone.one.push(await storage.call(`writes 1 ${measureMs}`))
     alone.some.push(await storage.call(`writes 16 ${measureMs}`))
@@ -127,7 +127,7 @@ async function commits(
   const extraIn = (syncsUs: readonly number[]): number =>
     median(
       onDisk.one.map(
-        ({ p50Us }, round) => (p50Us - (inMemory.one[round] as Measured).p50Us) / (syncsUs[round] as number),
+        ({ p50Us }, trial) => (p50Us - (inMemory.one[trial] as Measured).p50Us) / (syncsUs[trial] as number),
       ),
     )
   const writesPerS = (measured: readonly Measured[]): number[] => measured.map(({ perSecond }) => perSecond)

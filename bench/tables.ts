@@ -7,7 +7,7 @@ import { ChunkDecoder } from '@quorate/core/simulation'
 import type { Bench, Row } from '../scripts/bench/bench.ts'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { row } from './support/figures.ts'
-import { holdingsAfterGc } from './support/replicas/memory-use.ts'
+import { memoryUseAfterGc } from './support/replicas/memory-use.ts'
 import { keyOf, type Seat, seatOf } from './support/seats.ts'
 import { BoxOffice } from './tables/box-office.ts'
 import { cpuNanosecondsEach, type Turns, takeTurns } from './tables/turns.ts'
@@ -38,14 +38,14 @@ export const bench: Bench = {
 }
 
 async function fill(office: BoxOffice, entries: number): Promise<Row[]> {
-  const before = holdingsAfterGc().heap
+  const before = memoryUseAfterGc().heap
   let from = 0
   const { seconds, cpuSeconds } = await takeTurns(() => {
     office.fill(from, fillBatch)
     from += fillBatch
     return from >= entries
   })
-  const beyondData = (holdingsAfterGc().heap - before) / entries - entryBytes
+  const beyondData = (memoryUseAfterGc().heap - before) / entries - entryBytes
   return [
     row('fill_per_s', entries / seconds, 'entries/s', 'higher'),
     row('fill_per_cpu_s', entries / cpuSeconds, 'entries/s', 'higher'),

@@ -25,8 +25,8 @@ const loads: readonly Load[] = [
   { bytes: 16_384, window: 64 },
   { bytes: 262_144, window: 4 },
 ]
-const thorough: Effort = { rounds: 9, warmUpMs: 2000, throughputMs: 1500, roundTripMs: 1000 }
-const quick: Effort = { rounds: 3, warmUpMs: 500, throughputMs: 500, roundTripMs: 300 }
+const thorough: Effort = { trials: 9, warmUpMs: 2000, throughputMs: 1500, roundTripMs: 1000 }
+const quick: Effort = { trials: 3, warmUpMs: 500, throughputMs: 500, roundTripMs: 300 }
 /** Messages of at least this size are never packed, so they are not measured again with packing turned off. */
 const unpackedBytesMin = 16 * 1024
 /** About 8 s and 17 s after a program starts, V8 collects garbage for 30 to 100 ms. The measurement avoids this. */
@@ -76,10 +76,10 @@ async function compare(contestants: Contestants, context: BenchContext): Promise
   const rows: Row[] = []
   for (const load of loads) {
     const { bytes } = load
-    context.progress(`${bytes} bytes: throughput, ${effort.rounds} rounds ...`)
+    context.progress(`${bytes} bytes: throughput, ${effort.trials} trials ...`)
     const all = bytes < unpackedBytesMin ? contestants : withoutUnpacked
     rows.push(...throughputRows(bytes, await compareThroughput(all, load, effort)))
-    context.progress(`${bytes} bytes: round trips, ${effort.rounds} rounds ...`)
+    context.progress(`${bytes} bytes: round trips, ${effort.trials} trials ...`)
     rows.push(...roundTripRows(bytes, await compareRoundTrips(withoutUnpacked, bytes, effort)))
   }
   return rows

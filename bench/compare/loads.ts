@@ -5,7 +5,7 @@ import type { Measured } from '../support/callers.ts'
 import type { LineProgram } from '../support/line-program.ts'
 
 export interface Effort {
-  readonly turns: number
+  readonly trials: number
   readonly warmUpMs: number
   readonly measureMs: number
   /** Megabytes written while a node is down. */
@@ -33,7 +33,7 @@ const loads = {
   mix_64_per_s: { inFlight: 64, readsInTen: 9, bytes: 100 },
   // Corosync carries the most bytes per second with one megabyte in flight: here, 1000 writes of 1000 bytes. This load
   // runs last, so that the other loads read small values.
-  write_1000_bytes_per_s: write(1000, 1000),
+  write_1kb_per_s: write(1000, 1000),
 } as const satisfies Readonly<Record<string, Load>>
 
 /** Figures that come from events instead of loads. */
@@ -41,7 +41,7 @@ type Event = 'hand_over_us' | 'fail_over_process_ms' | 'fail_over_ms' | 'catch_u
 
 export type FigureName = keyof typeof loads | Event
 
-/** Figures of one system in one turn. Not every system has every figure. */
+/** Figures of one system in one trial. Not every system has every figure. */
 export type Figures = Readonly<Partial<Record<FigureName, number>>>
 
 const run = (program: LineProgram, { inFlight, readsInTen, bytes }: Load, ms: number): Promise<Measured> =>

@@ -4,41 +4,41 @@ import type { Row } from '../../scripts/bench/bench.ts'
 import { figure, ratio } from '../support/figures.ts'
 import type { Raw } from './limits.ts'
 import { type FigureName, type SystemName, systems, unitOf } from './loads.ts'
-import type { Turn } from './steady.ts'
+import type { Trial } from './steady.ts'
 
-export function rowsOf(turns: readonly Turn[]): Row[] {
+export function rowsOf(trials: readonly Trial[]): Row[] {
   const figures = (Object.keys(systems) as SystemName[]).flatMap((system) =>
-    Object.keys(turns[0]?.[system] ?? {}).map((name) =>
-      row(`${system}_${name}`, valuesOf(turns, system, name as FigureName)),
+    Object.keys(trials[0]?.[system] ?? {}).map((name) =>
+      row(`${system}_${name}`, valuesOf(trials, system, name as FigureName)),
     ),
   )
-  const raw = Object.keys(turns[0]?.raw ?? {}).map((name) =>
-    row(`raw_${name}`, rawOf(turns, name as keyof Raw)),
+  const raw = Object.keys(trials[0]?.raw ?? {}).map((name) =>
+    row(`raw_${name}`, rawOf(trials, name as keyof Raw)),
   )
-  return [...ratios(turns), ...figures, ...raw]
+  return [...ratios(trials), ...figures, ...raw]
 }
 
-function ratios(turns: readonly Turn[]): Row[] {
+function ratios(trials: readonly Trial[]): Row[] {
   const overEtcd = (system: SystemName, name: FigureName): Row =>
     ratio(
       `${system}_${name.replace(/_(per_s|[mu]?s)$/, '')}_vs_etcd`,
-      valuesOf(turns, system, name),
-      valuesOf(turns, 'etcd', name),
+      valuesOf(trials, system, name),
+      valuesOf(trials, 'etcd', name),
       unitOf(name).better,
     )
   const own = ['inside', 'volatile'] as const
   const overRoundTrip = (system: SystemName): Row =>
     ratio(
       `${system}_write_over_round_trip`,
-      valuesOf(turns, system, 'write_1_p50_us'),
-      rawOf(turns, 'round_trip_us'),
+      valuesOf(trials, system, 'write_1_p50_us'),
+      rawOf(trials, 'round_trip_us'),
     )
   const bytesPerCommand = 1000
   const overRing = (system: SystemName): Row =>
     ratio(
       `${system}_bytes_over_ring`,
-      valuesOf(turns, system, 'write_1000_bytes_per_s').map((each) => (each * bytesPerCommand) / 1e6),
-      rawOf(turns, 'megabytes_per_s'),
+      valuesOf(trials, system, 'write_1kb_per_s').map((each) => (each * bytesPerCommand) / 1e6),
+      rawOf(trials, 'megabytes_per_s'),
       'higher',
     )
   return [
@@ -56,10 +56,10 @@ function ratios(turns: readonly Turn[]): Row[] {
   ]
 }
 
-const valuesOf = (turns: readonly Turn[], system: SystemName, name: FigureName): number[] =>
-  turns.map((turn) => turn[system][name] as number)
+const valuesOf = (trials: readonly Trial[], system: SystemName, name: FigureName): number[] =>
+  trials.map((trial) => trial[system][name] as number)
 
-const rawOf = (turns: readonly Turn[], name: keyof Raw): number[] => turns.map(({ raw }) => raw[name])
+const rawOf = (trials: readonly Trial[], name: keyof Raw): number[] => trials.map(({ raw }) => raw[name])
 
 function row(name: string, values: readonly number[]): Row {
   const { unit, better } = unitOf(name)

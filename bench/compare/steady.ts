@@ -14,18 +14,18 @@ import { Limits, type Raw } from './limits.ts'
 import { type Effort, type Figures, type SystemName, underLoads, wakeMs, warmUp } from './loads.ts'
 import { Stores } from './stores.ts'
 
-/** All figures of one turn, in which each system is measured once. */
-export type Turn = Readonly<Record<SystemName, Figures>> & { readonly raw: Raw }
+/** All figures of one trial, in which each system is measured once. */
+export type Trial = Readonly<Record<SystemName, Figures>> & { readonly raw: Raw }
 
 const lockServices = ['http', 'etcd', 'zookeeper'] as const
 
 /** @param peer command that runs the compiled `peer.c` */
-export async function steadyTurns(
+export async function steadyTrials(
   peer: Command,
   folder: string,
   effort: Effort,
   { progress }: BenchContext,
-): Promise<Turn[]> {
+): Promise<Trial[]> {
   mkdirSync(folder)
   progress('Starting etcd, ZooKeeper and Quorate ...')
   await using etcdCluster = await BenchCluster.start({ corosync: false })
@@ -56,9 +56,9 @@ export async function steadyTurns(
     await programs[name].call(`uncontended ${effort.warmUpMs / 2}`)
     await programs[name].call(`handOver ${effort.warmUpMs / 10}`)
   }
-  const turns: Turn[] = []
-  for (let turn = 1; turn <= effort.turns; turn++) {
-    progress(`Under load, turn ${turn} of ${effort.turns} ...`)
+  const trials: Trial[] = []
+  for (let trial = 1; trial <= effort.trials; trial++) {
+    progress(`Under load, trial ${trial} of ${effort.trials} ...`)
     const figures: Partial<Record<SystemName, Figures>> = {}
     for (const [name, program] of Object.entries(programs))
       figures[name as SystemName] = await underLoads(program, effort)
@@ -67,7 +67,7 @@ export async function steadyTurns(
       const handOverUs = await programs[name].call<number>(`handOver ${effort.measureMs}`)
       figures[name] = { ...figures[name], hand_over_us: handOverUs }
     }
-    turns.push({ ...(figures as Record<SystemName, Figures>), raw: await limits.measure(effort.measureMs) })
+    trials.push({ ...(figures as Record<SystemName, Figures>), raw: await limits.measure(effort.measureMs) })
   }
-  return turns
+  return trials
 }

@@ -8,7 +8,7 @@ import { openStorage } from '@quorate/storage'
 import { inParallel, type Measured, measureCalls } from '../support/callers.ts'
 import { locksPort } from '../support/clients/quorate.ts'
 import { serveCommands } from '../support/line-program.ts'
-import { holdingsAfterGc } from '../support/replicas/memory-use.ts'
+import { memoryUseAfterGc } from '../support/replicas/memory-use.ts'
 
 const ttlMs = 300_000
 const inFlight = 256
@@ -78,7 +78,7 @@ async function grants(milliseconds: number): Promise<Measured> {
 await serveCommands({
   hold: (sessions = 1, locks = 1) => hold(sessions, locks),
   grants: (milliseconds = 1000) => grants(milliseconds),
-  holdingsAfterGc,
+  memoryUseAfterGc,
 })
 await node.close()
 process.exit()

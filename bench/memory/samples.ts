@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import type { CorosyncCluster } from '@quorate/testkit'
 import type { Row } from '../../scripts/bench/bench.ts'
 import type { Members } from '../support/replicas/members.ts'
-import type { Holdings } from '../support/replicas/memory-use.ts'
+import type { MemoryUse } from '../support/replicas/memory-use.ts'
 import { Series } from './series.ts'
 
 /** This node's replica is never forced to collect garbage. A forced collection could hide a leak outside V8's heap. */
@@ -24,7 +24,7 @@ export class Samples {
 
   async take(minute: number): Promise<void> {
     for (const { id, daemon } of this.#cluster.nodes) {
-      const { resident } = await this.#members.ask<Holdings>(id, 'holdings')
+      const { resident } = await this.#members.ask<MemoryUse>(id, 'memoryUse')
       this.#resident.add(id, minute, resident)
       this.#daemon.add(id, minute, residentBytes(daemon.pid))
     }
@@ -34,7 +34,7 @@ export class Samples {
   async takeCollected(minute: number): Promise<void> {
     for (const { id } of this.#cluster.nodes) {
       if (id === uncollected) continue
-      const { heap } = await this.#members.ask<Holdings>(id, 'holdingsAfterGc')
+      const { heap } = await this.#members.ask<MemoryUse>(id, 'memoryUseAfterGc')
       this.#heap.add(id, minute, heap)
     }
   }

@@ -12,7 +12,7 @@ test('a figure has the median and the range of its values', () => {
   })
 })
 
-test('a ratio compares values that were measured in the same turn of a benchmark', () => {
+test('a ratio compares values that were measured in the same trial of a benchmark', () => {
   equal(ratio('ours', [2, 20, 2], [1, 10, 4]).range, [0.5, 2])
   equal(ratio('ours', [2, 20, 2], [1, 10, 4]).value, 2)
 })

@@ -30,7 +30,7 @@ export function ratio(
 ): Row {
   return figure(
     name,
-    values.map((value, turn) => value / (others[turn] as number)),
+    values.map((value, trial) => value / (others[trial] as number)),
     '×',
     better,
   )

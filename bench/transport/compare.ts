@@ -1,4 +1,4 @@
-// Measures our transport and the C program in turn, for several rounds. Their speeds are compared within each round, so
+// Measures our transport and the C program in turn, for several trials. Their speeds are compared within each trial, so
 // it hardly matters if the host is slow for some time.
 
 import { median, quantile } from '../support/figures.ts'
@@ -21,7 +21,7 @@ export interface Load {
 
 /** How often and how long to measure. */
 export interface Effort {
-  readonly rounds: number
+  readonly trials: number
   readonly warmUpMs: number
   readonly throughputMs: number
   readonly roundTripMs: number
@@ -30,10 +30,10 @@ export interface Effort {
 /** The result of one kind of peers. */
 export interface Result<Figure> {
   readonly kind: Kind
-  /** Median of all rounds. */
+  /** Median of all trials. */
   readonly figure: Figure
   /**
-   * The figure (for round trips, the p50) divided by that of the peers in C, as the median of all rounds. `undefined`
+   * The figure (for round trips, the p50) divided by that of the peers in C, as the median of all trials. `undefined`
    * without peers in C.
    */
   readonly ratio: number | undefined
@@ -49,10 +49,10 @@ export interface RoundTrips {
 export async function compareThroughput(
   contestants: Contestants,
   { bytes, window }: Load,
-  { rounds, warmUpMs, throughputMs }: Effort,
+  { trials, warmUpMs, throughputMs }: Effort,
 ): Promise<Result<number>[]> {
   await inTurns(contestants, 1, (peers) => peers.throughput(bytes, window, warmUpMs))
-  const runs = await inTurns(contestants, rounds, (peers) => peers.throughput(bytes, window, throughputMs))
+  const runs = await inTurns(contestants, trials, (peers) => peers.throughput(bytes, window, throughputMs))
   return [...runs].map(([kind, figures]) => ({
     kind,
     figure: median(figures),
@@ -63,9 +63,9 @@ export async function compareThroughput(
 export async function compareRoundTrips(
   contestants: Contestants,
   bytes: number,
-  { rounds, roundTripMs }: Effort,
+  { trials, roundTripMs }: Effort,
 ): Promise<Result<RoundTrips>[]> {
-  const runs = await inTurns(contestants, rounds, async (peers) => {
+  const runs = await inTurns(contestants, trials, async (peers) => {
     const samples = await peers.roundTripsUs(bytes, roundTripMs)
     return { p50: quantile(samples, 0.5), p99: quantile(samples, 0.99) }
   })
@@ -77,15 +77,15 @@ export async function compareRoundTrips(
   }))
 }
 
-/** Measures each kind in each round. Each round begins with another kind. */
+/** Measures each kind in each trial. Each trial begins with another kind. */
 async function inTurns<T>(
   contestants: Contestants,
-  rounds: number,
+  trials: number,
   measure: (peers: Peers) => Promise<T>,
 ): Promise<Map<Kind, T[]>> {
   const order = Object.entries(contestants) as [Kind, Peers][]
   const runs = new Map<Kind, T[]>(order.map(([kind]) => [kind, []]))
-  for (let round = 0; round < rounds; round++) {
+  for (let trial = 0; trial < trials; trial++) {
     for (const [kind, peers] of order) runs.get(kind)?.push(await measure(peers))
     order.push(...order.splice(0, 1))
   }
@@ -93,6 +93,6 @@ async function inTurns<T>(
 }
 
 function medianRatio(figures: readonly number[], reference: readonly number[] = []): number | undefined {
-  const ratios = reference.map((figure, round) => (figures[round] as number) / figure)
+  const ratios = reference.map((figure, trial) => (figures[trial] as number) / figure)
   return ratios.length > 0 ? median(ratios) : undefined
 }

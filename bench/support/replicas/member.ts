@@ -6,7 +6,7 @@ import { openStorage } from '@quorate/storage'
 import { type Commands, serveCommands } from '../line-program.ts'
 import { fill, load, seat } from './loads.ts'
 import { machineOf } from './machine.ts'
-import { holdings, holdingsAfterGc } from './memory-use.ts'
+import { memoryUse, memoryUseAfterGc } from './memory-use.ts'
 import { type TimedSnapshot, TimedStorage } from './timed-storage.ts'
 
 export interface MemberSettings {
@@ -76,8 +76,8 @@ const commands: Commands = {
   joined: () => joined,
   writes: () => replica.read(({ writes }) => writes),
   snapshot,
-  holdings,
-  holdingsAfterGc,
+  memoryUse,
+  memoryUseAfterGc,
 }
 
 await serveCommands(commands)

@@ -4,13 +4,13 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
 /** Sizes in bytes. */
-export interface Holdings {
+export interface MemoryUse {
   readonly resident: number
   /** The JavaScript heap, and memory outside of it that its objects own. */
   readonly heap: number
 }
 
-export function holdings(): Holdings {
+export function memoryUse(): MemoryUse {
   const { rss, heapUsed, external } = process.memoryUsage()
   return { resident: rss, heap: heapUsed + external }
 }
@@ -21,11 +21,11 @@ let collectGarbage: (() => void) | undefined
  * Collects all garbage, and then measures the memory. This takes two collections, because the first frees no
  * memory outside of the heap.
  */
-export function holdingsAfterGc(): Holdings {
+export function memoryUseAfterGc(): MemoryUse {
   collectGarbage ??= exposedCollection()
   collectGarbage()
   collectGarbage()
-  return holdings()
+  return memoryUse()
 }
 
 /** Returns V8's `gc` function. Only contexts that are created after the flag is set have it. */
