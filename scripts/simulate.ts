@@ -94,11 +94,19 @@ const program = createProgram('npm run simulate --', 'Plays the protocol in simu
       ...(!options.disks && { disks: false }),
     }
     if (seed !== undefined) return replay({ seed, choice, fault, trace, json })
-    return playSeeds({ seeds: options.seeds, from: options.from, jobs, choice, fault, given: given(), json })
+    return playSeeds({
+      seeds: options.seeds,
+      from: options.from,
+      jobs,
+      choice,
+      fault,
+      replayOptions: replayOptions(),
+      json,
+    })
   })
 
 /** Returns the options that a command needs, besides `--seed`, to play one of the runs again. */
-function given(): string {
+function replayOptions(): string {
   const repeated = program.options.filter(
     (option) =>
       [...settingNames, 'fault'].includes(option.attributeName()) &&

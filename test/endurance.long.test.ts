@@ -9,7 +9,7 @@ import { clusterTest } from './support/cluster-test.ts'
 import { Remote } from './support/remote.ts'
 import { waitUntil } from './support/wait-until.ts'
 
-interface Holdings {
+interface ResourceUse {
   readonly rssMb: number
   readonly heapMb: number
   readonly descriptors: number
@@ -27,13 +27,13 @@ const test = clusterTest('endurance')
 const rssNoiseMb = 48
 const heapNoiseMb = 2
 
-function assertNoGrowth(before: Holdings, after: Holdings): void {
+function assertNoGrowth(before: ResourceUse, after: ResourceUse): void {
   assert.ok(after.rssMb < before.rssMb + rssNoiseMb, `resident ${before.rssMb} MiB, then ${after.rssMb} MiB`)
   assert.ok(after.heapMb < before.heapMb + heapNoiseMb, `heap ${before.heapMb} MiB, then ${after.heapMb} MiB`)
   assert.equal(countable(after), countable(before))
 }
 
-const countable = ({ descriptors, maps, callbacks, resources }: Holdings) => ({
+const countable = ({ descriptors, maps, callbacks, resources }: ResourceUse) => ({
   descriptors,
   maps,
   callbacks,
@@ -53,12 +53,12 @@ async function endure(work: (endured: Endured) => Promise<void>): Promise<void> 
   await using cluster = await CorosyncCluster.start({ nodes: 1, tokenMs: 300 })
   const remote = await Remote.start<TransportEvent>(cluster.node(1), 'endurance', ['--expose-gc'])
   await remote.call('cycles', 100)
-  const before = await remote.call<Holdings>('holdings')
+  const before = await remote.call<ResourceUse>('resourceUse')
   await work({ cluster, remote })
   let after = before
   // The last handles that were closed may take a moment to disappear.
   await waitUntil(async () => {
-    after = await remote.call<Holdings>('holdings')
+    after = await remote.call<ResourceUse>('resourceUse')
     return isDeepStrictEqual(countable(after), countable(before))
   })
   assertNoGrowth(before, after)

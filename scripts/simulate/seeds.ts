@@ -12,7 +12,7 @@ interface SeedsOptions extends Pick<SeedsJob, 'from' | 'choice' | 'fault'> {
   readonly seeds: number
   readonly jobs: number
   /** Options that a command needs, besides `--seed`, to play one of the runs again. */
-  readonly given: string
+  readonly replayOptions: string
   readonly json: boolean
 }
 
@@ -91,8 +91,8 @@ function summary(total: Total, tookMs: number) {
 }
 
 /** Describes a violation, with the command that shows it again. */
-const described = ({ seed, text }: Violation, { given }: SeedsOptions): string =>
-  `Seed ${seed}: ${text}\n  npm run simulate -- --seed ${seed}${given} --trace`
+const described = ({ seed, text }: Violation, { replayOptions }: SeedsOptions): string =>
+  `Seed ${seed}: ${text}\n  npm run simulate -- --seed ${seed}${replayOptions} --trace`
 
 function print(total: Total, options: SeedsOptions, tookMs: number): void {
   const { seeds, steps, seedsPerS, stepsPerS, waiting, violations, holes } = summary(total, tookMs)

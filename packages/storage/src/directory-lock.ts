@@ -62,16 +62,16 @@ export async function lockDirectory(
 async function listen(folder: string, name: SocketName): Promise<DirectoryLock> {
   const server = createServer((connection) => connection.destroy())
   const short = shorten(folder)
-  const unnamed = `new.${name}`
+  const temporaryName = `new.${name}`
   try {
     await new Promise<void>((resolve, reject) => {
       server.on('error', reject)
       // `exclusive` keeps node:cluster from sharing the socket. All users may connect, because they must notice a lock
       // that root has taken.
       const options = { exclusive: true, readableAll: true, writableAll: true }
-      server.listen({ path: join(short.path, unnamed), ...options }, resolve)
+      server.listen({ path: join(short.path, temporaryName), ...options }, resolve)
     })
-    renameSync(join(folder, unnamed), join(folder, name))
+    renameSync(join(folder, temporaryName), join(folder, name))
   } catch (error) {
     server.close()
     short.release()

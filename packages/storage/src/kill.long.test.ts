@@ -73,12 +73,12 @@ for (let first = 0; first < kills; first += killsPerDirectory) {
       // Continues until the storage has more than 50 writes. On a slow host, this takes more kills.
       for (let kill = first; kill < end || before <= 50; kill++) {
         const ms = 20 + ((kill * 37) % 150)
-        const done = await writeUntilKilled(folder.path, seed, kill % 2 === 0 ? 'loud' : 'silent', ms)
+        const confirmed = await writeUntilKilled(folder.path, seed, kill % 2 === 0 ? 'loud' : 'silent', ms)
         const count = await checked(folder.path, twin)
-        // Snapshot chunks have no `StorageRecord`. If they are the last confirmed writes, `count` can be below `done`.
+        // Snapshot chunks have no `StorageRecord`. If they are the last confirmed writes, `count` can be below `confirmed`.
         assert.ok(
-          count >= lastWithRecord(seed, done),
-          `${done} writes were confirmed, but only ${count} are on disk`,
+          count >= lastWithRecord(seed, confirmed),
+          `${confirmed} writes were confirmed, but only ${count} are on disk`,
         )
         assert.ok(count >= before)
         before = count

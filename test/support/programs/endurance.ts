@@ -26,7 +26,7 @@ serve({
   },
   close: () => channel?.close(),
   /** Returns everything that could leak. */
-  async holdings() {
+  async resourceUse() {
     await sleep(100)
     for (let i = 0; i < 3; i++) globalThis.gc?.()
     const { rss, heapUsed } = process.memoryUsage()

@@ -102,15 +102,15 @@ const described = (records: readonly HistoryRecord[]): unknown[] =>
   records.map(({ kind, name, input, outcome }) => [kind, name, input, outcome])
 
 test('the record of a command has its input, the process that submitted it, and its outcome', () => {
-  const shown = new Recorded(shop)
-  shown.submit(
+  const recorded = new Recorded(shop)
+  recorded.submit(
     ['put', { item: 'nail', count: 5 }],
     ['put', { item: 'nail', count: -1 }],
     ['crash'],
     ['write', 'hello'],
   )
   const data = { count: -1 }
-  equal(described(shown.records), [
+  equal(described(recorded.records), [
     ['command', 'put', { item: 'nail', count: 5 }, { status: 'done', result: { size: 1 } }],
     [
       'command',
@@ -122,43 +122,43 @@ test('the record of a command has its input, the process that submitted it, and 
     ['command', 'write', 'hello', { status: 'done', result: undefined }],
   ])
   const { nodeid, pid, incarnation } = process(1)
-  for (const { origin, part } of shown.records) equal([origin, part], [{ nodeid, pid, incarnation }, null])
+  for (const { origin, part } of recorded.records) equal([origin, part], [{ nodeid, pid, incarnation }, null])
 })
 
 test('commands are copied, so that the message or file that contained them does not stay in memory', () => {
-  const shown = new Recorded(shop)
+  const recorded = new Recorded(shop)
   const body = commands([['write', 'hello']])
-  shown.apply(body)
+  recorded.apply(body)
   body.commands.fill(0)
-  is(shown.records[0]?.input, 'hello')
+  is(recorded.records[0]?.input, 'hello')
 })
 
 test('timers that ran and outcomes of effects are recorded, but commands of Quorate itself are not', () => {
-  const shown = new Recorded(shop)
-  shown.submit(['expire', ['nail', 'glue']], ['order', 'paint'])
-  shown.apply(tick(shown.timeMs + 20))
-  equal(described(shown.records), [
+  const recorded = new Recorded(shop)
+  recorded.submit(['expire', ['nail', 'glue']], ['order', 'paint'])
+  recorded.apply(tick(recorded.timeMs + 20))
+  equal(described(recorded.records), [
     ['timer', 'expire', 'nail', { status: 'done', result: undefined }],
     ['timer', 'expire', 'glue', { status: 'failed', error: 'it sticks' }],
   ])
-  const last = shown.replicated.index
-  shown.submit([
+  const last = recorded.replicated.index
+  recorded.submit([
     '$offer',
     { leaseMs: 1000, effects: { order: { concurrency: 1, attemptsIfLost: 1 } }, labels: new Set() },
   ])
-  is(shown.indexes[0], last)
-  is(shown.history.last, last + 1)
-  const token = shown.replicated.effects.get('paint')?.token
+  is(recorded.indexes[0], last)
+  is(recorded.history.last, last + 1)
+  const token = recorded.replicated.effects.get('paint')?.token
   const outcome = { status: 'done', result: 3 }
-  shown.submit(['$settle', { key: 'paint', token, outcome, retryAfterMs: null }])
-  equal(described(shown.records), [
+  recorded.submit(['$settle', { key: 'paint', token, outcome, retryAfterMs: null }])
+  equal(described(recorded.records), [
     ['effect', 'order', ['paint', outcome], { status: 'done', result: undefined }],
   ])
-  is(shown.history.at(shown.history.last)?.stock.get('paint'), 3)
+  is(recorded.history.at(recorded.history.last)?.stock.get('paint'), 3)
 })
 
 test('a timer that another one cancels in the same entry is not recorded', () => {
-  const shown = new Recorded(
+  const recorded = new Recorded(
     defineMachine({
       name: 'race',
       version: 1,
@@ -172,22 +172,22 @@ test('a timer that another one cancels in the same entry is not recorded', () =>
       },
     }),
   )
-  shown.submit(['race'])
-  shown.apply(tick(shown.timeMs + 20))
+  recorded.submit(['race'])
+  recorded.apply(tick(recorded.timeMs + 20))
   equal(
-    shown.records.map(({ input }) => input),
+    recorded.records.map(({ input }) => input),
     ['b'],
   )
 })
 
 test('membership changes and upgrades are recorded', () => {
-  const shown = new Recorded(shop)
-  const [first] = shown.records
-  equal([...shown.history.entries()].at(-1)?.records, [])
+  const recorded = new Recorded(shop)
+  const [first] = recorded.records
+  equal([...recorded.history.entries()].at(-1)?.records, [])
   is(first?.kind, 'membership')
   equal(first?.outcome, { status: 'done', result: undefined })
-  shown.apply(view({ participants: [process(1), process(2)], version: 2 }))
-  const [upgrade, membership] = shown.records as [HistoryRecord, HistoryRecord]
+  recorded.apply(view({ participants: [process(1), process(2)], version: 2 }))
+  const [upgrade, membership] = recorded.records as [HistoryRecord, HistoryRecord]
   equal(described([upgrade]), [
     ['upgrade', 'migrate', { from: 1, to: 2 }, { status: 'done', result: undefined }],
   ])
@@ -203,39 +203,39 @@ test('a part of a combined machine has its own records and states', () => {
     reducers: { add: (state, by: number) => (state.value += by) },
     onMembership() {},
   })
-  const shown = new Recorded(
+  const recorded = new Recorded(
     combine({ name: 'all', parts: { shop, counter }, releases: [{ shop: 2, counter: 1 }] }),
   )
-  shown.submit(['counter/add', 2], ['shop/write', 'hello'])
+  recorded.submit(['counter/add', 2], ['shop/write', 'hello'])
   equal(
-    shown.records.map(({ part, name }) => [part, name]),
+    recorded.records.map(({ part, name }) => [part, name]),
     [
       ['counter', 'add'],
       ['shop', 'write'],
     ],
   )
-  const ofCounter = new History(shown.log, 'counter', (state) => (state as { counter: object }).counter)
+  const ofCounter = new History(recorded.log, 'counter', (state) => (state as { counter: object }).counter)
   const [entry] = ofCounter.entries()
   equal(entry?.state, { value: 2 })
   equal(
     entry?.records.map(({ name }) => name),
     ['add'],
   )
-  shown.apply(view({ participants: [process(1), process(2)] }))
+  recorded.apply(view({ participants: [process(1), process(2)] }))
   const [membership] = [...ofCounter.entries()][0]?.records ?? []
   equal([membership?.kind, membership?.part], ['membership', null])
   equal(membership?.outcome, { status: 'failed', error: 'two is a crowd' })
 })
 
 test('`changes` returns the entries that changed a value, the newest first', async () => {
-  const shown = new Recorded(shop)
+  const recorded = new Recorded(shop)
   for (const count of [1, 2]) {
-    shown.submit(['put', { item: 'nail', count }])
-    shown.submit(['put', { item: 'glue', count }])
+    recorded.submit(['put', { item: 'nail', count }])
+    recorded.submit(['put', { item: 'glue', count }])
   }
   const found = async (from?: number): Promise<unknown[]> => {
     const changes: unknown[] = []
-    for await (const { entry, before, after } of shown.history.changes(
+    for await (const { entry, before, after } of recorded.history.changes(
       ({ stock }) => stock.get('nail'),
       from,
     ))
@@ -250,32 +250,32 @@ test('`changes` returns the entries that changed a value, the newest first', asy
 })
 
 test('only the last entries are kept, and `at` also returns the state after an entry that did nothing', () => {
-  const shown = new Recorded(shop, { entriesMax: 8 })
+  const recorded = new Recorded(shop, { entriesMax: 8 })
   for (let count = 1; count <= 20; count++) {
-    shown.submit(['put', { item: 'nail', count }])
-    shown.apply(tick(shown.timeMs))
+    recorded.submit(['put', { item: 'nail', count }])
+    recorded.apply(tick(recorded.timeMs))
   }
-  equal(shown.indexes, [40, 38, 36, 34, 32, 30, 28, 26])
-  equal([shown.history.first, shown.history.last], [26, 41])
-  const nails = [25, 26, 27, 28, 41, 42].map((index) => shown.history.at(index)?.stock.get('nail'))
+  equal(recorded.indexes, [40, 38, 36, 34, 32, 30, 28, 26])
+  equal([recorded.history.first, recorded.history.last], [26, 41])
+  const nails = [25, 26, 27, 28, 41, 42].map((index) => recorded.history.at(index)?.stock.get('nail'))
   equal(nails, [undefined, 13, 13, 14, 20, undefined])
 })
 
 test('a result can be a Set with an object that cannot be converted to a string', () => {
   const give = () => new Set([{ toString: 'text' }])
-  const shown = new Recorded(
+  const recorded = new Recorded(
     defineMachine({ name: 'odd', version: 1, initial: () => ({}), reducers: { give } }),
   )
-  shown.submit(['give'])
-  equal(described(shown.records), [['command', 'give', undefined, { status: 'done', result: give() }]])
+  recorded.submit(['give'])
+  equal(described(recorded.records), [['command', 'give', undefined, { status: 'done', result: give() }]])
 })
 
 /** Returns how many of 100 equal commands a history of 200 kB keeps. The state contains `text` twice. */
 function keptOf(text: string, ...sent: Submitted): number {
-  const shown = new Recorded(shop, { bytesMax: 200_000 })
-  shown.submit(['put', { item: 'nail', count: text }], ['write', text])
-  for (let count = 1; count <= 100; count++) shown.submit(sent)
-  return shown.indexes.length
+  const recorded = new Recorded(shop, { bytesMax: 200_000 })
+  recorded.submit(['put', { item: 'nail', count: text }], ['write', text])
+  for (let count = 1; count <= 100; count++) recorded.submit(sent)
+  return recorded.indexes.length
 }
 
 test('large inputs, results and changes of the state shorten the history', () => {

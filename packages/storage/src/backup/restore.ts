@@ -94,12 +94,12 @@ async function writeAll(
   let offset = 0
   for await (const bytes of snapshot?.chunks ?? []) {
     signal?.throwIfAborted()
-    await written(storage, { chunk: { offset, bytes } })
+    await writeTo(storage, { chunk: { offset, bytes } })
     offset += bytes.length
     progress?.(offset)
   }
   const at = snapshot && { index: snapshot.index, chain: snapshot.chain }
-  await written(storage, { ...group, ...(at && { snapshot: at }), begin: start })
+  await writeTo(storage, { ...group, ...(at && { snapshot: at }), begin: start })
   for (let count = 0; count < entries.length; ) {
     signal?.throwIfAborted()
     const append: Entry[] = []
@@ -109,13 +109,13 @@ async function writeAll(
       bytes += entry.payload.length
       offset += entry.payload.length
     }
-    await written(storage, { append })
+    await writeTo(storage, { append })
     progress?.(offset)
   }
   signal?.throwIfAborted()
 }
 
-const written = (storage: Storage, write: StorageWrite): Promise<void> =>
+const writeTo = (storage: Storage, write: StorageWrite): Promise<void> =>
   promisify(storage.write.bind(storage))(write)
 
 function refuse(found: string): never {

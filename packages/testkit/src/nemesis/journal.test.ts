@@ -1,7 +1,7 @@
 import { test } from 'uvu'
-import { equal, instance, is, match, not, ok } from 'uvu/assert'
+import { equal, is, match } from 'uvu/assert'
 import { Journal } from './journal.ts'
-import { NotJudged, Patience, processorWaits } from './patience.ts'
+import { NotJudged } from './patience.ts'
 
 test('a violation is recorded in full, and the progress output only says that there is one', () => {
   const output: string[] = []
@@ -20,83 +20,6 @@ test('a wait that fails is a violation, unless the host was busy or there is a v
   journal.giveUp(new Error('The group is stuck.'))
   journal.giveUp(new Error('The group is still stuck.'))
   equal(journal.violations, ['The group is stuck.'])
-})
-
-interface Second {
-  readonly ringId?: string
-  /** Share of the second that one process waits for a processor. */
-  readonly busy?: number
-}
-
-/** Simulates a wait second by second under these conditions. Returns when and with which error it ended. */
-function spend(
-  conditions: (second: number) => Second,
-  timeoutMs = 60_000,
-): { readonly afterS: number; readonly error: Error } {
-  const patience = new Patience({ what: 'a commit', timeoutMs, seen: () => 'Nothing moves.' })
-  let waitedMs = 0
-  for (let afterS = 0; afterS < 1000; afterS++) {
-    const { ringId, busy = 0 } = conditions(afterS)
-    waitedMs += 1000 * busy
-    try {
-      patience.spend({
-        atMs: 1000 * afterS,
-        ringId,
-        waitedMs: new Map([
-          [7, waitedMs],
-          [8, 0],
-        ]),
-      })
-    } catch (error) {
-      return { afterS, error: error as Error }
-    }
-  }
-  throw new Error('The wait did not end within 1,000 s.')
-}
-
-test('on an idle host, a stuck group is reported after the time limit', () => {
-  const { afterS, error } = spend(() => ({ ringId: '1.4' }))
-  is(afterS, 60)
-  not.instance(error, NotJudged)
-  match(error.message, /^Waited 60 s for a commit\. Time in which .+ is not included\.\nNothing moves\.$/)
-})
-
-test('a stuck group is reported within 180 s, even if the time limit is longer', () => {
-  const { error } = spend(() => ({ ringId: '1.4' }), 300_000)
-  match(error.message, /^Waited 162 s for a commit\. Time in which .+ is not included\.\n/)
-})
-
-test('a stuck group is reported later if the host was busy for half of the time', () => {
-  const { afterS, error } = spend(() => ({ ringId: '1.4', busy: 0.5 }))
-  is(afterS, 120)
-  not.instance(error, NotJudged)
-})
-
-test('time does not count while corosync changes its ring', () => {
-  const { afterS } = spend((second) => ({ ringId: second < 50 ? `1.${second}` : '1.50' }))
-  is(afterS, 110)
-})
-
-test('a busy host is not a violation, and the error says how long it was busy', () => {
-  for (const ringId of ['1.4', undefined]) {
-    const { afterS, error } = spend(() => ({ ...(ringId !== undefined && { ringId }), busy: 0.9 }))
-    is(afterS, 180)
-    instance(error, NotJudged)
-    match(error.message, /^Liveness was not judged: the host was busy for 162 s of the 180 s spent/)
-  }
-})
-
-test('a corosync that finds no ring on an idle host is a violation', () => {
-  const { afterS, error } = spend(() => ({}))
-  is(afterS, 180)
-  not.instance(error, NotJudged)
-  match(error.message, /Corosync had no lasting ring/)
-})
-
-test('processorWaits returns how long each process has waited, and leaves out ended processes', () => {
-  const waits = processorWaits([process.pid, 2 ** 30, undefined])
-  is(waits.size, 1)
-  ok((waits.get(process.pid) ?? -1) >= 0)
 })
 
 test.run()

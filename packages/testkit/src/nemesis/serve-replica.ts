@@ -96,14 +96,14 @@ function textOf(event: unknown): string {
 
 async function answer({ number, kind, asked }: OrderMessage, replica: RegisterReplica | undefined) {
   try {
-    const perform = performers[kind] as (replica: RegisterReplica | undefined, asked: unknown) => unknown
-    process.send?.({ number, answer: await perform(replica, asked) })
+    const handler = handlers[kind] as (replica: RegisterReplica | undefined, asked: unknown) => unknown
+    process.send?.({ number, answer: await handler(replica, asked) })
   } catch (error) {
     process.send?.({ number, error: (error as Error).message })
   }
 }
 
-const performers: {
+const handlers: {
   readonly [Kind in keyof Orders]: (
     replica: RegisterReplica | undefined,
     asked: Parameters<Orders[Kind]>[0],

@@ -123,7 +123,7 @@ export class Node {
   }
 
   /** Aborts all attempts, except those with `stays`. */
-  leave(): void {
+  abortAttempts(): void {
     for (const [sent, stays] of this.#open)
       if (!stays) sent.destroy(new Error('another request to this node has failed'))
   }

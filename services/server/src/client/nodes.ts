@@ -156,7 +156,7 @@ export class Nodes {
     this.#problems.set(node, problem)
     if (this.#nodes.length === 1) return
     this.#place = (this.#place + 1) % this.#nodes.length
-    node.leave()
+    node.abortAttempts()
   }
 }
 
