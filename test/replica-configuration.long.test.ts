@@ -164,7 +164,7 @@ test(
 )
 
 test(
-  'the limits in a file apply only to its node, and end when they are deleted. Unknown limits are reported',
+  'limits in a file apply only to its node, deleted limits are reset, and unknown ones are reported',
   onCluster(async (nodes, cluster) => {
     const [first, second] = nodes
     const opened = first.replica.bounds

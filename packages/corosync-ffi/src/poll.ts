@@ -5,7 +5,7 @@ import { loadKoffi } from './library.ts'
 
 /** Watches one descriptor. The callback is called again as long as there is something to read. */
 export interface Watch {
-  /** Starts watching, or continues after `stop`. */
+  /** Resumes the watch after `stop`. A new watch is already running. */
   start(): void
   /** Pauses the watch. A paused watch keeps the process alive for at most `pollTimeoutMs`. */
   stop(): void
@@ -19,7 +19,8 @@ interface KoffiPoll extends Omit<Watch, 'start'> {
 }
 
 /**
- * Calls `onReadable` when `fd` is readable. Waits on the event loop if koffi supports it, and otherwise on a thread.
+ * Calls `onReadable` when `fd` is readable. By default, the main thread waits on its event loop if koffi supports it.
+ * In all other cases, the watch uses one of libuv's threads.
  *
  * @throws {Error} `EBADF`: `fd` is not open
  */
@@ -39,7 +40,10 @@ export function watchReadable(
 
 const readable = { readable: true }
 
-/** Calls `onReadable` in setImmediate: koffi's callback must not throw, and on Node 26, no microtasks run after it. */
+/**
+ * Defers `onReadable` with setImmediate, because koffi's callback must not throw. Also, Node 26 runs no microtasks after
+ * koffi's callback.
+ */
 class LoopWatch implements Watch {
   readonly #poll: KoffiPoll
   readonly #ready: () => void

@@ -45,7 +45,7 @@ test('a lock that was released, or lost with its session, can be granted again',
   is(verdictOf(['a', 1], ['a', null], ['b', 2], ['c', 3]), 'ok')
 })
 
-test('it is a violation to grant a lock that somebody holds, or to grant it twice with one token', () => {
+test('it is a violation to grant a lock before a confirmed release by its holder, or to grant it twice with one token', () => {
   match(verdictOf(['a', 1], ['b', 2], ['a', null]), /^violation: /)
   match(verdictOf(['a', 2], ['a', null], ['b', 2]), /^violation: /)
 })

@@ -79,7 +79,7 @@ async function send(path: string, order: ForceOrder, signal: AbortSignal): Promi
 
 interface Failure {
   readonly message: string
-  /** What the node suggests instead. */
+  /** The order that the node suggests instead. */
   readonly order?: ForceOrder
 }
 

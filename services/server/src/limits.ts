@@ -6,7 +6,7 @@ import type { RequestError } from './failures.ts'
 /** Maximum size of a request's body, in bytes. */
 export const bodyBytesMax = 64 * 1024
 
-/** Maximum delay of an answer, in milliseconds. nginx and other proxies give up after 60 s. */
+/** Highest `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s. */
 export const holdMsMax = 50_000
 
 const count = (value: number) => z.number().int().min(1).default(value)

@@ -270,7 +270,10 @@ test('a result can be a Set with an object that cannot be converted to a string'
   equal(described(recorded.records), [['command', 'give', undefined, { status: 'done', result: give() }]])
 })
 
-/** Returns how many of 100 equal commands a history of 200 kB keeps. The state contains `text` twice. */
+/**
+ * Returns how many of 100 equal commands a history of 200 kB keeps. First stores `text` as the stock of 'nail' and as
+ * the note, so that `touch` changes it and `read` returns it.
+ */
 function keptOf(text: string, ...sent: Submitted): number {
   const recorded = new Recorded(shop, { bytesMax: 200_000 })
   recorded.submit(['put', { item: 'nail', count: text }], ['write', text])

@@ -1,6 +1,6 @@
-// Codecs for the fields of messages, log entries and records. `encode` gets values of the right type. A value out of
-// range is a bug in this process, so `encode` throws. `decode` checks everything, because the bytes may come from a
-// peer.
+// Codecs for the fields of messages, log entries and records. `encode` assumes that its value has the right type. A
+// value out of range is a bug in this process, so `encode` throws. `decode` checks everything, because the bytes may
+// come from a peer.
 
 /** Converts values of type `T` to values that MessagePack can represent, and back. */
 export interface Codec<T, Raw = unknown> {
@@ -106,7 +106,7 @@ export function where<T>(codec: Codec<T>, rule: string, holds: (value: T) => boo
  */
 export const growingStruct = <T extends object>(fields: Fields<T>): Codec<T> => struct(fields, true)
 
-/** An object, encoded as an array of exactly these fields. */
+/** An object, encoded as an array of its fields. `decode` rejects additional fields unless `mayGrow` is true. */
 export function struct<T extends object>(fields: Fields<T>, mayGrow: boolean = false): Codec<T> {
   const keys = Object.keys(fields) as (keyof T)[]
   const codecs: readonly Codec<T[keyof T]>[] = Object.values(fields)

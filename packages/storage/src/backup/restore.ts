@@ -72,7 +72,7 @@ async function moveUp(unfinished: string, path: string): Promise<void> {
     await syncFile(path)
   } catch (error) {
     // XFS reports `EEXIST`, and most other file systems `ENOTEMPTY`. If another restore has finished first, our `lock`
-    // folder may have replaced the one from that restore. Leave our folder there: a replica may already use it.
+    // folder may have replaced the one from that restore. Do not move `lock` back: a replica may already use it.
     if (['EEXIST', 'ENOTEMPTY'].includes(`${(error as NodeJS.ErrnoException).code}`))
       refuse(`${path} is not empty`)
     mkdirSync(unfinished, { recursive: true })

@@ -67,7 +67,7 @@ export async function serveReplica(
   report('opened')
 }
 
-/** Opens a replica. Tries again while the daemon is not running, as a service manager would. */
+/** Opens a replica. Retries after every error except a `QuorateError`, for example while the daemon is down. */
 async function untilOpen(open: () => Promise<RegisterReplica>): Promise<RegisterReplica> {
   let lastFailure = ''
   for (;;) {

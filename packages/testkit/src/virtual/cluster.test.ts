@@ -32,7 +32,7 @@ test('disks keep their content when all processes are killed at once', async () 
   await cluster.close()
 })
 
-test('a process that was paused misses everything until it continues', async () => {
+test('a paused process applies no commands, and catches up when it continues', async () => {
   const cluster = await startCounters()
   const [first, third] = [cluster.service(1), cluster.service(3)]
   cluster.pause(3)
