@@ -277,12 +277,12 @@ class JobsRun {
 
   #result(): JobsNemesisResult {
     const { seed, nodes, durationMs } = this.#options
-    const { violations, notJudged, troubles } = this.#journal
+    const { verdict, violations, notJudged, troubles } = this.#journal
     const runs: Record<string, number> = {}
     for (const { status } of this.#history) runs[status] = (runs[status] ?? 0) + 1
     const attempts = this.#attempts
     return {
-      verdict: violations.length > 0 ? 'violation' : notJudged.length > 0 ? 'undecided' : 'ok',
+      verdict,
       violations,
       notJudged,
       seed,

@@ -174,7 +174,7 @@ class Run {
     const { seed, nodes, durationMs } = this.#options
     const unexplained = this.#history.check()
     const violations = [...this.#journal.violations, ...this.#resource.violations]
-    const verdict = violations.length > 0 ? 'violation' : (unexplained?.verdict ?? 'ok')
+    const verdict = violations.length > 0 ? 'violation' : (unexplained?.verdict ?? this.#journal.verdict)
     return {
       verdict,
       violations: [...violations, ...(unexplained === null ? [] : [unexplained.explanation])],

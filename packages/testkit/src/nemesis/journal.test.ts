@@ -22,4 +22,13 @@ test('a wait that fails is a violation, unless the host was busy or there is a v
   equal(journal.violations, ['The group is stuck.'])
 })
 
+test('the verdict is undecided after a wait on a busy host, unless there is a violation', () => {
+  const journal = new Journal(() => {})
+  is(journal.verdict, 'ok')
+  journal.giveUp(new NotJudged('The host was busy.'))
+  is(journal.verdict, 'undecided')
+  journal.blame('Two clients have the lock.')
+  is(journal.verdict, 'violation')
+})
+
 test.run()

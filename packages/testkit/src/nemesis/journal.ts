@@ -32,6 +32,12 @@ export class Journal {
     return this.violations.length === 0
   }
 
+  /** `undecided` if there is no violation, but a busy host has prevented a check. */
+  get verdict(): 'ok' | 'violation' | 'undecided' {
+    if (!this.isFine) return 'violation'
+    return this.notJudged.length > 0 ? 'undecided' : 'ok'
+  }
+
   /** Adds a violation. The program prints its text at the end of the run. */
   blame(violation: string): void {
     this.violations.push(violation)
