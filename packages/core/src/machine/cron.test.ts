@@ -178,6 +178,16 @@ test("with the policy 'skip', the last missed run still happens if it is less th
   assert.equal(group.runs, ['03-28T12:10', '03-28T12:11'])
 })
 
+test("with the policy 'skip', a timer that fires every second runs only once for an outage", () => {
+  for (const outageMs of [30_000, 10 * minuteMs]) {
+    const group = new Group()
+    group.submit('every', { cron: '* * * * * *', missed: 'skip' })
+    group.sleep(outageMs)
+    group.pass(0)
+    assert.is(group.runs.length, 1)
+  }
+})
+
 test('with `after` in the past, a timer makes up for the times since then', () => {
   const group = new Group()
   group.submit('every', { cron: '0 * * * *', missed: 'all', after: startMs - 3 * hourMs })

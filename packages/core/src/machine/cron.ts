@@ -71,12 +71,13 @@ export function fireCron(cron: CronSchedule, nowMs: number): Firing {
   const passed = missed === 'all' ? 1 : times.filter((timeMs) => timeMs <= nowMs).length
   const lastMs = times[passed - 1] as number
   const left = times.slice(passed)
-  // With 'all', the search must also find the missed times. With 'skip', it must find those that are not too late.
-  const skippedMs = missed === 'skip' ? nowMs - lateMsMax : nowMs
-  const afterMs = left.length > 0 || missed === 'all' ? searchedMs : Math.max(searchedMs, skippedMs)
+  const isSkipped = missed === 'skip' && nowMs - lastMs > lateMsMax
+  // With 'all', the search must also find the missed times. After a skipped run, it must find one that is not too late.
+  const resumeMs = isSkipped ? nowMs - lateMsMax : nowMs
+  const afterMs = left.length > 0 || missed === 'all' ? searchedMs : Math.max(searchedMs, resumeMs)
   const isOver = left.length === 0 && afterMs === Number.POSITIVE_INFINITY
   return {
-    dueMs: missed === 'skip' && nowMs - lastMs > lateMsMax ? null : lastMs,
+    dueMs: isSkipped ? null : lastMs,
     next: isOver ? undefined : { ...cron, times: left, lastMs, searchedMs: afterMs },
   }
 }
