@@ -98,4 +98,17 @@ test('`repair` throws the error of a failed start once, and then starts the serv
   await cluster.close()
 })
 
+test('`close` throws the error of a failed start that `repair` has not thrown', async () => {
+  let failures: number | undefined
+  const start = async () => {
+    if (failures === undefined) return { close: async () => {} }
+    failures += 1
+    throw new Error('no configuration')
+  }
+  const cluster = await VirtualCluster.start({ nodes, start })
+  cluster.kill(2)
+  for (failures = 0; failures === 0; await cluster.clock.advance(100)) cluster.disturb()
+  match(String(await cluster.close().catch((reason) => reason)), /no configuration/)
+})
+
 test.run()

@@ -62,7 +62,7 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
   readonly #nodes: readonly Node<Service>[]
   readonly #options: Required<VirtualClusterOptions<Service>>
   readonly #random: Random
-  /** Errors of services that did not start. `repair` throws the first one, and clears the list. */
+  /** Errors of services that did not start. `repair` and `close` throw the first one, and clear the list. */
   readonly #errors: unknown[] = []
 
   static async start<Service extends { close(): Promise<void> }>(
@@ -160,13 +160,17 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
     this.network.heal()
     for (const { nodeid } of this.#nodes) this.continue(nodeid)
     await this.#until('services do not start', () => {
-      if (this.#errors.length > 0) throw this.#errors.splice(0)[0]
+      this.#throwStartError()
       for (const node of this.#nodes) this.#start(node)
       return this.services.size === this.#nodes.length
     })
   }
 
-  /** Closes all services that can answer, and kills the other processes. */
+  /**
+   * Closes all services that can answer, and kills the other processes.
+   *
+   * @throws {unknown} the error of a service that did not start, unless `repair` has already thrown it
+   */
   async close(): Promise<void> {
     for (const nodeid of this.services.keys()) void this.closeService(nodeid)
     await this.#until(
@@ -174,6 +178,11 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
       () => !this.#nodes.some(({ running }) => running?.isClosing && running.process.isRunning),
     )
     for (const { nodeid } of this.#nodes) this.kill(nodeid)
+    this.#throwStartError()
+  }
+
+  #throwStartError(): void {
+    if (this.#errors.length > 0) throw this.#errors.splice(0)[0]
   }
 
   #start(node: Node<Service>): void {
