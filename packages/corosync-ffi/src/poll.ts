@@ -94,7 +94,8 @@ function pollfdOf(fd: number, events: number): Int32Array {
 /** Returns a function that checks whether a write to `fd` returns at once, with success or an error. */
 export function writableCheck(fd: number): () => boolean {
   const pollfd = pollfdOf(fd, pollOut)
-  return () => libc.native('poll')(pollfd, 1, 0) !== 0
+  // poll(2) returns -1 if a signal arrives while `fd` is not writable.
+  return () => libc.native('poll')(pollfd, 1, 0) > 0
 }
 
 /** Calls poll(2) again and again, on one of libuv's threads. */
