@@ -36,7 +36,7 @@ async function writeUntilKilled(
     printed += text
   })
   const closed = once(child, 'close')
-  await once(output, 'data')
+  await Promise.race([once(output, 'data'), closed])
   await sleep(ms)
   child.kill('SIGKILL')
   const [, signal] = await closed
@@ -75,7 +75,7 @@ for (let first = 0; first < kills; first += killsPerDirectory) {
         const ms = 20 + ((kill * 37) % 150)
         const confirmed = await writeUntilKilled(folder.path, seed, kill % 2 === 0 ? 'loud' : 'silent', ms)
         const count = await checked(folder.path, twin)
-        // Snapshot chunks have no `StorageRecord`. If they are the last confirmed writes, `count` can be below `confirmed`.
+        // `count` can be below `confirmed` if the last writes were snapshot chunks, which have no `StorageRecord`.
         assert.ok(
           count >= lastWithRecord(seed, confirmed),
           `${confirmed} writes were confirmed, but only ${count} are on disk`,
