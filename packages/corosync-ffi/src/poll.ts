@@ -41,8 +41,8 @@ export function watchReadable(
 const readable = { readable: true }
 
 /**
- * Defers `onReadable` with setImmediate, because koffi's callback must not throw. Also, Node 26 runs no microtasks after
- * koffi's callback.
+ * Defers `onReadable` with setImmediate, because koffi's callback must not throw. Also, Node 26 runs no microtasks
+ * after koffi's callback.
  */
 class LoopWatch implements Watch {
   readonly #poll: KoffiPoll

@@ -96,8 +96,8 @@ async function findOther(folder: string, own: SocketName): Promise<SocketName | 
     for (const name of readdirSync(folder).filter(isSocketName)) {
       if (name === own) continue
       if (await isListening(join(short.path, name))) return name
-      // Use `unlink`, because `rm` would first call `stat`. After a `stat` of a socket, Node's next `require` of a linked
-      // package fails (`statValues` in `fs.realpathSync`).
+      // Use `unlink`, because `rm` would first call `stat`. After a `stat` of a socket, Node's next `require` of a
+      // linked package fails (`statValues` in `fs.realpathSync`).
       await unlink(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
         // Another process has already deleted the socket.
         if (error.code !== 'ENOENT') throw error

@@ -115,7 +115,7 @@ export interface CronWhen {
   readonly timeZone?: string
   /**
    * Policy for times at which the group could not run the timer. `once` (the default): the timer runs once for all of
-   * them. `all`: it runs once for each. `skip`: it does not run if it would be more than a minute late.
+   * them. `all`: it runs once for each. `skip`: like `once`, but a run that is more than a minute late is dropped.
    */
   readonly missed?: MissedRuns
   /** The timer fires only for times after this date. The date may be in the past (see `missed`). Default: now. */
