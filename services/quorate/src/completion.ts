@@ -4,6 +4,7 @@
 // completing file names. And they evaluate the names of locks, keys and jobs as shell code, although other users choose
 // these names.
 
+import { homedir } from 'node:os'
 import {
   type AnyCommand,
   Argument,
@@ -34,18 +35,18 @@ const scripts = {
   # Without the full stop, 'read' would drop an empty last word.
   read -ra words <<<"\${COMP_LINE:0:COMP_POINT}."
   words[-1]=\${words[-1]%.}
-  mapfile -t COMPREPLY < <(quorate complete -- "\${words[@]:1}" 2>/dev/null)
+  mapfile -t COMPREPLY < <(quorate complete -- "\${words[@]:1}" </dev/null 2>/dev/null)
   COMPREPLY=("\${COMPREPLY[@]#"\${words[-1]%"$2"}"}")
 }
 complete -o default -F _quorate quorate`,
   fish: `function _quorate
   set -l last (commandline -ct)
-  quorate complete -- (commandline -opc)[2..] "$last" 2>/dev/null; or __fish_complete_path "$last"
+  quorate complete -- (commandline -opc)[2..] "$last" </dev/null 2>/dev/null; or __fish_complete_path "$last"
 end
 complete -c quorate -f -a '(_quorate)'`,
   zsh: `#compdef quorate
 _quorate() {
-  local -a found=(\${(f)"$(quorate complete -- "\${(@)words[2,CURRENT]}" 2>/dev/null)"})
+  local -a found=(\${(f)"$(quorate complete -- "\${(@)words[2,CURRENT]}" </dev/null 2>/dev/null)"})
   (( $#found )) && compadd -a found || _files
 }
 if [[ $funcstack[1] == _quorate ]]; then _quorate; else compdef _quorate quorate; fi`,
@@ -100,8 +101,15 @@ async function candidates(program: AnyCommand, words: readonly string[]): Promis
 function typedOptions(words: readonly string[]): ClientOptions {
   const command = createProgram('complete', '').helpOption(false).allowUnknownOption().allowExcessArguments()
   addConnectionOptions(command)
-  return clientOptions(command.parse(words, { from: 'user' }))
+  return clientOptions(command.parse(words.map(expand), { from: 'user' }))
 }
+
+/** Removes quotes, and expands `~/` and environment variables. Shells do not do this for completions. */
+const expand = (word: string): string =>
+  word
+    .replace(/^~(?=\/)/, () => homedir())
+    .replace(/["']/g, '')
+    .replace(/\$\{?(\w+)\}?/g, (_, name: string) => process.env[name] ?? '')
 
 /** Returns the locks, keys or jobs that begin with `prefix`, or nothing for commands that need no such names. */
 async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: string): Promise<string[]> {

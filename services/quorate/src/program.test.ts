@@ -4,8 +4,8 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingHttpHeaders } from 'node:http'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { homedir, tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { listen, openOperatorSocket } from '@quorate/server'
 import { test } from 'uvu'
@@ -162,6 +162,9 @@ test('completion offers commands, options, choices and names, and leaves file na
     [['kv', 'get', '--token', 'x', 'o'], ['other']],
     // Completion asks the node that the typed `--url` names, and not the one in QUORATE_URL.
     [['kv', 'get', '--url', 'http://127.0.0.1:1', 'o'], []],
+    // The shell passes the words as they were typed.
+    [['kv', 'get', '--url', '"$QUORATE_URL"', 'o'], ['other']],
+    [['kv', 'get', '--token-file', `~/${relative(homedir(), file('token', token))}`, 'o'], ['other']],
     [['kv', 'put', 'other', ''], []],
     [['job', 'history', '-n', '5', 'b'], ['backup']],
     [['inspect', ''], []],
