@@ -15,6 +15,7 @@ export async function sendRequest(attempt: Attempt): Promise<AttemptResult> {
   const { run, token, lease, output } = attempt
   const { url, method = 'POST', headers, body } = attempt.spec.request as NonNullable<JobSpec['request']>
   const sent = body ?? (['GET', 'DELETE'].includes(method) ? undefined : JSON.stringify(bodyOf(attempt)))
+  const isChunked = Object.keys(headers ?? {}).some((name) => name.toLowerCase() === 'transfer-encoding')
   const request = (/^https:/i.test(url) ? https : http).request(url, {
     method,
     headers: {
@@ -22,7 +23,7 @@ export async function sendRequest(attempt: Attempt): Promise<AttemptResult> {
       ...(sent !== undefined && { 'content-type': 'application/json' }),
       ...headers,
       // With GET and DELETE, Node.js does not add the length itself, and servers would ignore the body.
-      ...(sent !== undefined && { 'content-length': Buffer.byteLength(sent) }),
+      ...(sent !== undefined && !isChunked && { 'content-length': Buffer.byteLength(sent) }),
       'quorate-run': `${run}`,
       'quorate-run-token': `${token}`,
     },

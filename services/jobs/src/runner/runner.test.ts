@@ -287,6 +287,14 @@ test('the server receives the body of a DELETE request', async (context) => {
   equal(body, '{"é":1}')
 })
 
+test('the server receives the body of a request that the job wants in chunks', async (context) => {
+  const { body } = await withServer(200, async (url) => {
+    const request = { url, headers: { 'Transfer-Encoding': 'chunked' }, body: 'abc' }
+    is((await runOnce(context, { request })).status, 'succeeded')
+  })
+  equal(body, 'abc')
+})
+
 test('a request fails if the server answers with an error, or cannot be reached', async (context) => {
   let gone = ''
   await withServer(503, async (url) => {
