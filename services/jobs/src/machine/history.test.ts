@@ -113,6 +113,14 @@ test('a short text after a long one drops only as many characters as it adds', (
   is(jobs.output(1).slice(-4), 'xend')
 })
 
+test('a character of two UTF-16 units is dropped as a whole', () => {
+  const jobs = running()
+  write(jobs, 1, '😀'.repeat(outputSizeMax / 2))
+  write(jobs, 1, '.')
+  is(jobs.output(1).slice(0, 2), '😀')
+  is(jobs.stage.state.outputSize, outputSizeMax - 1)
+})
+
 test('a node that has lost a run cannot write into its output', () => {
   const jobs = running()
   const { token } = jobs.get(1)

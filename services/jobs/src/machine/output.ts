@@ -48,7 +48,8 @@ export function dropOutput(state: Draft, { id }: Run): void {
 function dropPiece(state: Draft, key: string, lengthMax = Number.POSITIVE_INFINITY): void {
   const piece = state.outputs.get(key) as string
   const { id, output } = state.runs.get(key.slice(0, runKey(0).length)) as Run
-  const length = Math.min(piece.length, lengthMax)
+  const splitsCharacter = (piece.codePointAt(lengthMax - 1) ?? 0) > 0xffff
+  const length = Math.min(piece.length, lengthMax + (splitsCharacter ? 1 : 0))
   const start = output.start + length
   state.outputs.delete(key)
   if (length < piece.length) state.outputs.set(outputKey(id, start), piece.slice(length))
