@@ -33,7 +33,7 @@ class Guard {
   start(): boolean {
     if (this.#process === undefined) {
       this.#process = this.#open()
-      this.#tellAll()
+      this.#sendAll()
     }
     return this.#process !== undefined
   }
@@ -72,10 +72,10 @@ class Guard {
       this.#process?.kill('SIGKILL')
     }
     this.start()
-    this.#tellAll()
+    this.#sendAll()
   }
 
-  #tellAll(): void {
+  #sendAll(): void {
     this.#write(['=', ...[...this.#guarded].map(leaseOf)].join(' '))
   }
 

@@ -89,22 +89,22 @@ class JobsRun {
       durable: true,
       longMs: longFaultMs,
       serviceOn: (node) => this.#startService(node),
-      log: (line) => this.#journal.tell(line),
-      onTrouble: (error) => this.#journal.meetTrouble(error),
+      log: (line) => this.#journal.print(line),
+      onTrouble: (error) => this.#journal.addTrouble(error),
     })
     this.#clients = this.#nemesis.services.map(({ url }) => new JobClient({ urls: [url] }))
   }
 
   async play(): Promise<JobsNemesisResult> {
     const progress = setInterval(() => {
-      this.#journal.tell(`${this.#attempts.length} attempts have begun`)
+      this.#journal.print(`${this.#attempts.length} attempts have begun`)
     }, progressEveryMs)
     try {
       const jobs = await this.#scheduleJobs()
       await this.#setClocks(0)
       this.#journal.begin()
       await this.#playFaults()
-      this.#journal.tell('calm: all faults end')
+      this.#journal.print('calm: all faults end')
       await this.#nemesis.calm()
       await this.#untilPunctual()
       await this.#endJobs(jobs)
@@ -140,7 +140,7 @@ class JobsRun {
       folder: join(this.#options.folder, `node-${node.id}`),
       aheadMs: this.#aheadOf(node.id),
       note: (line) => this.#journal.note(`service ${node.id}: ${line}`),
-      onCrash: (how) => this.#journal.blame(`The service on node ${node.id} ended by itself: ${how}`),
+      onCrash: (how) => this.#journal.addViolation(`The service on node ${node.id} ended by itself: ${how}`),
     })
   }
 
@@ -189,7 +189,7 @@ class JobsRun {
   async #suspendHost(): Promise<void> {
     const { services } = this.#nemesis
     const place = this.#suspensions.length % services.length
-    this.#journal.tell(`suspend the host of node ${place + 1} for ${longFaultMs / 1000} s`)
+    this.#journal.print(`suspend the host of node ${place + 1} for ${longFaultMs / 1000} s`)
     await services[place]?.suspend(longFaultMs)
     await this.#untilPunctual()
   }

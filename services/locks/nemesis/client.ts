@@ -32,7 +32,7 @@ let isResting = false
 let operations = 0
 const draw = new Random(seed)
 
-const tell = (message: ClientMessage): void => void process.send?.(message)
+const send = (message: ClientMessage): void => void process.send?.(message)
 
 /** Opens a session and works with it until it ends. Then opens the next. */
 async function work(): Promise<void> {
@@ -80,7 +80,7 @@ async function use(held: Lock, lock: string): Promise<void> {
     // Read `held.signal` each time: its getter checks the clock. After a pause, a stored signal may fire late.
     if (held.signal.aborted && !isDeaf) return
     await sleep(accessMs)
-    tell({ type: 'access', lock, token: held.token, ownedAtMs })
+    send({ type: 'access', lock, token: held.token, ownedAtMs })
   }
 }
 
@@ -89,9 +89,9 @@ type Operation = Extract<ClientMessage, { type: 'begun' }>['input']
 /** Reports the start of an operation. Returns the function that reports its end. */
 function begin(input: Operation): (output: number | null | boolean | undefined) => void {
   const number = ++operations
-  tell({ type: 'begun', number, input, atMs: instantMs() })
+  send({ type: 'begun', number, input, atMs: instantMs() })
   return (output) =>
-    tell({ type: 'ended', number, ...(output !== undefined && { output }), atMs: instantMs() })
+    send({ type: 'ended', number, ...(output !== undefined && { output }), atMs: instantMs() })
 }
 
 /** The sessions of killed clients expire within this time. */
@@ -141,4 +141,4 @@ async function perform(order: Order): Promise<readonly string[]> {
 }
 
 process.on('disconnect', () => process.exit())
-process.on('message', async (order: Order) => tell({ type: 'done', problems: await perform(order) }))
+process.on('message', async (order: Order) => send({ type: 'done', problems: await perform(order) }))

@@ -76,20 +76,21 @@ class Run {
         new ServiceProcess(node, {
           storage: join(storageFolder, `${node.id}`),
           note: (line) => this.#journal.note(`service ${node.id}: ${line}`),
-          onCrash: (how) => this.#journal.blame(`The service on node ${node.id} ended by itself: ${how}`),
+          onCrash: (how) =>
+            this.#journal.addViolation(`The service on node ${node.id} ended by itself: ${how}`),
         }),
-      log: (line) => this.#journal.tell(line),
-      onTrouble: (error) => this.#journal.meetTrouble(error),
+      log: (line) => this.#journal.print(line),
+      onTrouble: (error) => this.#journal.addTrouble(error),
     })
     this.#troublemaker = new Troublemaker({
       seed,
       clients: cluster.nodes.map((node) => () => this.#startClient(node.id)),
-      log: (line) => this.#journal.tell(line),
+      log: (line) => this.#journal.print(line),
     })
   }
 
   async play(): Promise<LockNemesisResult> {
-    const progress = setInterval(() => this.#journal.tell(this.#progress()), progressEveryMs)
+    const progress = setInterval(() => this.#journal.print(this.#progress()), progressEveryMs)
     try {
       await this.#untilGrant()
       this.#journal.begin()
@@ -126,12 +127,12 @@ class Run {
     return new ClientProcess(
       this.#cluster.node(nodeid),
       settings,
-      (message) => this.#hear(name, message),
-      (lastWords) => this.#journal.blame(`The process of ${name} ended by itself: ${lastWords}`),
+      (message) => this.#receive(name, message),
+      (lastWords) => this.#journal.addViolation(`The process of ${name} ended by itself: ${lastWords}`),
     )
   }
 
-  #hear(client: string, message: ClientMessage): void {
+  #receive(client: string, message: ClientMessage): void {
     if (message.type === 'begun') this.#history.begin(client, message)
     else if (message.type === 'ended') this.#history.end(client, message)
     else if (message.type === 'access') this.#resource.use(client, message)
@@ -149,7 +150,7 @@ class Run {
   }
 
   async #calm(): Promise<void> {
-    this.#journal.tell('calm: all faults end')
+    this.#journal.print('calm: all faults end')
     const clients = await this.#troublemaker.end()
     await this.#nemesis.calm()
     await Promise.all(clients.map((client) => client.order('rest')))

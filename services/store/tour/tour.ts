@@ -77,7 +77,7 @@ async function tellUntilDeleted(visitor: Visitor, watched: AsyncIterable<Change>
 const missedKeys = 200
 
 async function crash(visitor: Visitor): Promise<void> {
-  visitor.chapter('Node 3 crashes and loses its memory. The other two are a majority and go on:')
+  visitor.chapter('Node 3 crashes and loses its state. The other two are a majority and go on:')
   await visitor.stage.crash(3)
   await visitor.untilHealthy([1, 2])
   for (let i = 1; i <= missedKeys; i++)

@@ -39,7 +39,7 @@ const machine = defineMachine({
 
 /** A group of one node, with a clock that can be wrong. */
 class Group {
-  readonly state = new ReplicatedState(machine)
+  readonly replicated = new ReplicatedState(machine)
   #nowMs = startMs
   #clocks: readonly VoterClock[] = []
   #sent = 0
@@ -51,7 +51,7 @@ class Group {
   }
 
   get runs(): readonly string[] {
-    return this.state.state.runs
+    return this.replicated.state.runs
   }
 
   submit(name: string, input: unknown): void {
@@ -71,7 +71,7 @@ class Group {
   pass(ms: number): void {
     const untilMs = this.#nowMs + ms
     for (;;) {
-      const { nextTimerMs } = this.state
+      const { nextTimerMs } = this.replicated
       if (nextTimerMs === null || nextTimerMs > untilMs) break
       this.#nowMs = Math.max(this.#nowMs, nextTimerMs)
       this.#apply(tick(this.#nowMs))
@@ -86,19 +86,19 @@ class Group {
   }
 
   #search(): void {
-    const timers = this.state.cronSearches(10)
+    const timers = this.replicated.cronSearches(10)
     if (timers.length === 0) return
     this.searches += 1
     this.submit('$cron', timers.map(searchCron))
   }
 
   #apply(body: Parameters<ReplicatedState['apply']>[1]): void {
-    this.state.apply(this.state.index + 1, body, process(1).incarnation)
+    this.replicated.apply(this.replicated.index + 1, body, process(1).incarnation)
     // A replica that continues from a snapshot must have the same state.
     const restored = new ReplicatedState(machine)
-    restored.restore(this.state.snapshot())
-    assert.is(restored.digest(), this.state.digest())
-    assert.is(restored.nextTimerMs, this.state.nextTimerMs)
+    restored.restore(this.replicated.snapshot())
+    assert.is(restored.digest(), this.replicated.digest())
+    assert.is(restored.nextTimerMs, this.replicated.nextTimerMs)
   }
 }
 
@@ -120,7 +120,7 @@ test('a cron expression fires at each of its times, until it is cancelled', () =
   group.submit('cancel', 'every')
   group.pass(dayMs)
   assert.is(group.runs.length, 4)
-  assert.is(group.state.nextTimerMs, null)
+  assert.is(group.replicated.nextTimerMs, null)
 })
 
 test('cron times follow the daylight saving time of their time zone', () => {
@@ -281,7 +281,7 @@ test('a timer whose function throws still fires at its next time', () => {
   const group = new Group()
   group.submit('crashEvery', '0 * * * *')
   group.pass(hourMs)
-  assert.is(group.state.nextTimerMs, startMs + 2 * hourMs)
+  assert.is(group.replicated.nextTimerMs, startMs + 2 * hourMs)
 })
 
 test('a cron timer for the 31st or February 29th fires only in months and years that have this day', () => {

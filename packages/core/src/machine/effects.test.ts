@@ -48,7 +48,7 @@ const leaseMs = 10_000
 
 /** Nodes 1 to 3, each with a process that can submit commands. */
 class Group {
-  readonly state = new ReplicatedState(machine)
+  readonly replicated = new ReplicatedState(machine)
   readonly #sent = new Map<number, number>()
   timeMs = 1000
 
@@ -57,7 +57,7 @@ class Group {
   }
 
   get outcomes(): readonly string[] {
-    return this.state.state.outcomes
+    return this.replicated.state.outcomes
   }
 
   members(...nodeids: number[]): void {
@@ -98,23 +98,23 @@ class Group {
   }
 
   effect(key: string): Effect {
-    const effect = this.state.effects.get(key)
+    const effect = this.replicated.effects.get(key)
     assert.ok(effect !== undefined, `${key} has ended`)
     return effect
   }
 
   performers(): Record<string, number | null> {
-    return Object.fromEntries(this.state.effects.all().map(({ key, performer }) => [key, performer]))
+    return Object.fromEntries(this.replicated.effects.all().map(({ key, performer }) => [key, performer]))
   }
 
   #apply(body: Parameters<ReplicatedState['apply']>[1]): Applied {
-    const applied = this.state.apply(this.state.index + 1, body, process(1).incarnation)
+    const applied = this.replicated.apply(this.replicated.index + 1, body, process(1).incarnation)
     // A replica that continues from a snapshot must have the same state.
     const restored = new ReplicatedState(machine)
-    restored.restore(this.state.snapshot())
-    assert.is(restored.digest(), this.state.digest())
-    assert.is(restored.nextTimerMs, this.state.nextTimerMs)
-    const { nextTimerMs } = this.state
+    restored.restore(this.replicated.snapshot())
+    assert.is(restored.digest(), this.replicated.digest())
+    assert.is(restored.nextTimerMs, this.replicated.nextTimerMs)
+    const { nextTimerMs } = this.replicated
     assert.ok(nextTimerMs === null || nextTimerMs > this.timeMs, 'a timer is overdue')
     return applied
   }
@@ -171,7 +171,7 @@ test('each attempt has a higher token, and a report with an old token changes no
   group.submit(1, 'run', 'a')
   const first = group.effect('a')
   group.settle(first, { status: 'failed', error: 'no' }, 500)
-  assert.is(group.state.nextTimerMs, group.timeMs + 500)
+  assert.is(group.replicated.nextTimerMs, group.timeMs + 500)
   group.wait(499)
   assert.is(group.effect('a').performer, null)
   group.wait(1)
@@ -271,11 +271,11 @@ test('a performer that does not renew its lease loses all its effects, and its o
 test('an idle performer does not have to renew its lease', () => {
   const group = new Group()
   group.offer(2)
-  assert.is(group.state.nextTimerMs, null)
+  assert.is(group.replicated.nextTimerMs, null)
   group.wait(5 * leaseMs)
   group.submit(1, 'run', 'a')
   assert.is(group.effect('a').performer, 2)
-  assert.is(group.state.nextTimerMs, group.timeMs + leaseMs)
+  assert.is(group.replicated.nextTimerMs, group.timeMs + leaseMs)
 })
 
 test('an effect ends with the outcome `lost` if its last attempt is lost', () => {
@@ -369,9 +369,9 @@ test('a failed command changes no effects', () => {
   group.offer(2)
   group.submit(1, 'run', 'a')
   group.submit(1, 'run', 'b')
-  const before = group.state.effects.save()
+  const before = group.replicated.effects.save()
   for (const job of ['a', 'b']) group.submit(1, 'spoil', job)
-  assert.equal(group.state.effects.save(), before)
+  assert.equal(group.replicated.effects.save(), before)
   group.settle(group.effect('a'), done(1))
   assert.equal(group.performers(), { b: 2 })
 })
@@ -385,12 +385,12 @@ test('leadership is an effect that never ends, and moves when its performer give
   }
   group.submit(3, '$offer', offer)
   group.submit(2, '$offer', offer)
-  const [first] = group.state.effects.all() as [Effect]
+  const [first] = group.replicated.effects.all() as [Effect]
   assert.is(first.performer, 3)
   group.submit(3, '$offer', { ...offer, effects: {} })
   group.submit(1, 'stop', first.key)
   group.settle(first, { status: 'failed', error: 'no' })
-  const [second] = group.state.effects.all() as [Effect]
+  const [second] = group.replicated.effects.all() as [Effect]
   assert.is(second.performer, 2)
   assert.ok(second.token > first.token)
 })

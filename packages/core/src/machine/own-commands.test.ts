@@ -34,11 +34,11 @@ const offer = { leaseMs: 10_000, effects: { run }, labels: new Set() }
 
 /** A group in which one effect is running, another one waits, and the times of a cron timer are not known yet. */
 class Group {
-  readonly state = new ReplicatedState(machine)
+  readonly replicated = new ReplicatedState(machine)
   #sent = 0
 
   constructor() {
-    this.state.apply(1, view({ participants: [process(1)] }), process(1).incarnation)
+    this.replicated.apply(1, view({ participants: [process(1)] }), process(1).incarnation)
     this.submit('$offer', offer)
     this.submit('begin')
   }
@@ -46,11 +46,11 @@ class Group {
   submit(name: string, input?: unknown): void {
     this.#sent += 1
     const body = commands([[name, input]], { first: this.#sent })
-    this.state.apply(this.state.index + 1, body, process(1).incarnation)
+    this.replicated.apply(this.replicated.index + 1, body, process(1).incarnation)
   }
 
   get quorateState(): unknown {
-    return [this.state.effects.save(), this.state.cronSearches(1)]
+    return [this.replicated.effects.save(), this.replicated.cronSearches(1)]
   }
 }
 
@@ -68,10 +68,10 @@ function assertIgnored(name: string, inputs: readonly unknown[]): void {
     assert.equal(group.quorateState, before, `input ${place}`)
   }
   // The lease ends, and the effect that was waiting is performed.
-  group.state.apply(group.state.index + 1, tick(11_000), process(1).incarnation)
+  group.replicated.apply(group.replicated.index + 1, tick(11_000), process(1).incarnation)
   group.submit('$offer', offer)
-  assert.is(group.state.state.ended, 1)
-  assert.is(group.state.effects.get('waiting')?.performer, 1)
+  assert.is(group.replicated.state.ended, 1)
+  assert.is(group.replicated.effects.get('waiting')?.performer, 1)
 }
 
 test('a malformed offer changes nothing', () => {
@@ -86,7 +86,7 @@ test('a malformed offer changes nothing', () => {
 })
 
 test('a malformed report about an effect changes nothing', () => {
-  const { token } = new Group().state.effects.get('performed') as Effect
+  const { token } = new Group().replicated.effects.get('performed') as Effect
   const settlement = { key: 'performed', token, outcome: { status: 'timed-out' }, retryAfterMs: 1000 }
   const notNull = nonsense.filter((value) => value !== null)
   assertIgnored('$settle', [
@@ -97,7 +97,7 @@ test('a malformed report about an effect changes nothing', () => {
 })
 
 test('malformed times of a cron expression change nothing', () => {
-  const [timer] = new Group().state.cronSearches(1)
+  const [timer] = new Group().replicated.cronSearches(1)
   const found = { key: 'alarm', sequence: timer?.sequence, searchedMs: timer?.cron?.searchedMs, times: [] }
   const times = nonsense.filter((value) => value !== 1e15).map((value) => [value])
   const many = Array.from({ length: 1_000 }, (_, place) => 1e12 + place)

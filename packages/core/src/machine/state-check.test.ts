@@ -118,54 +118,58 @@ const hoarder = defineMachine({
 })
 
 function applied(guard: boolean, ...submitted: Parameters<typeof commands>[0]) {
-  const state = new ReplicatedState(hoarder, { guard })
-  state.apply(1, view({ participants: [member(1)], guard }), incarnation(1))
-  const { outcomes, failures } = state.apply(2, commands(submitted), incarnation(1))
-  return { state, outcomes: outcomes.map(({ type }) => type), failures }
+  const replicated = new ReplicatedState(hoarder, { guard })
+  replicated.apply(1, view({ participants: [member(1)], guard }), incarnation(1))
+  const { outcomes, failures } = replicated.apply(2, commands(submitted), incarnation(1))
+  return { replicated, outcomes: outcomes.map(({ type }) => type), failures }
 }
 
 test('if a command puts a function into the state, only that command fails, and not the one before it', () => {
   for (const guard of [true, false]) {
-    const { state, outcomes, failures } = applied(guard, ['keep', 'number'], ['keep', 'function'])
+    const { replicated, outcomes, failures } = applied(guard, ['keep', 'number'], ['keep', 'function'])
     assert.equal(outcomes, ['result', 'failed'])
     assert.match(String(failures[0]?.error), /state\.kept cannot be restored/)
-    assert.equal(state.state, { list: [], kept: 1 })
+    assert.equal(replicated.state, { list: [], kept: 1 })
   }
 })
 
 test('a command with an index far after the end of an array fails, and snapshots still work', () => {
-  const { state, outcomes } = applied(
+  const { replicated, outcomes } = applied(
     false,
     ['put', { at: 0, value: 'a' }],
     ['put', { at: 4_000_000_000, value: 'b' }],
     ['put', { at: 'name', value: 'c' }],
   )
   assert.equal(outcomes, ['result', 'failed', 'failed'])
-  assert.equal(state.state, { list: ['a'], kept: null })
-  state.snapshot()
+  assert.equal(replicated.state, { list: ['a'], kept: null })
+  replicated.snapshot()
 })
 
 test('an array with one hole and one named property is refused, although its number of keys equals its length', () => {
   for (const guard of [true, false]) {
     // At first, both commands share one draft. The array then has two keys and the length 2.
-    const { state, outcomes } = applied(guard, ['put', { at: 1, value: 1 }], ['put', { at: -1, value: 1 }])
+    const { replicated, outcomes } = applied(
+      guard,
+      ['put', { at: 1, value: 1 }],
+      ['put', { at: -1, value: 1 }],
+    )
     assert.equal(outcomes, ['failed', 'failed'])
-    assert.equal(state.state, { list: [], kept: null })
-    state.snapshot()
+    assert.equal(replicated.state, { list: [], kept: null })
+    replicated.snapshot()
   }
 })
 
 test('a command that puts a part of the state into a frozen object fails, because the part would stay a draft', () => {
-  const { state, outcomes } = applied(false, ['makePath', 'a/b'], ['freezePart'])
+  const { replicated, outcomes } = applied(false, ['makePath', 'a/b'], ['freezePart'])
   assert.equal(outcomes, ['result', 'failed'])
-  assert.equal(state.state, { list: [], kept: { a: { b: {} } } })
+  assert.equal(replicated.state, { list: [], kept: { a: { b: {} } } })
 })
 
 test('a command that makes a path with too many parts fails, but does not stop the replica', () => {
   for (const guard of [true, false]) {
-    const { state, outcomes } = applied(guard, ['makePath', 'a/b'], ['makePath', 'a/'.repeat(100_000)])
+    const { replicated, outcomes } = applied(guard, ['makePath', 'a/b'], ['makePath', 'a/'.repeat(100_000)])
     assert.equal(outcomes, ['result', 'failed'])
-    assert.equal(state.state, { list: [], kept: { a: { b: {} } } })
+    assert.equal(replicated.state, { list: [], kept: { a: { b: {} } } })
   }
 })
 

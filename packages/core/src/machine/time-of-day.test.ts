@@ -21,10 +21,10 @@ const machine = defineMachine({
 
 /** Applies entries, and returns the offset of the time of day after each. */
 function offsetsAfter(...bodies: readonly EntryBody[]): number[] {
-  const state = new ReplicatedState(machine)
+  const replicated = new ReplicatedState(machine)
   return bodies.map((body) => {
-    state.apply(state.index + 1, body, incarnation(1))
-    return state.timeOfDayOffsetMs
+    replicated.apply(replicated.index + 1, body, incarnation(1))
+    return replicated.timeOfDayOffsetMs
   })
 }
 
@@ -66,10 +66,10 @@ test('a new view ignores changes of a clock by up to 50 milliseconds', () => {
 })
 
 test('reducers and onMembership have the time of day of their entry', () => {
-  const state = new ReplicatedState(machine)
-  state.apply(1, withClocks(5000), incarnation(1))
-  is(state.state.atJoin, 5000)
-  const { outcomes } = state.apply(2, commands([['offset', null]]), incarnation(1))
+  const replicated = new ReplicatedState(machine)
+  replicated.apply(1, withClocks(5000), incarnation(1))
+  is(replicated.state.atJoin, 5000)
+  const { outcomes } = replicated.apply(2, commands([['offset', null]]), incarnation(1))
   equal(outcomes, [{ type: 'result', number: 1, result: 5000 }])
 })
 

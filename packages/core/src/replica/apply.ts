@@ -17,39 +17,39 @@ export class Applier {
   readonly outcomes: CommandOutcome[] = []
   /** Digests of the state at the entries where replicas compare them. */
   readonly digests: InputOf<'digest'>[] = []
-  readonly #state: ReplicatedState
+  readonly #replicated: ReplicatedState
   readonly #own: Incarnation
   readonly #answered: number[] = []
   /** Lowest number of a command that was passed over, and so must be sent again (R10.5); 0 if there is none. */
   #firstPassedOver = 0
 
   /** @param own the replica whose commands need outcomes */
-  constructor(state: ReplicatedState, own: Incarnation) {
-    this.#state = state
+  constructor(replicated: ReplicatedState, own: Incarnation) {
+    this.#replicated = replicated
     this.#own = own
   }
 
   apply(index: Index, body: EntryBody): Applied {
-    const beforeMs = this.#state.timeMs
-    const applied = this.#state.apply(index, body, this.#own)
+    const beforeMs = this.#replicated.timeMs
+    const applied = this.#replicated.apply(index, body, this.#own)
     for (const outcome of applied.outcomes) this.#note(outcome)
-    if (isDigestIndex(index, body, beforeMs, this.#state.timeMs))
-      this.digests.push({ type: 'digest', index, digest: this.#state.digest() })
+    if (isDigestIndex(index, body, beforeMs, this.#replicated.timeMs))
+      this.digests.push({ type: 'digest', index, digest: this.#replicated.digest() })
     return applied
   }
 
   /** Replaces the state by a snapshot, which also has the answers to open commands of this process (R8.7). */
   restore(snapshot: IncomingSnapshot): void {
-    this.#state.restoreFrom(snapshot.decoder)
-    for (const outcome of this.#state.storedOutcomes(this.#own)) this.#note(outcome)
+    this.#replicated.restoreFrom(snapshot.decoder)
+    for (const outcome of this.#replicated.storedOutcomes(this.#own)) this.#note(outcome)
   }
 
   appliedInput(): AppliedInput {
-    const { index, openCommandsMax, timeMs, nextTimerMs, clocks } = this.#state
+    const { index, openCommandsMax, timeMs, nextTimerMs, clocks } = this.#replicated
     return {
       type: 'applied',
       index,
-      session: this.#state.session(this.#own),
+      session: this.#replicated.session(this.#own),
       answered: this.#answered,
       firstPassedOver: this.#firstPassedOver,
       openCommandsMax,
@@ -80,22 +80,22 @@ const sliceMs = 10
  * @throws the signal's reason
  */
 export async function replay(
-  state: ReplicatedState,
+  replicated: ReplicatedState,
   stored: LoadedState,
   clock: Clock,
   signal?: AbortSignal,
 ): Promise<Replayed> {
   const { start, entries, record } = stored
-  restoreStored(state, stored)
-  const { versions } = state
+  restoreStored(replicated, stored)
+  const { versions } = replicated
   checkProtocolVersion(versions, 'snapshot')
   // No caller waits for commands from before the restart, so their outcomes are not collected.
-  const applier = new Applier(state, 0 as Incarnation)
+  const applier = new Applier(replicated, 0 as Incarnation)
   let bytes = 0
   let beganMs = clock.monotonicMs()
-  while (state.index < record.commit) {
-    const { body, payload } = entries[state.index - start.index] as Entry
-    applier.apply(state.index + 1, body)
+  while (replicated.index < record.commit) {
+    const { body, payload } = entries[replicated.index - start.index] as Entry
+    applier.apply(replicated.index + 1, body)
     bytes += payload.length
     if (clock.monotonicMs() - beganMs < sliceMs) continue
     await turn()
@@ -103,7 +103,7 @@ export async function replay(
     beganMs = clock.monotonicMs()
   }
   checkReplayedState(applier.digests, record)
-  return { replicated: state, versions, bytes, digests: applier.digests }
+  return { replicated, versions, bytes, digests: applier.digests }
 }
 
 /**

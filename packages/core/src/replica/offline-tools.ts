@@ -46,9 +46,9 @@ export async function stateAtEnd(machine: Machine, stored: Stored, signal?: Abor
   const found = await loadSnapshot(stored)
   const commit = found.start.index + found.entries.length
   const whole = { ...found, record: { ...found.record, commit } }
-  const { replicated: state } = await replay(new ReplicatedState(machine), whole, systemClock, signal)
-  const { index, timeMs, versions, members } = state
-  return { index, state: state.state, digest: state.digest(), timeMs, versions, members }
+  const { replicated } = await replay(new ReplicatedState(machine), whole, systemClock, signal)
+  const { index, timeMs, versions, members } = replicated
+  return { index, state: replicated.state, digest: replicated.digest(), timeMs, versions, members }
 }
 
 /**

@@ -122,10 +122,10 @@ export class OutgoingSnapshot {
   #offset = 0
 
   /** Replaces the snapshot with one of the present state. Returns its index. */
-  take(state: ReplicatedState): Index {
+  take(replicated: ReplicatedState): Index {
     this.#buffers.reuse()
-    this.#encoder = state.captureSnapshot()
-    this.#index = state.index
+    this.#encoder = replicated.captureSnapshot()
+    this.#index = replicated.index
     this.#offset = 0
     return this.#index
   }
@@ -199,14 +199,14 @@ export class IncomingSnapshot {
 }
 
 /** Returns the present state as `Storage.load` would. Later commands do not change it. */
-export function capture({ engine, replicated: state }: Loop, owner: StorageOwner): Stored {
-  const { index } = state
+export function capture({ engine, replicated }: Loop, owner: StorageOwner): Stored {
+  const { index } = replicated
   const { log, limits } = engine.state
   const at = { index, chain: log.chainAt(index) as Chain }
   return {
     owner,
     record: { ...recordOf(engine.state), certain: index, commit: index },
-    snapshot: { ...at, chunks: chunksOf(state.captureSnapshot(), limits.chunkBytesMax) },
+    snapshot: { ...at, chunks: chunksOf(replicated.captureSnapshot(), limits.chunkBytesMax) },
     start: at,
     entries: [],
   }

@@ -111,13 +111,13 @@ test('a replay applies only committed entries, and takes a digest at each VIEW e
   const stored = await loadedFrom(await usedDisk(20))
   const { entries } = stored
   const commit = stored.record.commit - 5
-  const state = new ReplicatedState(machine)
+  const replicated = new ReplicatedState(machine)
   const { bytes, digests } = await replay(
-    state,
+    replicated,
     { ...stored, record: { ...stored.record, commit } },
     systemClock,
   )
-  assert.is(state.index, commit)
+  assert.is(replicated.index, commit)
   assert.is(
     bytes,
     entries.slice(0, commit).reduce((sum, { payload }) => sum + payload.length, 0),
@@ -356,11 +356,11 @@ test('openReplica refuses a newer protocol version in the log', async () => {
 
 test('openReplica refuses a newer protocol version in the snapshot', async () => {
   const entry = viewEntry(2, 1)
-  const state = new ReplicatedState(counter)
-  state.apply(1, entry.body, 0 as Incarnation)
+  const replicated = new ReplicatedState(counter)
+  replicated.apply(1, entry.body, 0 as Incarnation)
   const record = { ...emptyRecord, voters, commit: 1, certain: 1 }
   const snapshot = { index: 1, chain: entry.chain }
-  const writes = [{ chunk: { offset: 0, bytes: state.snapshot() } }, { snapshot, forget: 1 }]
+  const writes = [{ chunk: { offset: 0, bytes: replicated.snapshot() } }, { snapshot, forget: 1 }]
   assert.match(
     await resultOfOpeningAfter({ owner, record, append: [entry] }, ...writes),
     /^VersionTooNew: The stored snapshot has version 2 of Quorate's protocol/,

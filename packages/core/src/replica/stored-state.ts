@@ -40,25 +40,25 @@ export async function loadSnapshot({ snapshot, ...stored }: Stored): Promise<Loa
 }
 
 /** Returns the stored state for the engine. Restores `state` from the snapshot, unless `replay` has already done so. */
-export function storedState(state: ReplicatedState, stored: LoadedState | null): StoredState | null {
+export function storedState(replicated: ReplicatedState, stored: LoadedState | null): StoredState | null {
   if (stored === null) return null
   const { record, start, entries, replayed } = stored
-  if (replayed === undefined) restoreStored(state, stored)
-  const { versions } = replayed ?? state
-  return { record, start: { ...start, versions }, entries, applied: state.index }
+  if (replayed === undefined) restoreStored(replicated, stored)
+  const { versions } = replayed ?? replicated
+  return { record, start: { ...start, versions }, entries, applied: replicated.index }
 }
 
 /** Restores `state` from the snapshot, if there is one. `state` must be new. */
-export function restoreStored(state: ReplicatedState, stored: LoadedState): void {
+export function restoreStored(replicated: ReplicatedState, stored: LoadedState): void {
   const { snapshot } = stored
-  if (snapshot !== null) state.restoreFrom(snapshot.decoder)
-  if (snapshot !== null && state.index !== snapshot.index)
+  if (snapshot !== null) replicated.restoreFrom(snapshot.decoder)
+  if (snapshot !== null && replicated.index !== snapshot.index)
     throw new QuorateError(
       'Malformed',
       `The storage names ${snapshot.index} as the index of its snapshot, but the snapshot contains the state at ` +
-        `index ${state.index}: the storage is damaged. Keep it for investigation, and open the replica with an empty one`,
+        `index ${replicated.index}: the storage is damaged. Keep it for investigation, and open the replica with an empty one`,
     )
-  checkLogCoversState(stored, state.index)
+  checkLogCoversState(stored, replicated.index)
 }
 
 /** Checks that the state is committed, and that the log has all committed entries after it. */

@@ -89,17 +89,17 @@ test('the sessions of the old group have ended', async () => {
     await openStored(folder.storage(1, '-small')),
     await openStored(folder.storage(1, '-snapshot-and-log')),
   ]
-  const state = new ReplicatedState(ledger)
+  const replicated = new ReplicatedState(ledger)
   const decoder = new ChunkDecoder()
   for await (const chunk of after.stored.snapshot?.chunks ?? []) decoder.add(chunk)
-  state.restoreFrom(decoder)
+  replicated.restoreFrom(decoder)
   const haveSessions = ({ stored }: OpenStored): boolean[] =>
-    stored.record.epoch.participants.map(({ incarnation }) => state.session(incarnation) > 0)
+    stored.record.epoch.participants.map(({ incarnation }) => replicated.session(incarnation) > 0)
   // The snapshot still has the sessions of the old group. The entries of the new group end them.
   equal(haveSessions(before), [true, true, true])
   const { start, entries } = after.stored
-  for (const { body } of entries.slice(state.index - start.index))
-    state.apply(state.index + 1, body, 0 as Incarnation)
+  for (const { body } of entries.slice(replicated.index - start.index))
+    replicated.apply(replicated.index + 1, body, 0 as Incarnation)
   equal(haveSessions(before), [false, false, false])
   equal(new Set(haveSessions(after)), new Set([true]))
   await Promise.all([before.close(), after.close()])

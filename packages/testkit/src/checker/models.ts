@@ -26,8 +26,8 @@ export function registerModel<Value>(
     initial,
     key: keyOf,
     readOnly: ({ type }) => type === 'read',
-    step(held, input, output) {
-      const { result, state } = registerStep(held, input)
+    step(value, input, output) {
+      const { result, state } = registerStep(value, input)
       return { ok: output === unknownOutput || isDeepStrictEqual(output, result), state }
     },
     describe: (input, output) =>
@@ -35,11 +35,11 @@ export function registerModel<Value>(
   }
 }
 
-function registerStep<Value>(held: Value, input: RegisterInput<Value>) {
-  if (input.type === 'read') return { result: held, state: held }
+function registerStep<Value>(value: Value, input: RegisterInput<Value>) {
+  if (input.type === 'read') return { result: value, state: value }
   if (input.type === 'write') return { result: undefined, state: input.value }
-  const matches = isDeepStrictEqual(held, input.expected)
-  return { result: matches, state: matches ? input.value : held }
+  const matches = isDeepStrictEqual(value, input.expected)
+  return { result: matches, state: matches ? input.value : value }
 }
 
 function describeInput<Value>(input: RegisterInput<Value>): string {

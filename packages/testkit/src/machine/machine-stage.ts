@@ -64,7 +64,7 @@ export class MachineStage<M extends AnyMachine> {
   readonly #machine: M
   #version: number
   #nodeids: readonly number[] = []
-  readonly #state: ReplicatedState<StateOf<M>>
+  readonly #replicated: ReplicatedState<StateOf<M>>
   #nowMs: number
   #clocksAheadMs = 0
   /** Last command number of each session. */
@@ -77,7 +77,7 @@ export class MachineStage<M extends AnyMachine> {
     { startMs = Date.UTC(2026, 0, 1), nodeids = [1], version = machine.version }: MachineStageOptions = {},
   ) {
     this.#machine = machine
-    this.#state = new ReplicatedState(machine as Machine) as ReplicatedState<StateOf<M>>
+    this.#replicated = new ReplicatedState(machine as Machine) as ReplicatedState<StateOf<M>>
     this.#nowMs = startMs
     this.#version = version
     this.submit = this.from(nodeids[0] as number)
@@ -86,7 +86,7 @@ export class MachineStage<M extends AnyMachine> {
 
   /** The frozen state, as readers of a replica see it. */
   get state(): StateOf<M> {
-    return this.#state.state
+    return this.#replicated.state
   }
 
   /** Cluster time in ms since 1970. */
@@ -101,7 +101,7 @@ export class MachineStage<M extends AnyMachine> {
 
   /** Returns a hash of the state, with 53 bits. Equal states have equal digests. */
   digest(): number {
-    return this.#state.digest()
+    return this.#replicated.digest()
   }
 
   /** Returns the events emitted since the last call. */
@@ -111,7 +111,7 @@ export class MachineStage<M extends AnyMachine> {
 
   /** Keys of the effects that have not ended, in the order in which they were started. */
   get effects(): readonly string[] {
-    return this.#state.effects.all().map(({ key }) => key)
+    return this.#replicated.effects.all().map(({ key }) => key)
   }
 
   /**
@@ -122,14 +122,14 @@ export class MachineStage<M extends AnyMachine> {
    * @throws {Error} `effects` does not contain this key
    */
   beginEffect(key: string): number {
-    const effect = this.#state.effects.get(key)
+    const effect = this.#replicated.effects.get(key)
     if (effect === undefined) throw new Error(`No effect with the key '${key}' has started, or it has ended`)
     if (effect.performer === null) {
       const offered = { concurrency: Number.POSITIVE_INFINITY, attemptsIfLost: 0 }
       this.#offer({ [effect.name]: offered }, effect.labels)
       this.#offer({}, []) // Ends the offer.
     }
-    return this.#state.effects.get(key)?.token as number
+    return this.#replicated.effects.get(key)?.token as number
   }
 
   /**
@@ -193,7 +193,7 @@ export class MachineStage<M extends AnyMachine> {
    */
   advance(ms: number): void {
     const untilMs = this.#nowMs + ms
-    const nextMs = (): number => this.#state.nextTimerMs ?? Number.POSITIVE_INFINITY
+    const nextMs = (): number => this.#replicated.nextTimerMs ?? Number.POSITIVE_INFINITY
     for (let ticks = 0; nextMs() <= untilMs; this.tick()) {
       ticks = nextMs() > this.#nowMs ? 0 : ticks + 1
       if (ticks > ticksAtOnceMax)
@@ -211,18 +211,18 @@ export class MachineStage<M extends AnyMachine> {
 
   /** Advances the time to the next timer, and applies one entry. More timers may be due afterwards. */
   tick(): void {
-    this.#nowMs = Math.max(this.#nowMs, this.#state.nextTimerMs ?? 0)
+    this.#nowMs = Math.max(this.#nowMs, this.#replicated.nextTimerMs ?? 0)
     this.#apply({ type: 'tick', timeMs: this.#nowMs })
   }
 
   /** Restores the state from its own snapshot, as a replica that joins does. */
   restart(): void {
-    this.#state.restore(this.#state.snapshot())
+    this.#replicated.restore(this.#replicated.snapshot())
   }
 
   #submit(nodeid: number, name: string, input: unknown): unknown {
     const origin = incarnationOf(nodeid)
-    const session = this.#state.session(origin)
+    const session = this.#replicated.session(origin)
     const number = (this.#numbers.get(session) ?? 0) + 1
     const commands = encodeCommand(name, this.#machine.parseInput(name, input))
     this.#numbers.set(session, number)
@@ -248,15 +248,15 @@ export class MachineStage<M extends AnyMachine> {
   /** Offers to perform effects, without the limits that the command `$offer` has. */
   #offer(effects: Offer['effects'], labels: readonly string[]): void {
     const offer = { leaseMs: Number.POSITIVE_INFINITY, effects, labels: new Set(labels) }
-    this.#state.effects.offer(memberOf(this.#nodeids[0] as number), offer, this.#nowMs)
+    this.#replicated.effects.offer(memberOf(this.#nodeids[0] as number), offer, this.#nowMs)
     this.#apply({ type: 'tick', timeMs: this.#nowMs })
   }
 
   #apply(body: EntryBody, own: Incarnation = 0 as Incarnation) {
-    const applied = this.#state.apply(this.#state.index + 1, body, own)
+    const applied = this.#replicated.apply(this.#replicated.index + 1, body, own)
     this.#events.push(...applied.events)
     // Replicas compute the times of cron expressions outside of the log, and then submit the times.
-    const timers = this.#state.cronSearches(1000)
+    const timers = this.#replicated.cronSearches(1000)
     if (timers.length > 0) this.#submit(this.#nodeids[0] as number, '$cron', timers.map(searchCron))
     const [failure] = applied.failures
     if (failure !== undefined) throw commandFailed(failure)

@@ -6,8 +6,8 @@ import {
   connectedGroups,
   type Episode,
   type Fault,
+  KillBudget,
   type LinkFault,
-  MemoryBudget,
   nodeCondition,
   Schedule,
   type Scheduled,
@@ -137,20 +137,20 @@ test('if a node has two link faults, the later one applies', () => {
   equal(nodeCondition(2, [slow, lossy]).link, slow)
 })
 
-test('at most a minority of the replicas may lose their memory at one time', () => {
+test('at most a minority of the replicas may be blank at one time', () => {
   for (const [voters, lost] of [
     [3, 1],
     [4, 1],
     [5, 2],
   ] as const) {
-    const budget = new MemoryBudget(voters)
+    const budget = new KillBudget(voters)
     const granted = Array.from({ length: voters }, (_, place) => budget.spend(place + 1))
     is(granted.filter(Boolean).length, lost)
   }
 })
 
 test('until a killed replica has caught up, it may be killed again, but no other one may be killed', () => {
-  const budget = new MemoryBudget(3)
+  const budget = new KillBudget(3)
   is(budget.spend(2), true)
   is(budget.spend(2), true)
   is(budget.spend(1), false)

@@ -36,7 +36,7 @@ export type Fault = ProcessFault | PowerFault | PartitionFault | LinkFault
 export type FaultKind = Fault['kind']
 
 /** Returns whether the fault kills one replica, which then loses everything that it has not stored. */
-export function losesMemory(fault: Fault): fault is ProcessFault {
+export function killsReplica(fault: Fault): fault is ProcessFault {
   return fault.kind === 'kill-replica' || fault.kind === 'kill-node'
 }
 
@@ -261,7 +261,7 @@ function shuffle(random: Random, items: readonly number[]): number[] {
  * killed: it has forgotten what it has acked, and its vote counts only after it has caught up (docs/protocol.md, R2.2).
  * If a majority forgets, the group may lose confirmed commands.
  */
-export class MemoryBudget {
+export class KillBudget {
   readonly #blankMax: number
   readonly #blank = new Set<number>()
 

@@ -6,7 +6,7 @@ import { NotJudged } from './patience.ts'
 test('a violation is recorded in full, and the progress output only says that there is one', () => {
   const output: string[] = []
   const journal = new Journal((line) => output.push(line))
-  journal.blame('Two clients have the lock.')
+  journal.addViolation('Two clients have the lock.')
   equal(journal.violations, ['Two clients have the lock.'])
   match(journal.lines.join('\n'), 'VIOLATION: Two clients have the lock.')
   is(output.length, 1)
@@ -27,7 +27,7 @@ test('the verdict is undecided after a wait on a busy host, unless there is a vi
   is(journal.verdict, 'ok')
   journal.giveUp(new NotJudged('The host was busy.'))
   is(journal.verdict, 'undecided')
-  journal.blame('Two clients have the lock.')
+  journal.addViolation('Two clients have the lock.')
   is(journal.verdict, 'violation')
 })
 

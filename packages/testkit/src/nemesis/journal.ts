@@ -39,29 +39,29 @@ export class Journal {
   }
 
   /** Adds a violation. The program prints its text at the end of the run. */
-  blame(violation: string): void {
+  addViolation(violation: string): void {
     this.violations.push(violation)
     this.note(`VIOLATION: ${violation}`)
-    this.tell('A violation was found. The run ends.')
+    this.print('A violation was found. The run ends.')
   }
 
   /** Records a failed wait as a violation, unless the host was busy, or there is an earlier violation. */
   giveUp(error: Error): void {
     if (error instanceof NotJudged) {
       this.notJudged.push(error.message)
-      this.tell(error.message)
-    } else if (this.isFine) this.blame(error.message)
+      this.print(error.message)
+    } else if (this.isFine) this.addViolation(error.message)
     else this.note(error.message)
   }
 
   /** Counts and prints an error of the cluster, such as a daemon that does not start. */
-  meetTrouble({ message }: Error): void {
+  addTrouble({ message }: Error): void {
     this.troubles += 1
-    this.tell(`trouble: ${message}`)
+    this.print(`trouble: ${message}`)
   }
 
   /** Adds a line and prints it. */
-  tell(text: string): void {
+  print(text: string): void {
     this.#log(this.note(text))
   }
 

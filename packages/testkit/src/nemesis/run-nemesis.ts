@@ -6,7 +6,7 @@ import { CorosyncCluster } from '../cluster/cluster.ts'
 import type { ClusterNode } from '../cluster/node.ts'
 import { type Calm, calmDown, stateOfAnyReplica, untilCurrent } from './calm.ts'
 import { Clients } from './clients.ts'
-import { type Fault, type FaultKind, losesMemory, MemoryBudget } from './faults.ts'
+import { type Fault, type FaultKind, KillBudget, killsReplica } from './faults.ts'
 import {
   type FinalState,
   History,
@@ -104,7 +104,7 @@ class NemesisRun {
   readonly #cluster: CorosyncCluster
   readonly #options: NemesisOptions
   readonly #nemesis: Nemesis<ReplicaSlot>
-  readonly #budget: MemoryBudget
+  readonly #budget: KillBudget
   readonly #journal: Journal
   #clients: Clients | undefined
   #history = new History(instantMs())
@@ -115,15 +115,15 @@ class NemesisRun {
     this.#journal = new Journal(options.log)
     this.#options = options
     const { nodes, seed } = options
-    this.#budget = new MemoryBudget(nodes)
+    this.#budget = new KillBudget(nodes)
     this.#nemesis = new Nemesis(cluster, {
       seed,
       durable: this.#durable,
       serviceOn: (node) => new ReplicaSlot(() => this.#spawn(node)),
-      log: (line) => this.#journal.tell(line),
+      log: (line) => this.#journal.print(line),
       objection: (fault) => this.#objection(fault),
       rest: (resting) => this.#clients?.rest(resting),
-      onTrouble: (error) => this.#journal.meetTrouble(error),
+      onTrouble: (error) => this.#journal.addTrouble(error),
     })
   }
 
@@ -138,22 +138,22 @@ class NemesisRun {
       seed: this.#options.seed,
       history: this.#history,
       replica: (node) => (this.#nemesis.services[node - 1] as ReplicaSlot).process,
-      onFailure: (error) => this.#journal.blame(error.message),
+      onFailure: (error) => this.#journal.addViolation(error.message),
     })
     this.#clients = clients
-    const progress = setInterval(() => this.#tellProgress(), progressEveryMs)
+    const progress = setInterval(() => this.#printProgress(), progressEveryMs)
     await this.#attempt(() => this.#playFaults())
     clearInterval(progress)
-    this.#journal.tell('calm: all faults end')
+    this.#journal.print('calm: all faults end')
     // After a violation, the group may never recover.
     const calm = this.#journal.isFine ? await this.#attempt(() => calmDown(this.#nemesis, clients)) : null
     this.#journal.violations.push(...(calm?.violations ?? []))
     // If the group did not recover, the state of any replica shows which confirmed commands are lost.
-    const tellFailure = ({ message }: Error): null => {
-      this.#journal.tell(`No replica returned its state: ${message}`)
+    const printFailure = ({ message }: Error): null => {
+      this.#journal.print(`No replica returned its state: ${message}`)
       return null
     }
-    this.#final = calm?.final ?? (await stateOfAnyReplica(this.#nemesis, clients).catch(tellFailure))
+    this.#final = calm?.final ?? (await stateOfAnyReplica(this.#nemesis, clients).catch(printFailure))
     return this.#result(calm)
   }
 
@@ -190,9 +190,9 @@ class NemesisRun {
         ...(node.id % 2 === 1 && { packBytesMax: 0 }),
         ...(storageFolder !== null && { storagePath: join(storageFolder, `node-${node.id}`) }),
       },
-      onReport: (report) => this.#hear(node.id, report),
+      onReport: (report) => this.#receive(node.id, report),
       onCrash: (lastWords) =>
-        this.#journal.blame(`The replica on node ${node.id} ended by itself. ${lastWords}`),
+        this.#journal.addViolation(`The replica on node ${node.id} ended by itself. ${lastWords}`),
     })
   }
 
@@ -229,7 +229,7 @@ class NemesisRun {
   }
 
   #objection(fault: Fault): string | null {
-    if (this.#durable || !losesMemory(fault) || this.#budget.spend(fault.node)) return null
+    if (this.#durable || !killsReplica(fault) || this.#budget.spend(fault.node)) return null
     return `node ${this.#budget.blank.join(' and node ')} must catch up first`
   }
 
@@ -254,23 +254,23 @@ class NemesisRun {
     }
   }
 
-  #hear(node: number, { event, text }: Report): void {
+  #receive(node: number, { event, text }: Report): void {
     this.#journal.note(`node ${node}: ${event} ${text}`)
     if (event === 'current' && !this.#isForgetting(node)) this.#budget.restored(node)
-    if (event === 'diverged') this.#journal.blame(`The replica on node ${node} has diverged: ${text}`)
+    if (event === 'diverged') this.#journal.addViolation(`The replica on node ${node} has diverged: ${text}`)
     if (event === 'stopped')
-      this.#journal.blame((JSON.parse(text) as { readonly error: Error }).error.message)
+      this.#journal.addViolation((JSON.parse(text) as { readonly error: Error }).error.message)
   }
 
   /** True while a fault keeps the replica dead. Reports that arrive during this time are from before the fault. */
   #isForgetting(node: number): boolean {
-    return this.#nemesis.faults.some((fault) => losesMemory(fault) && fault.node === node)
+    return this.#nemesis.faults.some((fault) => killsReplica(fault) && fault.node === node)
   }
 
-  #tellProgress(): void {
+  #printProgress(): void {
     const { ok, failed, unknown } = this.#history.counts
     const { lastsMs } = this.#history.standstill(instantMs())
-    this.#journal.tell(
+    this.#journal.print(
       `${ok} operations ok, ${failed} failed, ${unknown} open or unknown; ` +
         `longest time without a success: ${(lastsMs / 1000).toFixed(1)} s`,
     )

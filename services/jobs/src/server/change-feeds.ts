@@ -36,9 +36,9 @@ export class ChangeFeeds {
       // Clients also see which nodes can run a job. So a change of a node can concern any job.
       replica.changes(
         ({ nodes }) => nodes,
-        () => this.#tell(anyJob),
+        () => this.#broadcast(anyJob),
       ),
-      replica.on('primary', () => this.#tell(anyJob)),
+      replica.on('primary', () => this.#broadcast(anyJob)),
     ]
   }
 
@@ -66,11 +66,11 @@ export class ChangeFeeds {
       const jobs = [...this.#changed]
       this.#changed = new Set()
       this.#timer = undefined
-      this.#tell(eventText('change', { jobs }))
+      this.#broadcast(eventText('change', { jobs }))
     }, intervalMs)
   }
 
-  #tell(text: string): void {
+  #broadcast(text: string): void {
     for (const subscriber of this.#subscribers) {
       subscriber.unread =
         subscriber.unread.length + text.length > unreadMax ? anyJob : subscriber.unread + text

@@ -10,11 +10,11 @@ const patienceMs = 2_000
 
 /** Prints the output of a run until it ends, and the reason if it has failed. Returns its exit code. */
 export async function follow(client: JobClient, id: number, io: Surroundings): Promise<number> {
-  const tell = (run: RunInfo): void => io.problem(plain(`Run ${id}: ${run.status}. ${messageOf(run)}`))
+  const printStatus = (run: RunInfo): void => io.problem(plain(`Run ${id}: ${run.status}. ${messageOf(run)}`))
   const explain = async (): Promise<void> => {
     const run = await client.getRun(id)
     if (run?.status !== 'waiting') return
-    tell(run)
+    printStatus(run)
     const job = await client.get(run.job)
     if (job !== null) await warnAbout([job], client, io)
   }
@@ -41,7 +41,7 @@ export async function follow(client: JobClient, id: number, io: Surroundings): P
     }
     if (line !== '') await io.out(line)
     if (ended === undefined || ended.status === 'succeeded') return 0
-    tell(ended)
+    printStatus(ended)
     return ended.exitCode || 1
   } finally {
     clearTimeout(timer)

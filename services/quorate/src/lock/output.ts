@@ -43,8 +43,8 @@ function heldBy({ holders, permits, used, sharers, delayedUntilMs }: LockInfo): 
   if (first === undefined) return delayedUntilMs === 0 ? 'free' : 'held by nobody'
   if (permits > 0) return `${used} of ${permits} permits in use`
   if (sharers > 1) return `shared by ${sharers} holders`
-  const told = first.value === null ? '' : `: ${brief(first.value)}`
-  return `${first.mode === 'shared' ? 'shared' : 'held'} by ${first.session} (token ${first.token})${told}`
+  const value = first.value === null ? '' : `: ${brief(first.value)}`
+  return `${first.mode === 'shared' ? 'shared' : 'held'} by ${first.session} (token ${first.token})${value}`
 }
 
 function requestText({ session, owner, id, mode, count, token, value }: RequestInfo): string {

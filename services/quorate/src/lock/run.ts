@@ -61,9 +61,9 @@ async function runUnder(
   io: Surroundings,
 ): Promise<number> {
   const { signal } = lock
-  const tellLoss = (): void =>
+  const printLoss = (): void =>
     io.problem(`The lock '${name}' is lost, so the command is being ended. ${signal.reason.message}`)
-  signal.addEventListener('abort', tellLoss)
+  signal.addEventListener('abort', printLoss)
   const env = { ...process.env, QUORATE_LOCK_NAME: name, QUORATE_LOCK_TOKEN: `${lock.token}` }
   const detached = !io.isStdinTerminal
   let ended: Promise<unknown> | undefined
@@ -92,7 +92,7 @@ async function runUnder(
     if (!lock.signal.aborted) await ended
     return lock.signal.aborted ? codes.lost : code
   } finally {
-    signal.removeEventListener('abort', tellLoss)
+    signal.removeEventListener('abort', printLoss)
   }
 }
 

@@ -79,16 +79,16 @@ const machine = defineMachine({
 })
 
 function scribe(guard = true): ReplicatedState<StateOf<typeof machine>> {
-  const state = new ReplicatedState(machine, { guard })
-  state.apply(1, view({ participants: [member(1)], guard }), incarnation(1))
-  return state
+  const replicated = new ReplicatedState(machine, { guard })
+  replicated.apply(1, view({ participants: [member(1)], guard }), incarnation(1))
+  return replicated
 }
 
 /** Returns which command failed, and why. */
 function failure(...sent: readonly Submitted[]): string {
-  const state = scribe()
-  const message = failureIn(state.apply(2, commands(sent), incarnation(1)))
-  assert.equal(state.state, begin(), 'the state must not change')
+  const replicated = scribe()
+  const message = failureIn(replicated.apply(2, commands(sent), incarnation(1)))
+  assert.equal(replicated.state, begin(), 'the state must not change')
   return message
 }
 
@@ -110,12 +110,16 @@ test('a write into bytes is noticed even if its command throws a Rejection, or i
 })
 
 test('a reducer can write into its input and into what it has made', () => {
-  const state = scribe()
-  state.apply(2, commands([['put', new Uint8Array(2)], ['read'], ['put', new Uint8Array(3)]]), incarnation(1))
-  assert.equal(state.state.bytes, new Uint8Array([5, 6, 6]))
-  assert.is(state.state.date.getTime(), 9)
+  const replicated = scribe()
+  replicated.apply(
+    2,
+    commands([['put', new Uint8Array(2)], ['read'], ['put', new Uint8Array(3)]]),
+    incarnation(1),
+  )
+  assert.equal(replicated.state.bytes, new Uint8Array([5, 6, 6]))
+  assert.is(replicated.state.date.getTime(), 9)
   const later = commands([['write', 'index']], { first: 4 })
-  assert.match(failureIn(state.apply(3, later, incarnation(1))), /was written into/)
+  assert.match(failureIn(replicated.apply(3, later, incarnation(1))), /was written into/)
 })
 
 test('writes into dates of a restored state are noticed', () => {
@@ -128,9 +132,9 @@ test('writes into dates of a restored state are noticed', () => {
 })
 
 test('without the guard, writes are not noticed', () => {
-  const state = scribe(false)
-  state.apply(2, commands([['write', 'index']]), incarnation(1))
-  assert.is(state.state.bytes[0], 9)
+  const replicated = scribe(false)
+  replicated.apply(2, commands([['write', 'index']]), incarnation(1))
+  assert.is(replicated.state.bytes[0], 9)
 })
 
 test('the error about a frozen object says what a reducer can change', () => {

@@ -154,11 +154,11 @@ export class ClientsWorkload<State, Commands> implements Workload {
   look(): void {
     const { invariant } = this.#options
     if (invariant === undefined) return
-    const seen = [...this.#group.replicas.values()].map(({ nodeid, loop: { replicated: state } }) => ({
+    const seen = [...this.#group.replicas.values()].map(({ nodeid, loop: { replicated } }) => ({
       nodeid,
-      index: state.index,
-      state: state.state as State,
-      nowMs: state.timeMs,
+      index: replicated.index,
+      state: replicated.state as State,
+      nowMs: replicated.timeMs,
       events: this.#events.get(nodeid) ?? [],
     }))
     const applied = seen.reduce((sum, { index }) => sum + index, 0)

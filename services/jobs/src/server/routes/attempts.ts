@@ -80,15 +80,15 @@ function refuse(run: number): never {
 
 function openFeed(applications: Applications, handlers: readonly string[], wake: () => void): EventFeed {
   let unread = eventText('ready', {})
-  const tell = (name: string, data: object): void => {
+  const send = (name: string, data: object): void => {
     unread += eventText(name, data)
     wake()
   }
   const disconnect = applications.connect(handlers, {
-    run: (run) => tell('run', run),
-    stop: (run) => tell('stop', { run }),
+    run: (run) => send('run', run),
+    stop: (run) => send('stop', { run }),
     // After this event, clients connect again, if possible to another node.
-    reconnect: () => tell('no-quorum', {}),
+    reconnect: () => send('no-quorum', {}),
   })
   return {
     next() {
