@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { joinChanges, KnownEntries, UnreadChanges } from './changes.ts'
-import type { CmapChange } from './cmap/calls.ts'
+import type { CmapChange } from './cmap/handle.ts'
 import { type CmapValue, makeValue } from './cmap/values.ts'
 import type { CmapChanges, CmapDifference, CmapEntry } from './config-map.ts'
 

@@ -1,7 +1,7 @@
 // Code that `Cmap` and `FileMap` share. It compares entries, collects changes into sets, and iterates over the sets.
 
 import { isDeepStrictEqual } from 'node:util'
-import type { CmapChange } from './cmap/calls.ts'
+import type { CmapChange } from './cmap/handle.ts'
 import type { CmapValue } from './cmap/values.ts'
 import type {
   ChangesOptions,

@@ -5,13 +5,6 @@ export {
   type Handle,
   type HandleOptions,
 } from '@quorate/corosync-ffi'
-export type {
-  CmapChange,
-  CmapChangeHandler,
-  CmapConnectionOptions,
-  CmapMap,
-  CmapTrackFlag,
-} from './cmap/calls.ts'
 export { Cmap, type CmapOptions } from './cmap/cmap.ts'
 export {
   CmapConnection,
@@ -19,6 +12,13 @@ export {
   type CmapKey,
   type CmapTracking,
 } from './cmap/connection.ts'
+export type {
+  CmapChange,
+  CmapChangeHandler,
+  CmapConnectionOptions,
+  CmapMap,
+  CmapTrackFlag,
+} from './cmap/handle.ts'
 export type { CmapInput, CmapType, CmapValue, CmapValues } from './cmap/values.ts'
 export type {
   ChangesOptions,

@@ -11,7 +11,7 @@ import { EditJob, NewJob } from './job-form.tsx'
 import { JobTools, pathOf, Select, Times, viewOf } from './job-tools.tsx'
 import { rulesOf, whenOf, whereOf } from './job-words.ts'
 import { PagedRows } from './paged-rows.tsx'
-import { lengthOf, Mark, RunList, RunRow, RunView, StartButton, words } from './runs.tsx'
+import { durationOf, Mark, RunList, RunRow, RunView, StartButton, words } from './runs.tsx'
 import { Timeline } from './timeline.tsx'
 
 interface ViewProps {
@@ -316,7 +316,7 @@ function Bars({
   readonly selected: string
 }): JSX.Element | null {
   const shown = runs.slice(0, barsMax).reverse()
-  const lengths = shown.map((run) => lengthOf(run, now.value) ?? 0)
+  const lengths = shown.map((run) => durationOf(run, now.value) ?? 0)
   const longest = Math.max(1, ...lengths)
   return shown.length < 2 ? null : (
     <>

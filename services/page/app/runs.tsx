@@ -24,7 +24,7 @@ export const words: Readonly<Record<RunStatus, string>> = {
 }
 
 /** Duration of the present or last attempt; `null` before the first attempt and between two attempts. */
-export const lengthOf = ({ status, startedMs, endedMs }: RunInfo, nowMs: number): number | null =>
+export const durationOf = ({ status, startedMs, endedMs }: RunInfo, nowMs: number): number | null =>
   startedMs === null || status === 'waiting' ? null : (endedMs ?? nowMs) - startedMs
 
 /** A small sign for the status of a run. Failures are taller, so that they stand out without colours too. */
@@ -34,7 +34,7 @@ export const Mark = ({ status }: { readonly status: RunStatus }): JSX.Element =>
 
 export function RunRow({ run, job }: { readonly run: RunInfo; readonly job?: string }): JSX.Element {
   const { status, dueMs, node, attempt, message } = run
-  const length = lengthOf(run, now.value)
+  const length = durationOf(run, now.value)
   return (
     <span class={job === undefined ? 'run-row' : 'runs-row'}>
       <Mark status={status} />
@@ -136,7 +136,7 @@ export function RunView({ id, news }: { readonly id: number; readonly news: numb
 
 function RunFacts({ run }: { readonly run: RunInfo }): JSX.Element {
   const { dueMs, untilMs, node, attempt, nextAttemptMs, exitCode, token } = run
-  const length = lengthOf(run, now.value)
+  const length = durationOf(run, now.value)
   const facts: readonly (readonly [string, JSX.Element | string | false])[] = [
     ['Started by', <CauseText run={run} />],
     [

@@ -9,7 +9,7 @@ import { clock, dayAndTime, timeTaken } from './format.ts'
 import { now, useLastAnswer } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
 import { Rows } from './rows.tsx'
-import { lengthOf } from './runs.tsx'
+import { durationOf } from './runs.tsx'
 import { ticksOf } from './ticks.ts'
 
 const [minuteMs, hourMs] = [60_000, 3_600_000]
@@ -132,7 +132,7 @@ const dayOf = (ms: number): string => dayAndTime(ms, now.value).replace(/ ?00:00
 function RunBar({ run, at }: { readonly run: RunInfo; at(ms: number): string }): JSX.Element {
   const { id, job, status, dueMs, startedMs } = run
   const from = startedMs ?? dueMs
-  const until = from + (lengthOf(run, now.value) ?? 0)
+  const until = from + (durationOf(run, now.value) ?? 0)
   return (
     <a
       class={status}

@@ -16,7 +16,7 @@ import {
 import { LockClient } from '@quorate/locks'
 import { StoreClient } from '@quorate/store'
 import { addConnectionOptions, type ClientOptions, clientOptions } from './connection.ts'
-import type { Surroundings } from './io.ts'
+import type { Io } from './io.ts'
 
 /**
  * Each script passes the words up to the cursor to `quorate complete`. Without candidates, the shell offers files.
@@ -52,7 +52,7 @@ _quorate() {
 if [[ $funcstack[1] == _quorate ]]; then _quorate; else compdef _quorate quorate; fi`,
 }
 
-export function completionCommands(program: Command, io: Surroundings): void {
+export function completionCommands(program: Command, io: Io): void {
   program
     .command('completion')
     .description('print a completion script for a shell')

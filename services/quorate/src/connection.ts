@@ -11,7 +11,7 @@ import {
   UsageError,
 } from '@quorate/command-line'
 import { type NodesOptions, ServiceError } from '@quorate/server/client'
-import type { Surroundings } from './io.ts'
+import type { Io } from './io.ts'
 
 /** Socket file that a node of the Debian package opens. */
 export const operatorSocket = '/run/quorate/operator'
@@ -94,7 +94,7 @@ const closeMs = 2_000
  * Closes a client at the end of a block. After a signal, does not wait for long, because a person waits for the
  * terminal. Any session that remains open expires by itself.
  */
-export const closing = (client: Closable, { signal }: Surroundings): AsyncDisposable => ({
+export const closing = (client: Closable, { signal }: Io): AsyncDisposable => ({
   async [Symbol.asyncDispose]() {
     const stop = new AbortController()
     const hurry = (): void => void setTimeout(() => stop.abort(), closeMs).unref()
@@ -124,7 +124,7 @@ export async function unlessAborted<T>(signal: AbortSignal, work: () => Promise<
 export async function withClient<Client extends Closable>(
   create: new (options: ClientOptions) => Client,
   command: AnyCommand,
-  io: Surroundings,
+  io: Io,
   use: (client: Client) => Promise<void>,
 ): Promise<void> {
   const client = new create({ ...clientOptions(command), deadlineMs })

@@ -13,7 +13,7 @@ import {
 import type { ForceOrder } from '@quorate/core'
 import { failureOf, NoAnswer, Node } from '@quorate/server/client'
 import { operatorSocket } from './connection.ts'
-import type { Surroundings } from './io.ts'
+import type { Io } from './io.ts'
 import { quote } from './job/shell-words.ts'
 
 const notes = `
@@ -21,7 +21,7 @@ CONFIRMED CHANGES CAN BE LOST if only the missing nodes have them, or if the nod
 First try to start the missing nodes, or to restore the network to them. If they are lost for good, make
 sure that they cannot continue as a group of their own. Then run this command on one of the other nodes.`
 
-export function forceCommand(program: Command, io: Surroundings): void {
+export function forceCommand(program: Command, io: Io): void {
   program
     .command('force')
     .description('continue without lost nodes, or change voters')

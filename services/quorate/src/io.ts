@@ -1,5 +1,5 @@
 /** Input, output and signals of the program. Tests provide substitutes. */
-export interface Surroundings {
+export interface Io {
   /** Prints a line of the result. Resolves when the output can take the next line. */
   out(line: string): Promise<void>
   /** Reads the standard input to its end. */

@@ -20,7 +20,7 @@ const file = (name: string, text: string): string => {
 }
 
 /** Runs a command with environment variables. */
-async function within(environment: Readonly<Record<string, string>>, ...args: string[]) {
+async function runWithEnv(environment: Readonly<Record<string, string>>, ...args: string[]) {
   Object.assign(process.env, environment)
   try {
     return await finish(...args)
@@ -46,7 +46,7 @@ test('the command line takes precedence over the environment', async () => {
     [{ QUORATE_URL: url, QUORATE_TOKEN: '', QUORATE_CA: '' }, [], undefined],
   ]
   for (const [environment, args, token] of calls) {
-    equal(await within(environment, 'kv', 'ls', ...args), { code: 0, out: [], problems: [] })
+    equal(await runWithEnv(environment, 'kv', 'ls', ...args), { code: 0, out: [], problems: [] })
     is(seen.pop()?.authorization, token && `Bearer ${token}`)
   }
   is(seen.length, 0)
@@ -63,14 +63,14 @@ test('the error about an invalid connection option names the option, variable or
     [{}, ['--token-file', file('empty', '')], /^The access token in \S+empty must be a single word/],
     [{}, ['--ca', '/nowhere'], /^Cannot read \/nowhere: /],
   ] as const) {
-    const { code, problems } = await within(environment, 'kv', 'ls', ...args)
+    const { code, problems } = await runWithEnv(environment, 'kv', 'ls', ...args)
     equal([code, problems.at(-1)], [2, 'See quorate kv ls --help.'])
     match(problems.join('\n'), message)
   }
 })
 
 test('serve also reads its options from environment variables', async () => {
-  const { code, problems } = await within({ QUORATE_PORT: 'x' }, 'serve', '--dev')
+  const { code, problems } = await runWithEnv({ QUORATE_PORT: 'x' }, 'serve', '--dev')
   is(code, 2)
   match(problems[0] ?? '', /'x' from env 'QUORATE_PORT' is invalid/)
 })
@@ -85,7 +85,7 @@ test('a user who can open the socket of the node on this host needs no token', a
   const nodes = await openNodes()
   const path = join(folder, 'operator')
   await using _ = await openOperatorSocket(nodes.node(1).app, path)
-  const { code } = await within({ QUORATE_OPERATOR: path }, 'job', 'add', 'x', '--', 'true')
+  const { code } = await runWithEnv({ QUORATE_OPERATOR: path }, 'job', 'add', 'x', '--', 'true')
   is(code, 0)
   await nodes.close()
 })
@@ -144,9 +144,9 @@ test('completion offers commands, options, choices and names, and leaves file na
   const nodes = await openNodes()
   const environment = { QUORATE_URL: urlsOf(nodes)[0] ?? '' }
   for (const key of ['app/size', 'app/$(reboot)', 'db:main', 'other'])
-    is((await within(environment, 'kv', 'put', key, '1')).code, 0)
+    is((await runWithEnv(environment, 'kv', 'put', key, '1')).code, 0)
   const add = ['job', 'add', 'backup', '--', 'true']
-  is((await within({ ...environment, QUORATE_TOKEN: token }, ...add)).code, 0)
+  is((await runWithEnv({ ...environment, QUORATE_TOKEN: token }, ...add)).code, 0)
   for (const [words, candidates] of [
     [['l'], ['lock', 'log']],
     [['lock', 're'], ['release']],
@@ -170,7 +170,7 @@ test('completion offers commands, options, choices and names, and leaves file na
     [['inspect', ''], []],
     [['lock', 'run', 'x', '--', 'l'], []],
   ] as const)
-    equal((await within(environment, 'complete', '--', ...words)).out, candidates, words.join(' '))
+    equal((await runWithEnv(environment, 'complete', '--', ...words)).out, candidates, words.join(' '))
   await nodes.close()
 })
 

@@ -5,7 +5,7 @@ import { type AnyCommand, createProgram, runProgram } from '@quorate/command-lin
 import { completionCommands } from './completion.ts'
 import { examples } from './examples.ts'
 import { forceCommand } from './force.ts'
-import type { Surroundings } from './io.ts'
+import type { Io } from './io.ts'
 import { kvCommands } from './kv/commands.ts'
 import { lockCommands } from './lock/commands.ts'
 import { statusCommands } from './status.ts'
@@ -22,7 +22,7 @@ Exit codes:
   128 + N  signal N ended the program`
 
 /** Runs the program. Returns its exit code. */
-export async function run(args: readonly string[], io: Surroundings): Promise<number> {
+export async function run(args: readonly string[], io: Io): Promise<number> {
   const program = createProgram('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.')
     .version(version, '--version', 'print the version')
     .addHelpText('after', notes)

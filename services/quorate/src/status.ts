@@ -3,10 +3,10 @@
 import { type Command, ProgramError } from '@quorate/command-line'
 import { type NodeReport, Nodes, resultOf, type Status } from '@quorate/server/client'
 import { addConnectionOptions, type ClientOptions, withClient } from './connection.ts'
-import type { Surroundings } from './io.ts'
+import type { Io } from './io.ts'
 import { plain, table } from './text.ts'
 
-export function statusCommands(program: Command, io: Surroundings): void {
+export function statusCommands(program: Command, io: Io): void {
   const command = (name: string, description: string, textOf: (status: Status) => string): void =>
     addConnectionOptions(
       program

@@ -1,13 +1,13 @@
 import { createRequire } from 'node:module'
 import { createProgram, Option, runProgram, UsageError } from '@quorate/command-line'
 import { CorosyncError } from '@quorate/corosync-ffi'
-import type { CmapMap } from '../cmap/calls.ts'
 import { Cmap } from '../cmap/cmap.ts'
+import type { CmapMap } from '../cmap/handle.ts'
 import type { CmapInput, CmapType, CmapValue } from '../cmap/values.ts'
 import type { CmapChanges, CmapEntry, ConfigMap } from '../config-map.ts'
 import { FileMap } from '../file-map.ts'
 
-export interface Surroundings {
+export interface Io {
   out(line: string): void
   problem(line: string): void
   /** Returns a signal that is aborted by Ctrl-C, or when nobody reads the output any more. */
@@ -22,7 +22,7 @@ name of corosync-cmapctl: i8, u8, … flt, dbl, str, bin. Write -- before a VALU
 Exit code: 0 for success, 1 for a failure, 2 for wrong arguments.`
 
 /** Runs `quorate-cmap`. Returns its exit code. */
-export function run(args: readonly string[], io: Surroundings): Promise<number> {
+export function run(args: readonly string[], io: Io): Promise<number> {
   const program = createProgram(
     'quorate-cmap',
     "Reads and changes the configuration map of this node's Corosync, or reads a file.",
@@ -98,7 +98,7 @@ export function run(args: readonly string[], io: Surroundings): Promise<number> 
 /** Opens the map of a file or of the daemon, and closes it after `use`. */
 async function withMap(
   { file, map: name = 'icmap' }: { readonly file?: string; readonly map?: CmapMap },
-  io: Surroundings,
+  io: Io,
   use: (map: ConfigMap) => Promise<void>,
 ): Promise<void> {
   const failed = ({ message }: Error): void => io.problem(`${message} The last valid content stays in use.`)
@@ -106,7 +106,7 @@ async function withMap(
   await use(map)
 }
 
-function openCmap(map: CmapMap, io: Surroundings): Promise<Cmap> {
+function openCmap(map: CmapMap, io: Io): Promise<Cmap> {
   const patience = setTimeout(
     () => io.problem('Corosync runs but does not answer. It may hang. Still waiting; press Ctrl-C to stop.'),
     2000,

@@ -1,7 +1,7 @@
 import { callHandler, Reconnector } from '@quorate/corosync-ffi'
 import { iterateChanges } from '../changes.ts'
 import type { ChangesOptions, CmapChanges, CmapEntry, CmapKeys, ConfigMap, Tracking } from '../config-map.ts'
-import type { CmapMap } from './calls.ts'
+import type { CmapMap } from './handle.ts'
 import { CmapSession, endedError } from './session.ts'
 import { Tracked } from './tracked.ts'
 import { bareValue, type CmapInput, type CmapType, type CmapValue, type CmapValues } from './values.ts'

@@ -10,7 +10,7 @@ import {
   openHandle,
   trackBits,
   ValueMemory,
-} from './calls.ts'
+} from './handle.ts'
 import {
   bareValue,
   type CmapInput,

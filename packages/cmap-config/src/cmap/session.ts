@@ -9,7 +9,7 @@ import {
   notifyCallback,
   openHandle,
   trackBits,
-} from './calls.ts'
+} from './handle.ts'
 import { Reloads } from './tracked.ts'
 import {
   type CmapInput,

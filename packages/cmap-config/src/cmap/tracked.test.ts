@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { covers } from '../changes.ts'
 import type { CmapChanges, CmapEntry, CmapKeys } from '../config-map.ts'
-import type { CmapChange, CmapChangeHandler } from './calls.ts'
+import type { CmapChange, CmapChangeHandler } from './handle.ts'
 import { Reloads, Tracked } from './tracked.ts'
 import { type CmapValue, makeValue } from './values.ts'
 

@@ -1,7 +1,7 @@
 import { callHandler } from '@quorate/corosync-ffi'
 import { covers, KnownEntries } from '../changes.ts'
 import type { CmapChanges, CmapEntry, CmapKeys } from '../config-map.ts'
-import type { CmapChange, CmapChangeHandler } from './calls.ts'
+import type { CmapChange, CmapChangeHandler } from './handle.ts'
 import type { CmapSession } from './session.ts'
 
 /**

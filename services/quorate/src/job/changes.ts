@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { ProgramError } from '@quorate/command-line'
 import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quorate/jobs'
 import { structuredPatch } from 'diff'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { plain } from '../text.ts'
 import { type Jobs, yamlOf } from './yaml.ts'
 
@@ -64,7 +64,7 @@ export function differenceOf({ job, before, spec }: Change): string {
 export async function makeChanges(
   client: JobClient,
   changes: readonly Change[],
-  { progress, problem }: Surroundings,
+  { progress, problem }: Io,
 ): Promise<void> {
   let count = 0
   const makeAll = async (left: Change[], concurrency: number): Promise<void> => {

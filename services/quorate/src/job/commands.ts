@@ -10,7 +10,7 @@ import {
 } from '@quorate/command-line'
 import { JobClient, jobSpec, type RunInfo, type RunStatus } from '@quorate/jobs'
 import { addConnectionOptions, collect, withClient } from '../connection.ts'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { plain } from '../text.ts'
 import { exportAndApply, importCommand } from './files.ts'
 import { follow } from './follow.ts'
@@ -73,7 +73,7 @@ function addVariable(text: string, others: Readonly<Record<string, string>> = {}
   return { ...others, [name]: value }
 }
 
-export function jobCommands(program: Command, io: Surroundings): void {
+export function jobCommands(program: Command, io: Io): void {
   const group = program.command('job').description('schedule commands, and see how they ran')
   const command = (name: string, description: string) =>
     group.command(name).description(description).option('--json', 'print one JSON object per line')

@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import { Argument, type Command, ProgramError, UsageError } from '@quorate/command-line'
 import { JobClient, jobSpec } from '@quorate/jobs'
 import { collect, withClient } from '../connection.ts'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { changesTo, differenceOf, makeChanges } from './changes.ts'
 import { isSystemCrontab, ownerOfCrontab, seemsToNameUsers, translateCrontab } from './crontab.ts'
 import { warnAbout } from './output.ts'
@@ -26,7 +26,7 @@ const importNotes = `# Each run takes place on only one node. If every host need
 #   nodes: every
 `
 
-async function textOf(file: string, io: Surroundings): Promise<string> {
+async function textOf(file: string, io: Io): Promise<string> {
   if (file === '-') return `${Buffer.from(await io.input())}`
   try {
     return await readFile(file, 'utf8')
@@ -36,7 +36,7 @@ async function textOf(file: string, io: Surroundings): Promise<string> {
   }
 }
 
-export function exportAndApply(group: Command, io: Surroundings): void {
+export function exportAndApply(group: Command, io: Io): void {
   group
     .command('export')
     .description('print jobs as a file for "quorate job apply"')
@@ -81,7 +81,7 @@ export function exportAndApply(group: Command, io: Surroundings): void {
     })
 }
 
-export function importCommand(group: Command, io: Surroundings): void {
+export function importCommand(group: Command, io: Io): void {
   group
     .command('import')
     .description('print the jobs of a crontab as a file for "quorate job apply"')

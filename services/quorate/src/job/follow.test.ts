@@ -1,7 +1,7 @@
 import type { JobClient, RunEvent, RunInfo } from '@quorate/jobs'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { follow } from './follow.ts'
 
 test('if output is missing in the middle of a line, the text after it begins a new line', async () => {
@@ -19,7 +19,7 @@ test('if output is missing in the middle of a line, the text after it begins a n
   const io = {
     out: async (line: string) => void printed.push(line),
     problem: (line: string) => void printed.push(`! ${line}`),
-  } as Surroundings
+  } as Io
   is(await follow(client, 1, io), 0)
   equal(printed, ['one', 'tw', '! 5 characters of the output are no longer kept', 'ee\nfour'])
 })

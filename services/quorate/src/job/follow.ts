@@ -1,7 +1,7 @@
 // Follows a run until it has ended.
 
 import type { JobClient, RunInfo } from '@quorate/jobs'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { plain } from '../text.ts'
 import { messageOf, warnAbout } from './output.ts'
 
@@ -9,7 +9,7 @@ import { messageOf, warnAbout } from './output.ts'
 const patienceMs = 2_000
 
 /** Prints the output of a run until it ends, and the reason if it has failed. Returns its exit code. */
-export async function follow(client: JobClient, id: number, io: Surroundings): Promise<number> {
+export async function follow(client: JobClient, id: number, io: Io): Promise<number> {
   const printStatus = (run: RunInfo): void => io.problem(plain(`Run ${id}: ${run.status}. ${messageOf(run)}`))
   const explain = async (): Promise<void> => {
     const run = await client.getRun(id)

@@ -1,7 +1,7 @@
 // Jobs and their runs as text.
 
 import type { JobClient, JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/jobs'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { brief, plain, table } from '../text.ts'
 import { yamlOf } from './yaml.ts'
 
@@ -18,11 +18,7 @@ export function jobsText(jobs: readonly JobInfo[]): string {
 }
 
 /** Warns about each job that will not run as its author may expect. */
-export async function warnAbout(
-  jobs: readonly JobInfo[],
-  client: JobClient,
-  io: Surroundings,
-): Promise<void> {
+export async function warnAbout(jobs: readonly JobInfo[], client: JobClient, io: Io): Promise<void> {
   const warn = (line: string): void => io.problem(plain(line))
   const names = new Set(['*', ...jobs.map(({ name }) => name)])
   for (const { name, spec, nodes, nextMs } of jobs) {

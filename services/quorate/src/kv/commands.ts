@@ -3,10 +3,10 @@
 import { type Command, Option, ProgramError, seconds, UsageError, wholeNumber } from '@quorate/command-line'
 import { type Change, type KeyValue, StoreClient } from '@quorate/store'
 import { addConnectionOptions, withClient } from '../connection.ts'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { brief, plain } from '../text.ts'
 
-export function kvCommands(program: Command, io: Surroundings): void {
+export function kvCommands(program: Command, io: Io): void {
   const group = program.command('kv').description('read, change and watch keys')
   const command = (name: string, description: string) =>
     group.command(name).description(description).option('--json', 'print one JSON object per line')

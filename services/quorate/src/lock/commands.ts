@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { type Command, seconds, UsageError, wholeNumber } from '@quorate/command-line'
 import { LockClient, permits, shared, type Want } from '@quorate/locks'
 import { addConnectionOptions, clientOptions, withClient } from '../connection.ts'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { detailsOf, leaderText, lineOf } from './output.ts'
 import { runCommand } from './run.ts'
 import { type AcquireOptions, waitForLock } from './wait-for-lock.ts'
@@ -32,7 +32,7 @@ Exit codes: the code of COMMAND (128 + N if signal N killed it), or
 
 const ttlDefaultMs = 15_000
 
-export function lockCommands(program: Command, io: Surroundings): void {
+export function lockCommands(program: Command, io: Io): void {
   const group = program.command('lock').description('use locks, and see who holds them')
   const command = (name: string, description: string) =>
     group.command(name).description(description).option('--json', 'print one JSON object per line')
@@ -140,12 +140,7 @@ export function lockCommands(program: Command, io: Surroundings): void {
 }
 
 /** Stands for election, and leads until the lock is lost. Ctrl-C ends the client, and with it the leadership. */
-async function campaign(
-  client: LockClient,
-  candidacy: AcquireOptions,
-  json: boolean,
-  io: Surroundings,
-): Promise<void> {
+async function campaign(client: LockClient, candidacy: AcquireOptions, json: boolean, io: Io): Promise<void> {
   const { name, value } = candidacy
   const { token, signal } = await waitForLock(client, candidacy, io)
   await io.out(json ? JSON.stringify({ election: name, token, value }) : `elected (token ${token})`)

@@ -6,7 +6,7 @@ import { ProgramError } from '@quorate/command-line'
 import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/leased-process'
 import { type Lock, LockClient, ServiceError } from '@quorate/locks'
 import { type ClientOptions, closing, explain, unlessAborted } from '../connection.ts'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { forwardSignals } from './forward-signals.ts'
 import { type AcquireOptions, waitForLock } from './wait-for-lock.ts'
 
@@ -28,7 +28,7 @@ export async function runCommand(
   command: readonly string[],
   options: AcquireOptions,
   connection: ClientOptions,
-  { problem, signal, isStdinTerminal, ...others }: Surroundings,
+  { problem, signal, isStdinTerminal, ...others }: Io,
 ): Promise<void> {
   // The command writes to the same terminal or log, so our messages begin with the name of this program.
   const io = { ...others, signal, isStdinTerminal, problem: (line: string) => problem(`quorate: ${line}`) }
@@ -58,7 +58,7 @@ async function runUnder(
   lock: Lock,
   [file = '', ...args]: readonly string[],
   { name, graceMs }: AcquireOptions,
-  io: Surroundings,
+  io: Io,
 ): Promise<number> {
   const { signal } = lock
   const printLoss = (): void =>
@@ -97,7 +97,7 @@ async function runUnder(
 }
 
 /** Returns the exit code of a command. Does not wait for a command that has lost its lock and cannot be killed. */
-async function exitCodeOf(child: ChildProcess, { signal }: Lock, io: Surroundings): Promise<number> {
+async function exitCodeOf(child: ChildProcess, { signal }: Lock, io: Io): Promise<number> {
   try {
     return await new Promise((resolve, reject) => {
       child.on('exit', (code, by) => resolve(code ?? 128 + constants.signals[by as NodeJS.Signals]))

@@ -2,7 +2,7 @@
 
 import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/locks'
 import { pause } from '@quorate/server/client'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { holdersText } from './output.ts'
 
 /** Pause before a request is repeated. */
@@ -27,7 +27,7 @@ export interface AcquireOptions {
 export async function waitForLock(
   client: LockClient,
   { name, value, want, ttlMs, graceMs, waitMs = Number.POSITIVE_INFINITY }: AcquireOptions,
-  io: Surroundings,
+  io: Io,
 ): Promise<Lock> {
   const { signal, problem } = io
   const open = (): Promise<Session> => client.openSession({ ttlMs, graceMs, signal })
@@ -68,11 +68,7 @@ async function timeoutMessage(client: LockClient, name: string, waitMs: number):
  * Repeats a request while no node answers or a limit of the service is reached, at most until `endMs`. After an outage,
  * sessions that clients have given up still count towards the limits until they expire.
  */
-async function outlast<T>(
-  ask: () => Promise<T>,
-  endMs: number,
-  { signal, problem }: Surroundings,
-): Promise<T> {
+async function outlast<T>(ask: () => Promise<T>, endMs: number, { signal, problem }: Io): Promise<T> {
   // An outage needs no message here. If the outage lasts, the session expires, and `waitForLock` reports that.
   let reported = 'unavailable'
   for (;;)

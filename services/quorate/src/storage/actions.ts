@@ -4,7 +4,7 @@
 import { resolve } from 'node:path'
 import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
 import { type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 import { logLines } from './log-lines.ts'
 import { backupText, inspection, inspectionText, replayText, restoreText } from './output.ts'
 import { replayed } from './replay.ts'
@@ -26,13 +26,13 @@ interface ReplayOptions extends ReadOptions {
   readonly to?: number | undefined
 }
 
-export const inspect = (dir: string, { json, archive }: ReadOptions, io: Surroundings): Promise<void> =>
+export const inspect = (dir: string, { json, archive }: ReadOptions, io: Io): Promise<void> =>
   withSource(dir, archive, io, async (source) => {
     const found = await inspection(source, io.signal)
     await io.out(json ? JSON.stringify(found) : inspectionText(found))
   })
 
-export const printLog = (dir: string, options: RangeOptions, io: Surroundings): Promise<void> =>
+export const printLog = (dir: string, options: RangeOptions, io: Io): Promise<void> =>
   withSource(dir, options.archive, io, async ({ stored }) => {
     for (const line of logLines(stored, options)) {
       io.signal.throwIfAborted()
@@ -40,14 +40,14 @@ export const printLog = (dir: string, options: RangeOptions, io: Surroundings): 
     }
   })
 
-export const replay = (dir: string, options: ReplayOptions, io: Surroundings): Promise<void> =>
+export const replay = (dir: string, options: ReplayOptions, io: Io): Promise<void> =>
   withSource(dir, options.archive, io, async ({ stored }) => {
     const { json = false, machine, export: name, to = stored.record.commit } = options
     const found = await replayed(upTo(stored, to), machine, name, io.signal)
     await io.out(replayText(found, stored.record, json))
   })
 
-export const backup = (dir: string, file: string, options: RangeOptions, io: Surroundings): Promise<void> =>
+export const backup = (dir: string, file: string, options: RangeOptions, io: Io): Promise<void> =>
   withSource(dir, options.archive, io, async ({ stored }) => {
     const cut = options.to === undefined ? stored : upTo(stored, options.to)
     if (endOf(cut).index === 0) throw new Error('There is nothing to back up: the log is empty, or --to is 0')
@@ -59,7 +59,7 @@ export async function restoreBackup(
   file: string,
   dir: string,
   { json, ...options }: NewGroupOptions & Pick<ReadOptions, 'json'>,
-  io: Surroundings,
+  io: Io,
 ): Promise<void> {
   const opened = await withProgress(io, 'read', (work) => openBackup(resolve(file), work))
   try {
@@ -78,7 +78,7 @@ export async function restoreBackup(
 async function withSource(
   path: string,
   archive: number | undefined,
-  io: Surroundings,
+  io: Io,
   use: (source: Source) => Promise<void>,
 ): Promise<void> {
   const source = await withProgress(io, 'read', (work) => openSource(path, archive, work))
@@ -98,7 +98,7 @@ const intervalMs = 200
  * @param done word after the number of bytes: `read` or `written`
  */
 async function withProgress<T>(
-  { progress, signal }: Surroundings,
+  { progress, signal }: Io,
   done: string,
   work: (work: LongWork) => Promise<T>,
 ): Promise<T> {

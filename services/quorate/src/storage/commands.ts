@@ -1,11 +1,11 @@
 // The commands for the storage of a stopped replica: inspect, log, replay, backup and restore.
 
 import { type Command, nodeids, Option, UsageError, wholeNumber } from '@quorate/command-line'
-import type { Surroundings } from '../io.ts'
+import type { Io } from '../io.ts'
 
 const loadTools = () => import('./actions.ts')
 
-export function storageCommands(program: Command, io: Surroundings): void {
+export function storageCommands(program: Command, io: Io): void {
   const reading = (name: string, description: string) =>
     program
       .command(name)

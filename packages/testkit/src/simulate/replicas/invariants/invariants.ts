@@ -10,7 +10,7 @@ import { Memory } from './memory.ts'
 import { AckBounds, Ballots } from './promises.ts'
 
 /** Obstacles that must never occur, except `version` in runs with upgrades, and `groups` in runs with strangers. */
-const unusual = ['broken-order', 'groups', 'two-votes', 'version'] as const
+const forbiddenObstacles = ['broken-order', 'groups', 'two-votes', 'version'] as const
 
 export class Invariants {
   readonly generations: Generations
@@ -22,7 +22,7 @@ export class Invariants {
   constructor({ setting, census }: Group) {
     const { upgrade, strangers } = setting
     const possible = [...(upgrade ? ['version'] : []), ...(strangers > 0 ? ['groups'] : [])]
-    this.#impossible = new Set(unusual.filter((reason) => !possible.includes(reason)))
+    this.#impossible = new Set(forbiddenObstacles.filter((reason) => !possible.includes(reason)))
     this.#memory = new Memory(setting)
     this.generations = new Generations(census)
   }
