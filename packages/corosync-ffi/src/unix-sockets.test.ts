@@ -19,7 +19,10 @@ test('a name that is too long is refused', () => {
 
 test('if nobody listens, sendUnixDatagram throws an error that names the socket and the error code', () => {
   const path = `${tmpdir()}/quorate-nobody-listens-here`
-  throws(() => sendUnixDatagram(path, Buffer.from('x')), `sendto failed for the socket ${path}: ENOENT`)
+  throws(
+    () => sendUnixDatagram(path, Buffer.from('x')),
+    ({ message }: Error) => message.includes(`sendto failed for the socket ${path}: ENOENT`),
+  )
   throws(() => sendUnixDatagram('@quorate-nobody', Buffer.from('x')), /ECONNREFUSED/)
 })
 

@@ -123,13 +123,18 @@ test('a guard ends a child even if the parent was paused before it could send th
 })
 
 test('if a guard reads several signals together, it sends all of them', async () => {
-  const mark = randomUUID()
-  const child = spawn('sleep', ['1000'], { env: { ...process.env, QUORATE_LEASE: mark } })
-  const ended = once(child, 'exit')
   const { SIGTERM, SIGCONT } = constants.signals
-  const guard = await startGuard(`${SIGTERM} ${process.pid} ${mark}`, `${SIGCONT} ${process.pid} ${mark}`)
-  guard.stdin.end()
-  equal(await ended, [null, 'SIGTERM'])
+  for (const signals of [
+    [SIGTERM, SIGCONT],
+    [SIGCONT, SIGTERM],
+  ]) {
+    const mark = randomUUID()
+    const child = spawn('sleep', ['1000'], { env: { ...process.env, QUORATE_LEASE: mark } })
+    const ended = once(child, 'exit')
+    const guard = await startGuard(...signals.map((signal) => `${signal} ${process.pid} ${mark}`))
+    guard.stdin.end()
+    equal(await ended, [null, 'SIGTERM'])
+  }
 })
 
 /** A lease of an hour that a test can lose. */
@@ -264,7 +269,7 @@ test('nothing is started without a lease, or without a guard', async () => {
     /killAfterMs must be at least 0 \(got -1\)/,
   )
   lose()
-  throws(() => spawnLeased('true', [], { lease }), 'lost')
+  throws(() => spawnLeased('true', [], { lease }), /^lost$/)
   const parent = fork(program, { silent: true, env: { ...process.env, PATH: '/nowhere' } })
   let errors = ''
   parent.stderr?.on('data', (data) => {

@@ -5,7 +5,7 @@ import { equal, is } from 'uvu/assert'
 import type { Fault } from './faults.ts'
 import { Steered } from './steered.ts'
 
-/** A fake part. Each move lasts until the test calls `end`. The condition is a letter: `a` without faults. */
+/** A fake part. Each move lasts until the test calls `end`. Conditions are letters, and `a` means no fault. */
 class Part {
   readonly moves: string[] = []
   readonly errors: string[] = []
@@ -34,7 +34,7 @@ class Part {
   }
 }
 
-test('`want` does nothing if the part already has the condition, but `renew` applies it again', async () => {
+test('`want` does not move a part that already has the condition, but `renew` moves even a part without faults', async () => {
   const part = new Part()
   part.want('a')
   equal(part.moves, [])
@@ -71,12 +71,14 @@ test('a move that fails is reported, and repeated when its condition is wanted a
   equal(part.moves, ['b'])
   part.want('b')
   equal(part.moves, ['b', 'b'])
-  await part.end()
   let isSettled = false
-  await part.steered.settled().then(() => {
+  const settled = part.steered.settled().then(() => {
     isSettled = true
   })
-  is(isSettled, true)
+  await new Promise(setImmediate)
+  is(isSettled, false)
+  await part.end()
+  await settled
 })
 
 test.run()
