@@ -79,7 +79,11 @@ test('the remedy for a silent voter depends on whether Corosync runs on its node
   match(standingOf([{}, silent]).message, /^Node 2 has not reported for 12 s\. Corosync runs there/)
   match(standingOf([{}, {}, silent]).message, /^Node 3 has not reported for 12 s\. Start the node/)
   match(standingOf([{}, {}, { ...silent, heardMs: null }]).message, /^Node 3 has not reported yet/)
-  is(standingOf([{}, {}, { ...silent, role: 'learner' }]).ok, true)
+  equal(standingOf([{}, {}, { ...silent, role: 'learner' }]), {
+    ok: true,
+    code: 'ok',
+    message: 'All voters are ready',
+  })
 })
 
 test.run()

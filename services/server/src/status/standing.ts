@@ -23,7 +23,7 @@ export function standingOfNode(status: ReplicaStatus, appliedBefore: number): St
   if (ended === null && stored !== null && stored.last < appliedBefore)
     return problem(
       'slow-disk',
-      `The disk lags by more than ${lagText} and ${status.applied - stored.last} entries. Check the disk, and what else uses it`,
+      `The disk lags by ${status.applied - stored.last} entries, and by more than ${lagText}. Check the disk, and what else uses it`,
     )
   if (!primary || ended !== null) return problem(...whyNot(status))
   const [consumer] = slowConsumers
@@ -66,7 +66,7 @@ export function standingOfGroup(
       'lagging',
       `Node ${late.node} lags by more than ${lagText}. Check its processor and its network`,
     )
-  return fine('All nodes are ready')
+  return fine(heard.length < nodes.length ? 'All voters are ready' : 'All nodes are ready')
 }
 
 function describeSilence({ node, heardMs }: NodeReport, ring: readonly number[]): string {
