@@ -67,7 +67,7 @@ if (name in tools) {
 }
 const loader = await prepare()
 const closedPipe = ['--import', new URL('closed-pipe.mjs', import.meta.url).href]
-// When this process dies, the IPC channel closes, and a test run ends everything that it has started.
+// If this process dies, the IPC channel closes. The test runner then stops all processes that it has started.
 const stdio = loader.includes('tsx') ? 'inherit' : ['inherit', 'inherit', 'inherit', 'ipc']
 const command = [...closedPipe, ...loader, join(root, programs[name]), ...rest]
 const child = spawn(process.execPath, command, { ...options, stdio })

@@ -58,7 +58,7 @@ for (const [name, args, message] of [
   ['zero where a positive number is needed', ['ann', '--seconds', '0'], 'It must be a number above 0.'],
   ['arguments that the action refuses', ['nobody'], 'This name is reserved.'],
 ] as const)
-  test(`${name} leads to exit code 2, and the error names the command for help`, async () => {
+  test(`${name} leads to exit code 2, and the error points to --help`, async () => {
     const { code, out, err } = await run(...args)
     equal([code, out], [2, ''])
     match(err, message)

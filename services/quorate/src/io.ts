@@ -6,7 +6,7 @@ export interface Io {
   input(): Promise<Uint8Array>
   /** Asks the person at the terminal. Returns the first line of the answer, or '' at the end of the input. */
   ask(question: string): Promise<string>
-  /** Prints an error message. */
+  /** Prints a line to stderr: an error, a warning or a notice. */
   problem(line: string): void
   /**
    * Shows the progress of long work. Each text replaces the previous one, and an empty text ends the display.
@@ -16,8 +16,8 @@ export interface Io {
   /** True if stdin is a terminal. Ctrl-C then reaches all programs in the foreground, not only this one. */
   readonly isStdinTerminal: boolean
   /**
-   * Fires when a signal asks the program to end, or when its output cannot be written. The reason is the name of the
-   * signal, or `SIGPIPE`.
+   * Fires when a signal asks the program to end, or when its output cannot be written. `reason` is the name of the
+   * signal. If the output failed, it is `SIGPIPE`.
    */
   readonly signal: AbortSignal
 }

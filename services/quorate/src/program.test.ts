@@ -174,7 +174,7 @@ test('completion offers commands, options, choices and names, and leaves file na
   await nodes.close()
 })
 
-test('the bash script completes ann@h, and the word after --url=x, although bash splits words at @ and =', async () => {
+test('bash completion works with arguments that contain @ or =, although bash splits words there', async () => {
   const { out } = await finish('completion', 'bash')
   // This fake `quorate` prints one candidate: its last argument, followed by the number of its arguments.
   const quorate = `quorate() { echo "\${@: -1}$#"; }`
@@ -189,6 +189,6 @@ test('the bash script completes ann@h, and the word after --url=x, although bash
   }
 })
 
-test('the folder is removed', () => rmSync(folder, { recursive: true }))
+test.after(() => rmSync(folder, { recursive: true }))
 
 test.run()

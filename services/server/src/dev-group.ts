@@ -16,7 +16,7 @@ export interface DevOptions
 const nodeids: readonly number[] = [1, 2, 3]
 
 export class DevGroup<M extends Machine> {
-  /** Connects the nodes. Tests can let it fail. */
+  /** Connects the nodes. Tests can use it to inject faults, such as partitions. */
   readonly network = new MemoryNetwork({ nodes: nodeids })
   readonly #service: Service<M>
   readonly #options: DevOptions

@@ -19,7 +19,7 @@ export interface EventFeed {
    * can receive more.
    */
   next(): string
-  /** Called once the client has disconnected, or this node shuts down. */
+  /** Called when the stream ends: the client has disconnected or is no longer admitted, or this node shuts down. */
   close(): void
 }
 
@@ -104,8 +104,8 @@ export class EventStreams {
 const unreadMax = 16 * 1024
 
 /**
- * Shortest time between two writes to a client, in milliseconds. Events that arrive in between are sent together,
- * because a write takes as much processor time as a command.
+ * After a write to a client, new events wait for this many milliseconds. They are sent together, because a write takes
+ * as much processor time as a command. A backlog is sent without this pause.
  */
 const intervalMs = 50
 

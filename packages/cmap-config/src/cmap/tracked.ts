@@ -5,7 +5,7 @@ import type { CmapChange, CmapChangeHandler } from './handle.ts'
 import type { CmapSession } from './session.ts'
 
 /**
- * A tracking of a `Cmap`, which continues after a restart of the daemon. Each connection to a daemon is a session. In
+ * Tracks keys of a `Cmap`, and continues after the daemon restarts. Each connection to a daemon is a session. In
  * each session, the entries are read after the tracking has started, so that no change is missed.
  */
 export class Tracked {

@@ -47,7 +47,10 @@ export interface Context<Timers = AnyTimers, Effects = AnyEffects> {
    * within two seconds, so it can jump and go back. Use it for dates.
    */
   readonly timeOfDay: number
-  /** Due time of the running timer: cluster time for `afterMs`, otherwise a time of day. `null` outside of timers. */
+  /**
+   * Due time of the running timer: cluster time for `afterMs`, otherwise a time of day. `null` outside of timers. If
+   * one run replaces several missed times, this is one of them, and not always the latest.
+   */
   readonly dueAt: number | null
   /** The process that submitted the command. `null` in timers, `done`, `onMembership` and `migrate`. */
   readonly origin: Process | null

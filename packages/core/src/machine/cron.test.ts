@@ -303,7 +303,7 @@ test('a timer without a time is refused, and does not fire at once', () => {
   assert.equal(group.runs, [])
 })
 
-test('a cron expression with two hours has two times a day, even when daylight saving time begins or ends', () => {
+test('`30 2,14 * * *` is due twice a day, even when daylight saving time begins or ends', () => {
   const timesFrom = (day: string) =>
     nextCronTimes('30 2,14 * * *', { timeZone: 'Europe/Berlin', after: Date.parse(day), max: 3 }).map(
       (timeMs) => new Date(timeMs).toISOString().slice(5, 16),
@@ -326,7 +326,7 @@ test('nextCronTimes returns the times at which a timer fires', () => {
   assert.throws(() => nextCronTimes('61 * * * *'), /'61 \* \* \* \*' is not valid/)
 })
 
-test('an expression is refused quickly if daylight saving time skips all of its times', () => {
+test('an expression with a wildcard is refused quickly if daylight saving time skips all of its times', () => {
   // If each search took seconds, this test would exceed the time limit of its file.
   for (let minute = 2; minute < 59; minute++)
     assert.not(isCron(`*/${minute} 2 * 3 7L`, 'Europe/Berlin'), `${minute}`)

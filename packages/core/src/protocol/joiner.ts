@@ -178,7 +178,7 @@ function freshEntries(
   let { chain } = from
   for (const { payload } of entries.slice(0, known)) chain = chainAfter(chain, payload)
   if (chain !== at.chain) return null
-  // The queue has the entries after the base. After an overflow it is empty, so take all that are committed.
+  // Stop at the base, because later entries are in the queue. After an overflow it is empty, so stop at `commit`.
   const end = overflowed ? commit : install.base
   return entries.slice(known, Math.max(known, end - from.index))
 }
@@ -211,7 +211,10 @@ function cutDeadTail(state: State, index: Index): void {
   limitAckBounds(state)
 }
 
-/** Adopts the epoch if the base has come. Otherwise requests more once all requested chunks have come. */
+/**
+ * Requests more chunks when all requested ones have arrived, and adopts the epoch once the base is fetched. After an
+ * overflow, it fetches all committed entries instead, and then asks for a new round (R8.9).
+ */
 function continueJoining(state: State, joiner: JoinerState, donorCommit: Index, isFresh: boolean): void {
   const { install } = joiner
   if (isFresh) {

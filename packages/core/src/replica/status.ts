@@ -46,7 +46,7 @@ export interface ReplicaStatus {
     readonly commands: number
     /** How many of the commands wait because `limits.openCommandsMax` or `limits.openBytesMax` leaves no room. */
     readonly waiting: number
-    /** Total size of the commands that do not wait. */
+    /** Total size of the commands, except those counted in `waiting`. */
     readonly bytes: number
     readonly reads: number
   }
@@ -58,7 +58,7 @@ export interface ReplicaStatus {
   readonly stored: {
     /** Index of the newest snapshot; 0 if there is none. */
     readonly snapshot: Index
-    /** Entries up to this index are on disk. */
+    /** Entries up to this index are on disk. An estimate while a donor's snapshot or a shortened log is stored. */
     readonly last: Index
     /** Bytes of the applied entries after the snapshot. */
     readonly logBytes: number

@@ -27,7 +27,7 @@ test('equal seeds give equal episodes, and different seeds different ones', () =
   not.equal(draw(7, 3), draw(8, 3))
 })
 
-test('every kind of fault occurs, and faults hit every node', () => {
+test('every kind of fault except `kill-all` occurs, and faults hit every node', () => {
   for (const nodes of [3, 5]) {
     const faults = faultsOf(draw(1, nodes))
     equal(new Set(faults.map(({ kind }) => kind)).size, 10)
@@ -149,7 +149,7 @@ test('at most a minority of the replicas may be blank at one time', () => {
   }
 })
 
-test('until a killed replica has caught up, it may be killed again, but no other one may be killed', () => {
+test('with three voters, only the killed replica may be killed again until it has caught up', () => {
   const budget = new KillBudget(3)
   is(budget.spend(2), true)
   is(budget.spend(2), true)

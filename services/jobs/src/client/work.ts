@@ -75,8 +75,8 @@ class Performer {
   readonly ended: Promise<void>
   readonly #nodes: Nodes
   readonly #node: Node
-  readonly #controller = new AbortController()
-  readonly #end = new AbortController()
+  readonly #stopHandler = new AbortController()
+  readonly #finished = new AbortController()
   #leaseMs = 0
   /** Whether the lease has ended. The node then no longer waits for the outcome. */
   #isLost = false
@@ -93,11 +93,11 @@ class Performer {
     this.run = run
     this.#nodes = nodes
     this.#node = node
-    this.ended = new Promise((resolve) => this.#end.signal.addEventListener('abort', () => resolve()))
+    this.ended = new Promise((resolve) => this.#finished.signal.addEventListener('abort', () => resolve()))
   }
 
   abort(reason: Error): void {
-    this.#controller.abort(reason)
+    this.#stopHandler.abort(reason)
   }
 
   #lose(): void {
@@ -106,7 +106,7 @@ class Performer {
   }
 
   async perform(handler: Handler): Promise<void> {
-    const { signal } = this.#controller
+    const { signal } = this.#stopHandler
     const untilMs = performance.now() + firstLeaseMs
     // The node answers once the group knows that the run begins. If an outage delays this, repeat the request.
     do await this.#renew()
@@ -118,13 +118,13 @@ class Performer {
       if (!this.#isLost) await this.#report(outcome)
     }
     clearTimeout(this.#timer)
-    this.#end.abort()
+    this.#finished.abort()
   }
 
   async #call(handler: Handler): Promise<object> {
     const log = (line: string): void => this.#output.add(`${line}\n`)
     try {
-      await handler({ ...this.run, signal: this.#controller.signal, log })
+      await handler({ ...this.run, signal: this.#stopHandler.signal, log })
       return { ok: true }
     } catch (error) {
       return { ok: false, message: `${(error as Error)?.message ?? error}`.slice(0, 1_000) }
@@ -132,7 +132,7 @@ class Performer {
   }
 
   async #keepLease(): Promise<void> {
-    const { signal } = this.#end
+    const { signal } = this.#finished
     while (!signal.aborted) {
       await pause(Math.max(this.#leaseMs / 4, renewalMsMin), signal)
       if (!signal.aborted) await this.#renew()

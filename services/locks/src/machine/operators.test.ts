@@ -1,4 +1,4 @@
-// Commands of operators, and values of holders and locks.
+// Tests the commands of operators, and the values that a holder can attach to its request or to a lock.
 
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'

@@ -30,7 +30,7 @@ export async function follow(client: JobClient, id: number, io: Io): Promise<num
         continue
       }
       if (event.missed > 0) {
-        // The rest of this line is missing, too.
+        // The output after `line` was dropped, so print `line` as it is.
         if (line !== '') await io.out(line)
         line = ''
         io.problem(`${event.missed} characters of the output are no longer kept`)

@@ -51,7 +51,7 @@ export class Invariants {
       this.#ackBounds.counted(nodeid, state, from.nodeid)
   }
 
-  /** Checks a notice of a replica. The caller must pass the notice `adopted` before the adopted log changes. */
+  /** Checks a notice of a replica. Pass an `adopted` notice at once, because later steps change `state.log`. */
   noticed(nodeid: number, notice: Notice, state: State): void {
     if (notice.notice === 'obstacle' && this.#impossible.has(notice.obstacle.reason))
       throw new Violation('stopped', `node ${nodeid} reports the obstacle ${JSON.stringify(notice.obstacle)}`)
