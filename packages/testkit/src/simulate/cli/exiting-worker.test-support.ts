@@ -1,7 +1,7 @@
-// A simulation without steps. With seed 1, the worker process exits. With seed 2, it is killed.
+// A simulation without steps. With seed 0, the worker process is killed. With seed 1, it exits.
 
 export default ({ seed }: { readonly seed: number }) => {
   if (seed === 1) process.exit(3)
-  if (seed === 2) process.kill(process.pid, 'SIGKILL')
+  if (seed === 0) process.kill(process.pid, 'SIGKILL')
   return { steps: 0, events: {} }
 }

@@ -55,7 +55,7 @@ test('if a worker process exits, the program ends, and the other workers play no
 })
 
 test('if a worker process is killed, the message names the signal', () => {
-  const { status, stderr } = call(file('exiting-worker.test-support.ts'), '--seed', '2')
+  const { status, stderr } = call(file('exiting-worker.test-support.ts'), '--seed', '0')
   is(status, 1)
   match(stderr, 'A simulation worker was killed by SIGKILL.')
 })
