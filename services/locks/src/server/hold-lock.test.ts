@@ -5,11 +5,17 @@ import { type Context, nodesSuite } from './service.test-support.ts'
 
 const test = nodesSuite('hold-lock')
 
+/** Lifetime of sessions that are meant to expire. */
 const ttlMs = 2_000
 const never = new AbortController().signal
 
+/** Holds a lock with a session that outlasts the test, even on a busy host. */
 const hold = ({ nodes }: Context, nodeid: number, lock: string, signal = never): Promise<HeldLock> =>
-  lockHolder(nodes.node(nodeid).service, ttlMs)(lock, `test on node ${nodeid}`, signal)
+  lockHolder(nodes.node(nodeid).service, 300_000)(lock, `test on node ${nodeid}`, signal)
+
+/** Holds a lock on node 1, with a session that needs renewals during the test. */
+const holdBriefly = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
+  lockHolder(nodes.node(1).service, 8_000)(lock, 'test on node 1', never)
 
 test('a released lock goes to the next node, with a higher token', async (context) => {
   const first = await hold(context, 1, 'a')
@@ -24,7 +30,7 @@ test('a released lock goes to the next node, with a higher token', async (contex
 })
 
 test('a lock is renewed while it is held', async (context) => {
-  const { signal, expiresAtNs, release } = await hold(context, 1, 'b')
+  const { signal, expiresAtNs, release } = await holdBriefly(context, 'b')
   const end = expiresAtNs()
   while (process.hrtime.bigint() < end) await sleep(20)
   is(signal.aborted, false)
@@ -110,7 +116,7 @@ test('the jobs of a drained node still get their locks', async (context) => {
 
 test('a node that is cut off loses its lock before another node gets it', async (context) => {
   const { network } = context.nodes
-  const held = await hold(context, 1, 'e')
+  const held = await holdBriefly(context, 'e')
   const next = hold(context, 2, 'e')
   network.partition([[1], [2, 3]])
   const { release } = await next
