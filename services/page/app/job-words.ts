@@ -17,14 +17,14 @@ export const events = {
 /** Says when a job runs. Example: `Every day at 02:00, Europe/Berlin`. */
 export function whenOf({ cron, timeZone = 'UTC', every, at, after, on = 'success' }: JobSpec): string {
   if (cron !== undefined) return `${wordsOf(cron)}, ${timeZone}`
-  if (every !== undefined) return `Every ${durationOf(millisecondsOf(every))}`
+  if (every !== undefined) return `Every ${durationText(millisecondsOf(every))}`
   if (at !== undefined) return 'Once'
   if (after === undefined) return 'Only by hand'
   return `After ${after === '*' ? 'any job' : after} ${events[on]}`
 }
 
 /** Example: `10 minutes`. The number 1 is omitted, as in `Every hour`. */
-function durationOf(ms: number): string {
+function durationText(ms: number): string {
   const [unit, size] = units.find(([, each]) => ms % each === 0) ?? ['millisecond', 1]
   return ms === size ? unit : `${ms / size} ${unit}s`
 }
