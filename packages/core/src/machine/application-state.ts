@@ -18,6 +18,7 @@ import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
 import { failOnViolation, isGuarded } from './determinism/guard.ts'
 import { refuseWrites, registerMutables } from './determinism/mutable-values.ts'
+import type { Placement } from './effects.ts'
 import { fingerprintOf } from './fingerprint.ts'
 import { isDeterministic, type Phase, readable } from './machine-failure.ts'
 import { ownCommands } from './own-commands.ts'
@@ -42,7 +43,7 @@ export interface MachineFunctions {
   readonly timers: ReadonlyMap<string, ReducerFunction>
   /** The `done` of each effect, as a reducer whose input is `[input, outcome]`. */
   readonly effects: ReadonlyMap<string, ReducerFunction>
-  readonly labels: ReadonlyMap<string, (input: unknown) => unknown>
+  readonly placements: ReadonlyMap<string, (input: unknown) => Placement>
   /** Whether this is a combined machine, whose state has one property for each part. */
   readonly hasParts: boolean
   initial(version: number): unknown

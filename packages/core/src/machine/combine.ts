@@ -203,7 +203,7 @@ function functionsOf(machine: string, parts: readonly Part[]): MachineFunctions 
     reducers: new Map(parts.flatMap((part) => part.wrapped(part.functions.reducers))),
     timers: new Map(parts.flatMap((part) => part.wrapped(part.functions.timers))),
     effects: new Map(parts.flatMap((part) => part.wrapped(part.functions.effects))),
-    labels: new Map(parts.flatMap((part) => part.prefixed(part.functions.labels))),
+    placements: new Map(parts.flatMap((part) => part.prefixed(part.functions.placements))),
     initial: (release) =>
       Object.fromEntries(partsIn(parts, release).map((part) => [part.name, part.initial(release)])),
     onMembership: (release) => partsIn(parts, release).flatMap((part) => part.onMembership(release)),

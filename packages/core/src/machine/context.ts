@@ -10,7 +10,6 @@ import { encode } from './data/encode.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineLimits } from './define-machine.ts'
 import type { Effects } from './effects.ts'
-import { checkLabels } from './labels.ts'
 import { type MachineFailure, type Phase, phases } from './machine-failure.ts'
 import { RandomStream } from './random-stream.ts'
 import type { Timer, Timers } from './timers.ts'
@@ -187,7 +186,7 @@ export interface EntryContextOptions {
   readonly effects: Effects
   readonly limits: Pick<MachineLimits, 'timersMax' | 'effectsMax'>
   readonly seed: number
-  readonly functions: Pick<MachineFunctions, 'timers' | 'labels'>
+  readonly functions: Pick<MachineFunctions, 'timers' | 'placements'>
   /** Highest revision before the entry. */
   readonly revision: number
 }
@@ -388,21 +387,21 @@ export class EntryContext implements Context {
     if (typeof key !== 'string') badOption(`start(${inspect(key)}, …): the key must be a string`)
     const fullKey = this.#full(key)
     const name = this.#full(effect)
-    const labelsOf = functions.labels.get(name)
-    if (labelsOf === undefined) badOption(`start('${key}', '${effect}'): the machine has no such effect`)
+    const place = functions.placements.get(name)
+    if (place === undefined) badOption(`start('${key}', '${effect}'): the machine has no such effect`)
     if (effects.get(fullKey) === undefined && effects.size >= limits.effectsMax)
       throw new Rejection(
         'too-many-effects',
         `${limits.effectsMax} effects have started and not ended. The machine can allow more with limits.effectsMax, in a ` +
           'new version',
       )
-    const labels = checkLabels(labelsOf(input), `labels of the effect '${effect}'`)
+    const placement = place(input)
     // As in `schedule`, the copy keeps the effect from holding a larger buffer.
     const encoded = encode(input).slice()
     // Later, `replica.history` encodes this input inside an array, one level deeper. If the input is too deep for that,
     // the command must fail now.
     encode([input])
-    return effects.start({ key: fullKey, name, input: encoded, labels }, nowMs)
+    return effects.start({ key: fullKey, name, input: encoded, ...placement }, nowMs)
   }
 
   readonly stop = (key: string): void => {

@@ -2,7 +2,8 @@ import { inspect } from 'node:util'
 import { checkChoice, namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import type { InputOf } from './context.ts'
-import { type EffectOutcome, isReserved, waitMsMax } from './effects.ts'
+import { type EffectOutcome, isReserved, type Placement, waitMsMax } from './effects.ts'
+import { checkLabels } from './labels.ts'
 
 /**
  * One effect of a machine. Declare the types of the parameters `input` and `outcome` of `done`. The type of `outcome`
@@ -19,8 +20,8 @@ import { type EffectOutcome, isReserved, waitMsMax } from './effects.ts'
  * },
  * ```
  *
- * `done` and `labels` are part of the machine. You can change all other properties without a new version of the
- * machine.
+ * `done`, `labels` and `avoid` are part of the machine. You can change all other properties without a new version of
+ * the machine.
  */
 export interface EffectDefinition<State, Context> {
   /** An attempt is aborted after this time. Default: no limit. */
@@ -42,6 +43,12 @@ export interface EffectDefinition<State, Context> {
    * must return the same on every replica. Default: no labels.
    */
   labels?(input: never): readonly string[]
+  /**
+   * Returns the ids of nodes that get the effect only if no other node has room. The last of them is avoided the most.
+   * Retries need no such function: they avoid the nodes of earlier attempts. Like a reducer, this function must return
+   * the same on every replica. Default: no nodes.
+   */
+  avoid?(input: never): readonly number[]
   /** Called once for each effect, with its outcome. It works like a reducer. */
   done(state: State, input: never, outcome: EffectOutcome, context: Context): void
 }
@@ -81,6 +88,7 @@ const definitionNames = namesOf<AnyDefinition>({
   retry: true,
   whenLost: true,
   labels: true,
+  avoid: true,
   done: true,
 })
 const retryNames = namesOf<NonNullable<AnyDefinition['retry']>>({ attempts: true, backoffMs: true })
@@ -88,28 +96,44 @@ const retryNames = namesOf<NonNullable<AnyDefinition['retry']>>({ attempts: true
 /** Returns the functions of all effects. Each `done` becomes a reducer with the input `[input, outcome]`. */
 export function effectFunctions(definitions: object): {
   readonly effects: ReadonlyMap<string, unknown>
-  readonly labels: ReadonlyMap<string, unknown>
+  readonly placements: ReadonlyMap<string, unknown>
 } {
   if (typeof definitions !== 'object')
     badOption(`effects must be an object with a definition for each effect (got ${inspect(definitions)})`)
   const effects = new Map<string, unknown>()
-  const labels = new Map<string, unknown>()
+  const placements = new Map<string, unknown>()
   for (const [name, definition] of Object.entries<AnyDefinition>({ ...definitions })) {
     if (isReserved(name))
       badOption(`the effect '${name}' needs another name: names that begin with $ belong to Quorate`)
-    const { done, labels: labelsOf = () => [] } = definition ?? {}
+    const { done } = definition ?? {}
     if (typeof done !== 'function' || done.constructor.name !== 'Function')
       badOption(
         `effects.${name} needs done(state, input, outcome), a synchronous function (got ${inspect(done)})`,
       )
-    if (typeof labelsOf !== 'function')
-      badOption(`effects.${name}.labels must be a function such as () => ['ssd'] (got ${inspect(labelsOf)})`)
     effects.set(name, (state: unknown, [input, outcome]: readonly [never, EffectOutcome], context: unknown) =>
       definition.done(state, input, outcome, context),
     )
-    labels.set(name, labelsOf)
+    placements.set(name, placementFunction(name, definition))
   }
-  return { effects, labels }
+  return { effects, placements }
+}
+
+const avoidedMax = 200
+
+function placementFunction(
+  name: string,
+  { labels = () => [], avoid = () => [] }: AnyDefinition,
+): (input: never) => Placement {
+  if (typeof labels !== 'function')
+    badOption(`effects.${name}.labels must be a function such as () => ['ssd'] (got ${inspect(labels)})`)
+  if (typeof avoid !== 'function')
+    badOption(`effects.${name}.avoid must be a function such as () => [1] (got ${inspect(avoid)})`)
+  return (input) => {
+    const nodeids = avoid(input)
+    if (!Array.isArray(nodeids) || nodeids.length > avoidedMax || ![...nodeids].every(Number.isSafeInteger))
+      badOption(`effects.${name}.avoid must return at most ${avoidedMax} nodeids (got ${inspect(nodeids)})`)
+    return { labels: checkLabels(labels(input), `labels of the effect '${name}'`), avoid: [...nodeids] }
+  }
 }
 
 /** @throws {QuorateError} `BadOption`: a rule is not valid */

@@ -26,11 +26,16 @@ const machine = defineMachine({
       labels: (needs: readonly string[]) => needs,
       done(_state, _needs: readonly string[]) {},
     },
+    copy: {
+      avoid: (nodeids: readonly number[]) => nodeids,
+      done(_state, _nodeids: readonly number[]) {},
+    },
   },
   reducers: {
     run: (_state, job: string, { start }) => start(job, 'run', job),
     print: (_state, job: string, { start }) => start(job, 'print'),
     build: (_state, [job, ...needs]: readonly string[], { start }) => start(job as string, 'build', needs),
+    copy: (_state, avoid: readonly number[], { start }) => start('copy', 'copy', avoid),
     nest(_state, levels: number, { start }) {
       const nested = (left: number): unknown => (left === 0 ? 1 : [nested(left - 1)])
       return start('nested', 'run', nested(levels) as never)
@@ -79,6 +84,12 @@ class Group {
   /** Offers to perform `build` with these labels, or renews the lease. */
   offerBuilds(nodeid: number, concurrency: number, ...labels: string[]): void {
     this.#offer(nodeid, { build: { concurrency, attemptsIfLost: 3 } }, labels)
+  }
+
+  /** Offers to perform `run`, `print` and `copy`, one of each at a time. */
+  offerAll(...nodeids: number[]): void {
+    const one = { concurrency: 1, attemptsIfLost: 3 }
+    for (const nodeid of nodeids) this.#offer(nodeid, { run: one, print: one, copy: one })
   }
 
   #offer(nodeid: number, effects: Offer['effects'], labels: readonly string[] = []): void {
@@ -201,6 +212,47 @@ test('the next attempt goes to another performer if possible', () => {
     assert.is(group.effect('a').performer, nodeid)
     group.settle(group.effect('a'), { status: 'failed', error: 'no' }, 0)
   }
+})
+
+test('an effect tries every node before it returns to one, even if that one is less busy', () => {
+  const group = new Group()
+  group.offer(3, 2)
+  group.submit(1, 'run', 'long')
+  group.offer(1)
+  group.offer(2)
+  group.submit(1, 'run', 'a')
+  for (const nodeid of [1, 2, 3, 1, 2]) {
+    assert.is(group.effect('a').performer, nodeid)
+    group.settle(group.effect('a'), { status: 'failed', error: 'no' }, 0)
+  }
+})
+
+test('idle performers take turns, also if one of them has an endless effect of another name', () => {
+  const group = new Group()
+  group.offerAll(1, 2, 3)
+  group.submit(1, 'print', 'endless')
+  for (const nodeid of [2, 3, 1, 2, 3, 1]) {
+    group.submit(1, 'run', 'a')
+    assert.is(group.effect('a').performer, nodeid)
+    group.settle(group.effect('a'), done(1))
+    group.offerAll(nodeid)
+  }
+})
+
+test('an effect goes to a node that it avoids only if it avoids all, and then to the first of them', () => {
+  const group = new Group()
+  group.offerAll(1, 2, 3)
+  for (const [nodeid, ...avoid] of [
+    [3, 1, 2],
+    [3, 2, 1],
+    [2, 2, 3, 1],
+  ]) {
+    group.submit(1, 'copy', avoid)
+    assert.is(group.effect('copy').performer, nodeid)
+    group.settle(group.effect('copy'), done(1))
+  }
+  for (const avoid of [null, ['1'], [1.5], Array(201).fill(1)])
+    assert.match(String(group.submit(1, 'copy', avoid).failures[0]?.error), /effects.copy.avoid/)
 })
 
 test('an effect waits for a performer with all its labels, and delays no other effects', () => {

@@ -30,13 +30,19 @@ export type EffectOutcome<Result = unknown> =
   /** A reducer called `ctx.stop`. */
   | { readonly status: 'stopped' }
 
+/** Where an effect can and should be performed. */
+export interface Placement {
+  /** Sorted labels. The performer needs all of them. */
+  readonly labels: readonly string[]
+  /** Nodes that get the effect only if no other has room, in this order. Each attempt moves its node to the end. */
+  readonly avoid: readonly number[]
+}
+
 /** An effect that has started, and whose `done` function has not run yet. */
-export interface Effect {
+export interface Effect extends Placement {
   readonly key: string
   readonly name: string
   readonly input: Uint8Array
-  /** Sorted labels. The performer needs all of them. */
-  readonly labels: readonly string[]
   /** Number of effects that were started earlier. It orders effects with the same `waitsUntilMs`. */
   readonly sequence: number
   /** Number of the last attempt, which may still run; 0 before the first. */
@@ -45,8 +51,6 @@ export interface Effect {
   readonly waitsUntilMs: number | null
   /** The process that performs the effect; `null` if it is not assigned. */
   readonly performer: Incarnation | null
-  /** The process that performed the last attempt. The next attempt goes to another process if one has room. */
-  readonly lastPerformer: Incarnation | null
   /** Fencing token of the last attempt; 0 before the first. */
   readonly token: number
   /** If the performer is lost, another attempt follows only if `attempt` is below this number. */
@@ -89,6 +93,8 @@ export interface Performer extends Offer, Pick<Process, 'nodeid' | 'incarnation'
   readonly leaseEndMs: number
   /** Keys of the effects that are assigned to the process. */
   readonly keys: readonly string[]
+  /** Token of the last assignment to the process; 0 before the first. */
+  readonly lastToken: number
 }
 
 /** An effect that has ended. Its `done` function runs at the end of the entry. */
@@ -160,7 +166,7 @@ export class Effects {
 
   /** Starts an effect. Returns false if its key is in use. */
   start(
-    { key, name, input, labels }: Pick<Effect, 'key' | 'name' | 'input' | 'labels'>,
+    { key, name, input, labels, avoid }: Pick<Effect, 'key' | 'name' | 'input' | keyof Placement>,
     nowMs: number,
   ): boolean {
     if (this.#byKey.has(key)) return false
@@ -172,11 +178,11 @@ export class Effects {
       name,
       input,
       labels,
+      avoid,
       sequence: this.#started,
       attempt: 0,
       waitsUntilMs: nowMs,
       performer: null,
-      lastPerformer: null,
       token: 0,
       attemptsIfLost: 0,
       isStopped: false,
@@ -198,13 +204,16 @@ export class Effects {
   }
 
   offer({ nodeid, incarnation }: Process, { leaseMs, effects, labels }: Offer, nowMs: number): void {
-    const keys = this.#performers.get(incarnation)?.keys ?? []
+    const { keys = [], lastToken = 0 } = this.#performers.get(incarnation) ?? {}
     const isMember = true
     const leaseEndMs = nowMs + leaseMs
-    const performer = { nodeid, incarnation, leaseMs, effects, labels, isMember, leaseEndMs, keys }
+    const performer = { nodeid, incarnation, leaseMs, effects, labels, isMember, leaseEndMs, keys, lastToken }
     this.#setPerformer(incarnation, performer)
     for (const name of Object.keys(effects).filter(isReserved))
-      this.start({ key: reservedKey(name), name, input: encode(undefined).slice(), labels: [] }, nowMs)
+      this.start(
+        { key: reservedKey(name), name, input: encode(undefined).slice(), labels: [], avoid: [] },
+        nowMs,
+      )
   }
 
   /** Records how an attempt has ended. Ignores reports of earlier attempts and of other processes. */
@@ -262,7 +271,7 @@ export class Effects {
     if (this.#byKey.get(effect.key) === effect) this.#set(effect.key, undefined)
   }
 
-  /** Assigns waiting effects in order, each to the least busy performer. A retry changes the performer if possible. */
+  /** Assigns waiting effects in order, as long as performers have room. */
   assign(nowMs: number, nextToken: () => number): void {
     const assignable = this.#assignable()
     for (;;) {
@@ -278,18 +287,23 @@ export class Effects {
   }
 
   #assign(effect: Effect, performer: Performer, nowMs: number, token: number): void {
-    const { incarnation, effects, keys, leaseMs } = performer
+    const { nodeid, incarnation, effects, keys, leaseMs } = performer
     this.#set(effect.key, {
       ...effect,
       waitsUntilMs: null,
       performer: incarnation,
-      lastPerformer: incarnation,
+      avoid: [...effect.avoid.filter((other) => other !== nodeid), nodeid],
       attempt: effect.attempt + 1,
       attemptsIfLost: (effects[effect.name] as OfferedEffect).attemptsIfLost,
       token,
     })
     const leaseEndMs = keys.length === 0 ? nowMs + leaseMs : performer.leaseEndMs
-    this.#setPerformer(incarnation, { ...performer, leaseEndMs, keys: [...keys, effect.key] })
+    this.#setPerformer(incarnation, {
+      ...performer,
+      leaseEndMs,
+      keys: [...keys, effect.key],
+      lastToken: token,
+    })
   }
 
   /** Takes an effect from its performer, which may still be at work. */
@@ -333,17 +347,28 @@ export class Effects {
     return sortedEffects(firsts.filter((effect) => this.#choosePerformer(effect) !== undefined))
   }
 
+  /** Prefers nodes that the effect does not avoid, then the least busy performers. Equal ones take turns (R14.11). */
   #choosePerformer(effect: Effect): Performer | undefined {
     const free = [...this.#performers.values()].filter(
       (performer) => canPerform(performer, effect) && this.#hasRoom(performer, effect),
     )
-    free.sort(compareLoad)
-    return free.find(({ incarnation }) => incarnation !== effect.lastPerformer) ?? free[0]
+    return free.sort(
+      (a, b) =>
+        effect.avoid.indexOf(a.nodeid) - effect.avoid.indexOf(b.nodeid) ||
+        this.#load(a, effect) - this.#load(b, effect) ||
+        a.lastToken - b.lastToken ||
+        a.nodeid - b.nodeid ||
+        a.incarnation - b.incarnation,
+    )[0]
   }
 
-  #hasRoom({ incarnation, effects }: Performer, effect: Effect): boolean {
-    const performed = this.#performed.get(performedId(incarnation, effect)) ?? 0
-    return performed < (effects[effect.name] as OfferedEffect).concurrency
+  #hasRoom(performer: Performer, effect: Effect): boolean {
+    return this.#load(performer, effect) < (performer.effects[effect.name] as OfferedEffect).concurrency
+  }
+
+  /** Returns how many effects with the name of this one the process performs now. */
+  #load({ incarnation }: Performer, effect: Effect): number {
+    return this.#performed.get(performedId(incarnation, effect)) ?? 0
   }
 
   #set(key: string, effect: Effect | undefined): void {
@@ -427,7 +452,3 @@ const performedId = (performer: Incarnation, { name }: Effect): string => `${per
 /** Whether a process may perform the effect as soon as the process has room. */
 const canPerform = ({ isMember, effects, labels }: Performer, effect: Effect): boolean =>
   isMember && Object.hasOwn(effects, effect.name) && effect.labels.every((label) => labels.has(label))
-
-function compareLoad(a: Performer, b: Performer): number {
-  return a.keys.length - b.keys.length || a.nodeid - b.nodeid || a.incarnation - b.incarnation
-}

@@ -16,7 +16,7 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
       attempt: 1,
       waitsUntilMs: null,
       performer: null,
-      lastPerformer: null,
+      avoid: [],
       token: 5,
       attemptsIfLost: 0,
       isStopped: false,

@@ -57,8 +57,8 @@ function attempt(state: Draft, ctx: Context, run: Run): void {
 }
 
 function startEffect(state: Draft, ctx: Context, { spec }: Job, run: Run): void {
-  const { id, job, dueMs, cause, target, attempt } = run
-  const input: AttemptInput = { run: id, job, spec, dueMs, cause, target, attempt }
+  const { id, job, dueMs, cause, target, attempt, tried } = run
+  const input: AttemptInput = { run: id, job, spec, dueMs, cause, target, attempt, avoid: tried }
   ctx.start(effectOf(run), 'attempt', input)
   // If the previous attempt was lost before it began, its deadline still applies.
   const giveUpAt = run.giveUpAt ?? ctx.now + policyOf(spec).beginWithinMs
@@ -108,8 +108,9 @@ export function noteBegun(state: Draft, { run: id, attempt, token }: Begun, ctx:
     return false
   }
   const node = ctx.origin?.nodeid ?? null
+  const tried = node === null ? run.tried : [...run.tried.filter((other) => other !== node), node]
   const startedMs = ctx.timeOfDay
-  saveRun(state, { ...run, status: 'running', message: '', node, token, startedMs, giveUpAt: null })
+  saveRun(state, { ...run, status: 'running', message: '', node, tried, token, startedMs, giveUpAt: null })
   ctx.cancel(timerOf(run))
   return true
 }

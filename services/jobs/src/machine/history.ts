@@ -33,6 +33,7 @@ export function newRun(state: Draft, { name }: Job, occasion: Occasion): Run {
     status: 'waiting',
     message: '',
     node: occasion.target,
+    tried: [],
     attempt: 0,
     failures: 0,
     losses: 0,

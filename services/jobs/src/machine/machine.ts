@@ -57,6 +57,7 @@ export const jobs = defineMachine({
       retry: { attempts: 1 },
       whenLost: 'fail',
       labels: ({ spec, target }: AttemptInput) => labelsOf(spec, target),
+      avoid: ({ avoid }: AttemptInput) => avoid,
       done: (state: Draft, input: AttemptInput, outcome: EffectOutcome<AttemptResult>, ctx: Context) =>
         attemptEnded(state, input, outcome, ctx),
     },

@@ -97,6 +97,8 @@ export interface Run {
   readonly target: number | null
   /** Node of the present or last attempt. Before the first, the same as `target`. */
   readonly node: number | null
+  /** Nodes on which attempts have begun, the latest last. The next attempt avoids them. */
+  readonly tried: readonly number[]
   /** Number of the present or last attempt; 0 before the first. */
   readonly attempt: number
   /** Number of attempts that have failed. */
@@ -143,6 +145,8 @@ export interface AttemptInput extends Pick<Run, 'dueMs' | 'cause' | 'target' | '
   readonly run: number
   readonly job: string
   readonly spec: JobSpec
+  /** Nodes that get the attempt only if no other has a free place. */
+  readonly avoid: readonly number[]
 }
 
 /** Result of the effect `attempt`. */

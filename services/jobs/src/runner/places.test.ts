@@ -1,0 +1,96 @@
+// Which of three nodes performs an attempt, and which runs take the places of a node.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir, userInfo } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { MemoryNetwork, openReplica } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal } from 'uvu/assert'
+import type { JobSpec } from '../machine/job-spec.ts'
+import { type JobsReplica, jobs } from '../machine/machine.ts'
+import { isOpen, type Run, runKey } from '../machine/state.ts'
+import { runJobs } from './runner.ts'
+
+const nodes = [1, 2, 3]
+
+class Group {
+  readonly folder = mkdtempSync(join(tmpdir(), 'quorate-places-'))
+  readonly #replicas: JobsReplica[] = []
+
+  get #replica(): JobsReplica {
+    return this.#replicas[0] as JobsReplica
+  }
+
+  /** Opens the nodes. Each has one place. */
+  async open(): Promise<void> {
+    const network = new MemoryNetwork({ nodes })
+    for (const nodeid of nodes) {
+      const transport = network.node(nodeid)
+      const replica = await openReplica({ machine: jobs, group: 'jobs', transport, voters: nodes })
+      runJobs(replica, { users: [userInfo().username], concurrency: 1 })
+      this.#replicas.push(replica)
+    }
+    await until(() => this.#replica.state.nodes.size === nodes.length)
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#replicas.map((replica) => replica.close()))
+    rmSync(this.folder, { recursive: true })
+  }
+
+  /** Starts a new job. Returns the id of its run. */
+  async start(spec: JobSpec): Promise<number> {
+    const name = `job-${this.#replica.state.lastRun}`
+    await this.#replica.submit.put({ name, spec, condition: 'any', by: 'ann' })
+    return (await this.#replica.submit.run({ name, by: 'ann' })).runs[0] as number
+  }
+
+  get = (run: number): Run => this.#replica.state.runs.get(runKey(run)) as Run
+
+  async ended(run: number): Promise<Run> {
+    await until(() => !isOpen(this.get(run)))
+    return this.get(run)
+  }
+
+  /** Starts a run that keeps its place until the returned function is called. */
+  async occupy(): Promise<() => Promise<Run>> {
+    const file = join(this.folder, `${this.#replica.state.lastRun}`)
+    const run = await this.start({ command: `until test -e ${file}; do sleep 0.02; done` })
+    await until(() => this.get(run).status === 'running')
+    return () => {
+      writeFileSync(file, '')
+      return this.ended(run)
+    }
+  }
+}
+
+async function until(isTrue: () => boolean): Promise<void> {
+  while (!isTrue()) await sleep(5)
+}
+
+const test = suite<{ group: Group }>('places')
+test.before(async (context) => {
+  context.group = new Group()
+  await context.group.open()
+})
+test.after(({ group }) => group.close())
+
+test('idle nodes take turns', async ({ group }) => {
+  const used = []
+  for (const _ of nodes) used.push((await group.ended(await group.start({ command: 'true' }))).node)
+  equal(used.sort(), nodes)
+})
+
+test('a retry goes to another node, even if it is the turn of the node that has failed', async ({
+  group,
+}) => {
+  const run = await group.start({ command: 'false', retries: 1, retryAfter: '2s' })
+  await until(() => group.get(run).failures > 0)
+  const { node } = group.get(run)
+  for (const _ of nodes.slice(1)) await group.ended(await group.start({ command: 'true' }))
+  const retry = await group.ended(run)
+  equal([retry.attempt, retry.node === node], [2, false])
+})
+
+test.run()
