@@ -15,7 +15,7 @@ export type Services = CombinedMachine<{
   readonly jobs: typeof jobs
 }>
 
-async function routes(
+export async function routes(
   app: Routes,
   node: ServiceNode<Services>,
   options: JobOptions & { readonly dev?: true | undefined },

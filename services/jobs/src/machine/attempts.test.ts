@@ -130,6 +130,20 @@ test('if a job is changed, a run that waits for a node uses the new definition',
   equal([jobs.get(1).status, jobs.stage.effects], ['stopped', []])
 })
 
+test('a run waits for a busy lock until its first deadline, however often it tries', () => {
+  const jobs = started({ lock: 'a', missedFor: '1h' })
+  for (const outcome of [{ status: 'lost' }, { status: 'done', result: null }] as const) {
+    jobs.end(1, { ok: false, awaitsLockOn: 2 })
+    is(jobs.get(1).message, "Waits for the lock 'a'")
+    jobs.pass('25m')
+    jobs.stage.endEffect('1', outcome)
+  }
+  jobs.end(1, { ok: false, awaitsLockOn: 2 })
+  jobs.pass('10m')
+  const { status, attempt, failures, losses } = jobs.get(1)
+  equal([status, attempt, failures, losses], ['missed', 1, 0, 0])
+})
+
 test('if a job is changed while its run waits for a lock, the run starts over', () => {
   const jobs = started({ lock: 'a' })
   jobs.stage.beginEffect('1')

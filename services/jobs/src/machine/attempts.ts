@@ -4,10 +4,13 @@
 //        ^                  |                               |
 //        |                  '--> giveUp                     |
 //        '------------------ next attempt ------------------'
+//
+// If the job's lock is busy, the attempt leaves its node again. The run then waits in the effect `awaitLock`, which takes
+// no place. After that, the same attempt waits for a node again (../runner/locks.ts).
 
 import type { Context, EffectOutcome } from '@quorate/core'
 import { end } from './history.ts'
-import { labelsOf } from './nodes.ts'
+import { labelsOf, nodesFor } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { obstacleTo, policyOf, retryAfterMs } from './policy.ts'
 import {
@@ -18,8 +21,10 @@ import {
   isOpen,
   type Job,
   jobOf,
+  type LockTurn,
   openRuns,
   type Run,
+  type RunStatus,
   runKey,
   saveRun,
 } from './state.ts'
@@ -52,22 +57,35 @@ function attempt(state: Draft, ctx: Context, run: Run): void {
   const job = jobOf(state, run) as Job
   // The job may have been paused since the run was due.
   const obstacle = run.startedMs === null ? obstacleTo(job, run.cause, ctx.timeOfDay) : null
-  if (obstacle === null) startEffect(state, ctx, job, { ...run, attempt: run.attempt + 1 })
+  if (obstacle === null) startEffect(state, ctx, { ...run, attempt: run.attempt + 1 }, 'attempt')
   else end(state, ctx, run, { status: 'skipped', message: obstacle })
 }
 
-function startEffect(state: Draft, ctx: Context, { spec }: Job, run: Run): void {
+/** @param preferred the node that gets the effect if it has room. It comes from a result, so it may be forged */
+function startEffect(
+  state: Draft,
+  ctx: Context,
+  run: Run,
+  effect: 'attempt' | 'awaitLock',
+  preferred?: unknown,
+): void {
   const { id, job, dueMs, cause, target, attempt, tried } = run
-  const input: AttemptInput = { run: id, job, spec, dueMs, cause, target, attempt, avoid: tried }
-  ctx.start(effectOf(run), 'attempt', input)
-  // If the previous attempt was lost before it began, its deadline still applies.
+  const { spec } = jobOf(state, run) as Job
+  const avoid =
+    typeof preferred === 'number' ? nodesFor(state, spec).filter((node) => node !== preferred) : tried
+  const input: AttemptInput = { run: id, job, spec, dueMs, cause, target, attempt, avoid }
+  ctx.start(effectOf(run), effect, input)
+  // If the run has waited for its lock, or its attempt was lost before it began, the deadline still applies.
   const giveUpAt = run.giveUpAt ?? ctx.now + policyOf(spec).beginWithinMs
   saveRun(state, {
     ...run,
     status: 'waiting',
     nextAttemptMs: null,
     giveUpAt,
-    message: `Begins as soon as it gets ${needsOf(spec, run)}`,
+    message:
+      effect === 'attempt'
+        ? `Begins as soon as it gets ${needsOf(spec, run)}`
+        : `Waits for the lock '${spec.lock}'`,
   })
   ctx.schedule(timerOf(run), { afterMs: Math.max(0, giveUpAt - ctx.now) }, 'giveUp', id)
 }
@@ -118,7 +136,7 @@ export function noteBegun(state: Draft, { run: id, attempt, token }: Begun, ctx:
 /** Receives the outcome of an attempt. */
 export function attemptEnded(
   state: Draft,
-  { run: id }: AttemptInput,
+  { run: id, spec }: AttemptInput,
   outcome: EffectOutcome<AttemptResult>,
   ctx: Context,
 ): void {
@@ -127,10 +145,30 @@ export function attemptEnded(
   const run = state.runs.get(runKey(id)) as Run
   ctx.cancel(timerOf(run))
   const ending = endingOf(outcome)
+  const awaitsLockOn = outcome.status === 'done' ? outcome.result?.awaitsLockOn : undefined
   if (ending.status === 'succeeded') end(state, ctx, run, ending)
-  else if (run.stopAs === 'waiting') attemptLater(state, ctx, { ...run, stopAs: null, giveUpAt: null }, 0)
-  else if (run.stopAs !== null) end(state, ctx, run, { ...ending, status: run.stopAs, message: run.message })
+  else if (run.stopAs !== null) stopped(state, ctx, run, ending)
+  else if (awaitsLockOn !== undefined && run.status === 'waiting' && spec.lock !== undefined)
+    startEffect(state, ctx, run, 'awaitLock', awaitsLockOn)
   else retryOrEnd(state, ctx, run, ending)
+}
+
+/** Receives the outcome of a wait for a lock. After a failure too, the attempt finds out whether it can get the lock. */
+export function lockAwaited(
+  state: Draft,
+  { run: id }: AttemptInput,
+  outcome: EffectOutcome<LockTurn>,
+  ctx: Context,
+): void {
+  const run = state.runs.get(runKey(id)) as Run
+  if (run.stopAs !== null) stopped(state, ctx, run, {})
+  else startEffect(state, ctx, run, 'attempt', outcome.status === 'done' ? outcome.result?.keptOn : null)
+}
+
+/** Completes `stop`, once the effect of the run has ended. */
+function stopped(state: Draft, ctx: Context, run: Run, ending: Partial<Ending>): void {
+  if (run.stopAs === 'waiting') attemptLater(state, ctx, { ...run, stopAs: null, giveUpAt: null }, 0)
+  else end(state, ctx, run, { ...ending, status: run.stopAs as RunStatus, message: run.message })
 }
 
 function retryOrEnd(state: Draft, ctx: Context, before: Run, ending: Ending): void {

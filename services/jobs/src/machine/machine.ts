@@ -8,14 +8,22 @@ import {
   type MembershipChange,
   type Replica,
 } from '@quorate/core'
-import { attemptEnded, type Begun, beginAttempt, giveUp, noteBegun, stop } from './attempts.ts'
+import { attemptEnded, type Begun, beginAttempt, giveUp, lockAwaited, noteBegun, stop } from './attempts.ts'
 import { overdue } from './dependents.ts'
 import { clientName, due, jobsMax, put, remove, run, setPaused, startAfter } from './jobs.ts'
 import { announce, labelsOf, noteMembers } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { reject } from './rejections.ts'
 import { startNext } from './runs.ts'
-import { type AttemptInput, type AttemptResult, type Draft, initialState, isOpen, runKey } from './state.ts'
+import {
+  type AttemptInput,
+  type AttemptResult,
+  type Draft,
+  initialState,
+  isOpen,
+  type LockTurn,
+  runKey,
+} from './state.ts'
 
 /**
  * Highest number of timers that fire in one log entry. Many can be due at the same time, and a replica can do nothing
@@ -44,6 +52,11 @@ export interface StopInput {
   readonly by: string
 }
 
+const placement = {
+  labels: ({ spec, target }: AttemptInput) => labelsOf(spec, target),
+  avoid: ({ avoid }: AttemptInput) => avoid,
+}
+
 export const jobs = defineMachine({
   name: 'job-service',
   version: 1,
@@ -56,10 +69,14 @@ export const jobs = defineMachine({
       // The job's own policy decides about further attempts.
       retry: { attempts: 1 },
       whenLost: 'fail',
-      labels: ({ spec, target }: AttemptInput) => labelsOf(spec, target),
-      avoid: ({ avoid }: AttemptInput) => avoid,
+      ...placement,
       done: (state: Draft, input: AttemptInput, outcome: EffectOutcome<AttemptResult>, ctx: Context) =>
         attemptEnded(state, input, outcome, ctx),
+    },
+    awaitLock: {
+      ...placement,
+      done: (state: Draft, input: AttemptInput, outcome: EffectOutcome<LockTurn>, ctx: Context) =>
+        lockAwaited(state, input, outcome, ctx),
     },
   },
   reducers: {

@@ -140,7 +140,7 @@ export interface JobNode {
   readonly isPresent: boolean
 }
 
-/** Input of the effect `attempt`. */
+/** Input of the effects `attempt` and `awaitLock`. */
 export interface AttemptInput extends Pick<Run, 'dueMs' | 'cause' | 'target' | 'attempt'> {
   readonly run: number
   readonly job: string
@@ -160,6 +160,14 @@ export interface AttemptResult {
   readonly isLost?: boolean
   /** The end of the output, if it was not reported yet. */
   readonly output?: string
+  /** Present if the attempt has not begun because its lock is busy: the node through which it should wait. */
+  readonly awaitsLockOn?: number
+}
+
+/** Result of the effect `awaitLock`. */
+export interface LockTurn {
+  /** Node that keeps the lock for the attempt; `null` if the node had no place, and has released the lock. */
+  readonly keptOn: number | null
 }
 
 export type Draft = DraftState<JobsState>

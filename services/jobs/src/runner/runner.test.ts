@@ -15,8 +15,9 @@ import { outputOf } from '../machine/output.ts'
 import { type Run, runKey } from '../machine/state.ts'
 import { Applications, type HandlerRun } from './applications.ts'
 import type { Attempt } from './attempt.ts'
+import type { HeldLock } from './locks.ts'
 import { Reports } from './reports.ts'
-import { type HeldLock, runJobs } from './runner.ts'
+import { runJobs } from './runner.ts'
 
 const isRoot = process.getuid?.() === 0
 const own = userInfo().username

@@ -6,38 +6,28 @@ import { reasonOf } from '@quorate/server/client'
 import { msOf } from '../machine/job-spec.ts'
 import type { JobsReplica } from '../machine/machine.ts'
 import { label, labelsMax } from '../machine/nodes.ts'
-import type { AttemptInput, AttemptResult } from '../machine/state.ts'
+import type { AttemptInput, AttemptResult, LockTurn } from '../machine/state.ts'
 import { Applications } from './applications.ts'
 import { type Attempt, lost } from './attempt.ts'
 import { runCommand } from './command.ts'
 import { labelSetter } from './labels.ts'
+import { type HeldLock, type HoldLock, RunLocks } from './locks.ts'
 import { type PermissionOptions, Permissions } from './permissions.ts'
 import { Reports } from './reports.ts'
 import { sendRequest } from './request.ts'
 
-/** A lock that this node holds. */
-export interface HeldLock extends Lease {
-  /** Fencing token of the lock. */
-  readonly token: number
-  release(): void
-}
-
-/**
- * Waits for a lock, and renews it until it is released.
- *
- * @param holder text that describes this holder to others
- * @throws {Rejection} this node cannot get the lock
- * @throws {Error} the group could not be reached for too long
- * @throws the reason of `signal`, if it fires before this node has the lock
- */
-export type HoldLock = (lock: string, holder: string, signal: AbortSignal) => Promise<HeldLock>
-
 export interface RunnerOptions extends PermissionOptions {
-  /** Number of attempts that this node performs at the same time. Default: 200. */
+  /** Number of attempts that this node performs at the same time. Waiting for a lock does not count. Default: 200. */
   readonly concurrency?: number | undefined
   /** Gets the locks that jobs need. Without this function, jobs with a `lock` fail on this node. */
   readonly holdLock?: HoldLock | undefined
 }
+
+/**
+ * Highest number of runs that wait for their locks through one node. Each needs a session of the lock service, which by
+ * default permits 1,000 for each node. Further runs wait until they can join the queue of their lock.
+ */
+const lockWaitsMax = 500
 
 /**
  * Runs jobs on this node until the replica is closed. Returns the interface for applications with handlers.
@@ -46,20 +36,26 @@ export interface RunnerOptions extends PermissionOptions {
  */
 export function runJobs(replica: JobsReplica, options: RunnerOptions = {}): Applications {
   const runner = new Runner(replica, options)
-  replica.perform({ attempt: runner.attempt }, { concurrency: options.concurrency ?? 200 })
+  replica.perform({ attempt: runner.attempt }, { concurrency: runner.places })
+  replica.perform({ awaitLock: runner.awaitLock }, { concurrency: lockWaitsMax })
   return runner.applications
 }
 
 class Runner {
   readonly applications: Applications
+  readonly places: number
+  readonly #nodeid: number
   readonly #permissions: Permissions
   readonly #reports: Reports
-  readonly #holdLock: HoldLock
+  readonly #locks: RunLocks
+  #attempts = 0
 
   constructor(replica: JobsReplica, options: RunnerOptions) {
-    this.#permissions = new Permissions(replica.status.self.nodeid, options)
+    this.places = options.concurrency ?? 200
+    this.#nodeid = replica.status.self.nodeid
+    this.#permissions = new Permissions(this.#nodeid, options)
     this.#reports = new Reports(replica)
-    this.#holdLock = options.holdLock ?? noLocks
+    this.#locks = new RunLocks(options.holdLock)
     const { labels, permitsHandlers } = this.#permissions
     const setLabels = labelSetter(replica)
     const changed = (handlers: readonly string[]): void =>
@@ -68,20 +64,32 @@ class Runner {
     setLabels(labels)
   }
 
-  readonly attempt = async (
-    input: AttemptInput,
-    { token, signal, lease }: EffectAttempt,
-  ): Promise<AttemptResult> => {
-    const { run, job, attempt, target } = input
+  readonly awaitLock = async (input: AttemptInput, { signal }: EffectAttempt): Promise<LockTurn> => {
+    this.#permissions.check(input.spec, input.target)
+    const hasPlace = (): boolean => this.#attempts + this.#locks.keptCount < this.places
+    return { keptOn: (await this.#locks.awaitTurn(input, signal, hasPlace)) ? this.#nodeid : null }
+  }
+
+  readonly attempt = (input: AttemptInput, effect: EffectAttempt): Promise<AttemptResult> => {
+    this.#attempts += 1
+    return this.#attempt(input, effect).finally(() => {
+      this.#attempts -= 1
+    })
+  }
+
+  async #attempt(input: AttemptInput, { token, signal, lease }: EffectAttempt): Promise<AttemptResult> {
+    const { run, attempt, target } = input
     const spec = this.#permissions.check(input.spec, target)
     let lock: HeldLock | null = null
     try {
-      if (spec.lock !== undefined) lock = await this.#holdLock(spec.lock, `run ${run} of ${job}`, signal)
+      if (spec.lock !== undefined) lock = await this.#locks.take(input, signal)
     } catch (error) {
       // Only a rejection fails the run. Any other error comes from an outage, after which the run can begin again.
       if (error instanceof Rejection) throw error
       return lost((error as Error).message)
     }
+    if (spec.lock !== undefined && lock === null)
+      return { ok: false, exitCode: null, message: 'Its lock is busy', awaitsLockOn: this.#nodeid }
     try {
       const begin = (): Promise<void> => orAborted(this.#reports.begin({ run, attempt, token }), signal)
       // An attempt with a handler begins later: when the application asks for its first lease.
@@ -142,10 +150,6 @@ const failed = (error: Error): AttemptResult => ({
   message: reasonOf(error),
   isLost: error instanceof LeasedProcessError && error.code !== 'no-guard',
 })
-
-const noLocks: HoldLock = async (lock) => {
-  throw new Rejection('no-locks', `This program has no lock service, so it cannot hold the lock '${lock}'`)
-}
 
 /** Returns a lease that ends with the first of these leases, or with the signal. */
 const firstOf = (leases: readonly Lease[], signal: AbortSignal): Lease => ({

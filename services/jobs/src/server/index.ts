@@ -14,6 +14,7 @@ export type {
   Job,
   JobNode,
   JobsState,
+  LockTurn,
   Run,
   RunStatus,
 } from '../machine/state.ts'
@@ -24,6 +25,7 @@ export type {
   HandlerRun,
   RunLease,
 } from '../runner/applications.ts'
+export type { HeldLock, HoldLock } from '../runner/locks.ts'
 export { type JobKind, jobKinds } from '../runner/permissions.ts'
-export { type HeldLock, type HoldLock, type RunnerOptions, runJobs } from '../runner/runner.ts'
+export { type RunnerOptions, runJobs } from '../runner/runner.ts'
 export { type JobsNode, jobRoutes } from './routes.ts'

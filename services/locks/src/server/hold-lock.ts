@@ -25,11 +25,16 @@ export interface HeldLock {
  * Waits for a lock, and holds it until `release` is called.
  *
  * @param holder text that describes this holder to others
- * @throws {Rejection} the lock service refuses the request
+ * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: the lock service refuses
  * @throws {Error} the group could not be reached for too long
  * @throws the reason of `signal`, if it fires before this node has the lock
  */
-export type HoldLock = (lock: string, holder: string, signal: AbortSignal) => Promise<HeldLock>
+export type HoldLock = (
+  lock: string,
+  holder: string,
+  signal: AbortSignal,
+  options?: { readonly wait: boolean },
+) => Promise<HeldLock>
 
 /**
  * Returns a function that acquires locks for this node.
@@ -40,7 +45,7 @@ export type HoldLock = (lock: string, holder: string, signal: AbortSignal) => Pr
 export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number = 15_000): HoldLock {
   const client = clientOfNode(nodeid)
   const renewals = new Renewals(300, async (sessions) => replica.submit.keepAlive(sessions))
-  return async (lock, holder, signal) => {
+  return async (lock, holder, signal, { wait } = { wait: true }) => {
     signal.throwIfAborted()
     const session = `${client}:${randomUUID()}`
     const openedAtMs = performance.now()
@@ -56,7 +61,7 @@ export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number = 15_000
     }
     try {
       void keepAlive(lease, safeMs, () => renewals.renew(session))
-      const token = await acquire(replica, { session, lock, holder }, lease, signal)
+      const token = await acquire(replica, { session, lock, holder, wait }, lease, signal)
       return { token, signal: lease.signal, expiresAtNs: () => lease.expiresAtNs(), release }
     } catch (error) {
       // After an outage, the group refuses the request because the session has expired. The lease knows the real cause.
@@ -87,24 +92,26 @@ interface Wanted {
   readonly session: string
   readonly lock: string
   readonly holder: string
+  readonly wait: boolean
 }
 
 /** Waits for a lock, and ends the lease if the lock is taken away later. Returns the fencing token. */
 async function acquire(
   replica: LockReplica,
-  { session, lock, holder: value }: Wanted,
+  { session, lock, holder: value, wait }: Wanted,
   lease: Lease,
   signal: AbortSignal,
 ): Promise<number> {
   const request = { session, id: 'lock', owner: '' }
-  await replica.submit.acquire({
+  const answer = await replica.submit.acquire({
     ...request,
     wants: [{ mode: 'exclusive', lock }],
-    waitMs: null,
+    waitMs: wait ? null : 0,
     reentrant: false,
     detectDeadlock: false,
     value,
   })
+  if (!wait && answer.status === 'none') throw new Rejection('busy', `The lock '${lock}' is not free`)
   // The listeners below miss a signal that has already fired, so check both signals first. Do not read `lease.signal`
   // after these checks, because reading it fires the signal if the lease has run out.
   const { signal: lost } = lease

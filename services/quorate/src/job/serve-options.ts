@@ -26,7 +26,7 @@ export const addJobOptions = (program: Command): Command<[], JobOptions & Record
     .option('--job-tags <tags>', 'tags of this node, which jobs can require, such as db,ssd', list)
     .option(
       '--job-concurrency <n>',
-      'jobs that this node runs at the same time. Default: 200',
+      'jobs that this node runs at the same time, not counting those that wait for a lock. Default: 200',
       wholeNumber({ min: 1 }),
     )
 

@@ -1,8 +1,6 @@
-// Which of three nodes performs an attempt, and which runs take the places of a node.
+// Which of three nodes performs an attempt.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
-import { join } from 'node:path'
+import { userInfo } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryNetwork, openReplica } from '@quorate/core'
 import { suite } from 'uvu'
@@ -15,20 +13,18 @@ import { runJobs } from './runner.ts'
 const nodes = [1, 2, 3]
 
 class Group {
-  readonly folder = mkdtempSync(join(tmpdir(), 'quorate-places-'))
   readonly #replicas: JobsReplica[] = []
 
   get #replica(): JobsReplica {
     return this.#replicas[0] as JobsReplica
   }
 
-  /** Opens the nodes. Each has one place. */
   async open(): Promise<void> {
     const network = new MemoryNetwork({ nodes })
     for (const nodeid of nodes) {
       const transport = network.node(nodeid)
       const replica = await openReplica({ machine: jobs, group: 'jobs', transport, voters: nodes })
-      runJobs(replica, { users: [userInfo().username], concurrency: 1 })
+      runJobs(replica, { users: [userInfo().username] })
       this.#replicas.push(replica)
     }
     await until(() => this.#replica.state.nodes.size === nodes.length)
@@ -36,7 +32,6 @@ class Group {
 
   async close(): Promise<void> {
     await Promise.all(this.#replicas.map((replica) => replica.close()))
-    rmSync(this.folder, { recursive: true })
   }
 
   /** Starts a new job. Returns the id of its run. */
@@ -52,24 +47,13 @@ class Group {
     await until(() => !isOpen(this.get(run)))
     return this.get(run)
   }
-
-  /** Starts a run that keeps its place until the returned function is called. */
-  async occupy(): Promise<() => Promise<Run>> {
-    const file = join(this.folder, `${this.#replica.state.lastRun}`)
-    const run = await this.start({ command: `until test -e ${file}; do sleep 0.02; done` })
-    await until(() => this.get(run).status === 'running')
-    return () => {
-      writeFileSync(file, '')
-      return this.ended(run)
-    }
-  }
 }
 
 async function until(isTrue: () => boolean): Promise<void> {
   while (!isTrue()) await sleep(5)
 }
 
-const test = suite<{ group: Group }>('places')
+const test = suite<{ group: Group }>('placement')
 test.before(async (context) => {
   context.group = new Group()
   await context.group.open()

@@ -1,0 +1,113 @@
+// Jobs with a `lock`, on three nodes with the real lock service. Each node has one place.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { JobSpec } from '@quorate/jobs'
+import type { Run } from '@quorate/jobs/server'
+import { type HeldLock, lockHolder } from '@quorate/locks/server'
+import { DevGroup } from '@quorate/server'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { type Nodes, until } from '../program.test-support.ts'
+import { routes, service } from '../serve.ts'
+
+interface Context {
+  nodes: Nodes
+  folder: string
+}
+
+const test = suite<Context>('jobs with locks')
+
+test.before(async (context) => {
+  context.folder = mkdtempSync(join(tmpdir(), 'quorate-job-locks-'))
+  context.nodes = await DevGroup.open(
+    { ...service, routes: (app, node) => routes(app, node, { dev: true, jobConcurrency: 1 }) },
+    { log: null, limits: { deadlineMs: 60_000 } },
+  )
+  await until(() => stateOf(context).jobs.nodes.size === 3)
+})
+test.after(async ({ nodes, folder }) => {
+  await nodes.close()
+  rmSync(folder, { recursive: true })
+})
+
+const stateOf = ({ nodes }: Context) => nodes.node(1).replica.state
+const jobsOf = ({ nodes }: Context) => nodes.node(1).replica.part('jobs').submit
+const find = (context: Context, id: number): Run =>
+  [...stateOf(context).jobs.runs].find(([, run]) => run.id === id)?.[1] as Run
+
+/** Starts a new job. Returns the id of its run. */
+async function start(context: Context, spec: JobSpec): Promise<number> {
+  const name = `job-${stateOf(context).jobs.lastRun}`
+  await jobsOf(context).put({ name, spec: { command: 'true', ...spec }, condition: 'any', by: 'ann' })
+  return (await jobsOf(context).run({ name, by: 'ann' })).runs[0] as number
+}
+
+async function ended(context: Context, id: number): Promise<Run> {
+  await until(() => find(context, id).endedMs !== null)
+  return find(context, id)
+}
+
+const hold = ({ nodes }: Context, lock: string): Promise<HeldLock> =>
+  lockHolder(nodes.node(1).service.part('locks'), 300_000)(lock, 'test', new AbortController().signal)
+
+const untilWaiting = (context: Context, count: number) =>
+  until(() => stateOf(context).locks.waiting === count)
+
+test('runs that wait for their locks take no place, and use up no attempts', async (context) => {
+  const locks = ['a', 'a', 'a', 'b', 'c', 'd', 'e']
+  const held = await Promise.all([...new Set(locks)].map((lock) => hold(context, lock)))
+  const runs = []
+  for (const lock of locks) runs.push(await start(context, { lock, whenLost: 'fail' }))
+  await untilWaiting(context, locks.length)
+  match(find(context, runs[0] as number).message, "Waits for the lock 'a'")
+  is((await ended(context, await start(context, {}))).status, 'succeeded')
+  for (const { release } of held) release()
+  for (const run of runs) {
+    const { status, attempt } = await ended(context, run)
+    equal([status, attempt], ['succeeded', 1])
+  }
+})
+
+test('a run keeps its turn among the others that wait for its lock', async (context) => {
+  const first = await hold(context, 'turn')
+  const run = await start(context, { lock: 'turn' })
+  await untilWaiting(context, 1)
+  const later = hold(context, 'turn')
+  await untilWaiting(context, 2)
+  first.release()
+  const { release } = await later
+  ok(find(context, run).startedMs !== null)
+  release()
+  await ended(context, run)
+})
+
+test('a run does not hold its lock while it waits for a place', async (context) => {
+  const first = await hold(context, 'full')
+  const run = await start(context, { lock: 'full' })
+  await untilWaiting(context, 1)
+  const file = join(context.folder, 'end')
+  for (const _ of context.nodes.nodes) {
+    const other = await start(context, { command: `until test -e ${file}; do sleep 0.02; done` })
+    await until(() => find(context, other).status === 'running')
+  }
+  first.release()
+  const { release } = await hold(context, 'full')
+  is(find(context, run).status, 'waiting')
+  release()
+  writeFileSync(file, '')
+  is((await ended(context, run)).status, 'succeeded')
+})
+
+test('a run that is stopped leaves the queue of its lock', async (context) => {
+  const { release } = await hold(context, 'stop')
+  const run = await start(context, { lock: 'stop' })
+  await untilWaiting(context, 1)
+  await jobsOf(context).stopRun({ run, by: 'ann' })
+  is((await ended(context, run)).status, 'stopped')
+  await untilWaiting(context, 0)
+  release()
+})
+
+test.run()
