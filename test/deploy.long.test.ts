@@ -161,6 +161,22 @@ test('the service continues if the kernel kills the command of a job because mem
   is(await host(1).run('systemctl show --property=OOMPolicy --value quorate'), 'continue\n')
 })
 
+test('the nightly backup keeps the newest 14 files, and deletes nothing if it fails', async () => {
+  const folder = '/var/backups/quorate'
+  const names = async (): Promise<string[]> => (await host(3).run(`ls -A ${folder}`)).trim().split('\n')
+  match(await host(3).run('systemctl list-timers'), /quorate-backup\.timer +quorate-backup\.service/)
+  match(await host(3).run(`quorate replay ${folder}/*`), /app\/greeting/)
+  await host(3).run(`cd ${folder}; rm *; touch 200001{01..20}T020000Z.backup`)
+  const old = await names()
+  await host(3).run('systemctl stop quorate')
+  is((await host(3).exec('systemctl start quorate-backup')).code, 1)
+  equal(await names(), old)
+  await host(3).run('systemctl start quorate quorate-backup')
+  const kept = await names()
+  equal(kept.slice(0, -1), old.slice(-13))
+  match(await host(3).run(`quorate replay ${folder}/${kept.at(-1)}`), /app\/greeting/)
+})
+
 test('a backup can be restored', async () => {
   await host(1).run('quorate kv delete app/greeting')
   await runCase('restore')

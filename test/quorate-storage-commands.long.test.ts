@@ -123,7 +123,7 @@ test('the disk of one replica and a backup of another have the same digest at th
 
 test('a new group can start from a restored backup', async () => {
   const backup = join(folder, 'a.backup')
-  await done('backup', directory(2, 'a'), backup)
+  await done('backup', backup, '--storage', directory(2, 'a'))
   match(await done('restore', backup, directory(1, 'b'), '--node', '1'), /new group id/)
   const replicas = await open('b')
   const last = seenAt(Number.POSITIVE_INFINITY)

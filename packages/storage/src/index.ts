@@ -1,6 +1,12 @@
 export { openBackup } from './backup/read-backup.ts'
 export { restore } from './backup/restore.ts'
-export { type BackupSummary, backUp, type LongWork, writeBackup } from './backup/write-backup.ts'
+export {
+  type BackupSummary,
+  backUp,
+  encodeBackup,
+  type LongWork,
+  writeBackup,
+} from './backup/write-backup.ts'
 export type { FileStorage } from './file-storage.ts'
 export { openStorage, type StorageOptions } from './open-storage.ts'
 export { readStorage, type StorageReader } from './read-storage.ts'

@@ -132,9 +132,13 @@ export async function withClient<Client extends Closable>(
   try {
     await unlessAborted(io.signal, () => use(client))
   } catch (error) {
-    throw error instanceof ServiceError ? new ProgramError(exitCodeOf(error), explain(error)) : error
+    throw forShell(error)
   }
 }
+
+/** Gives the error of a service its exit code, and a hint about what to do. Returns other errors unchanged. */
+export const forShell = (error: unknown): unknown =>
+  error instanceof ServiceError ? new ProgramError(exitCodeOf(error), explain(error)) : error
 
 /** Returns the first `max` items of a list. */
 export async function collect<T>(

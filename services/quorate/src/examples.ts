@@ -69,7 +69,10 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate replay /var/lib/quorate --to 100',
     'quorate replay /var/lib/stock --machine machine.ts',
   ],
-  'quorate backup': ['quorate backup /var/lib/quorate /var/backups/quorate.backup'],
-  'quorate restore': ['quorate restore /var/backups/quorate.backup /var/lib/quorate'],
+  'quorate backup': [
+    'quorate backup /var/backups/quorate.backup',
+    'quorate backup /var/backups/quorate.backup --storage /var/lib/quorate --to 100',
+  ],
+  'quorate restore': ['quorate restore /var/backups/quorate.backup /var/lib/quorate --node 1'],
   'quorate completion': ['source <(quorate completion bash)', 'quorate completion fish | source'],
 }

@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { DevGroup, hashOf, noTokens } from '@quorate/server'
+import type { Io } from './io.ts'
 import { run } from './program.ts'
 import { type Services, service } from './serve.ts'
 
@@ -36,6 +37,7 @@ export function start(
     ask = async (): Promise<string> => `${input}`,
     /** Called after each line of the output. */
     printed = async (): Promise<void> => {},
+    progress = undefined as Io['progress'],
   } = {},
 ): Running {
   const controller = new AbortController()
@@ -48,7 +50,7 @@ export function start(
     input: async () => Buffer.from(input),
     ask,
     problem: (line) => problems.push(line),
-    progress: undefined,
+    progress,
     isStdinTerminal,
     signal: controller.signal,
   })

@@ -9,7 +9,7 @@ import type { Io } from './io.ts'
 import { kvCommands } from './kv/commands.ts'
 import { lockCommands } from './lock/commands.ts'
 import { statusCommands } from './status.ts'
-import { storageCommands } from './storage/commands.ts'
+import { backupCommand, storageCommands } from './storage/commands.ts'
 import { version } from './version.ts'
 
 const notes = `
@@ -36,6 +36,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
   else program.command('job').description('schedule commands, and see how they ran')
   completionCommands(program, io)
   forceCommand(program, io)
+  backupCommand(program, io)
   program.commandsGroup('Commands for the storage of a stopped node:')
   storageCommands(program, io)
   addExamples(program)

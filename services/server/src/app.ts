@@ -24,6 +24,7 @@ import {
   type ZodTypeProvider,
 } from 'fastify-type-provider-zod'
 import { allow, authenticate, noTokens, type TokenSource } from './access.ts'
+import { backupRoute } from './backup.ts'
 import { answerFailures, answerUnparsable, endLines, jsonLine, RequestError } from './failures.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
 import { measure, monitoringRoutes } from './health-and-metrics.ts'
@@ -103,6 +104,7 @@ export async function openApp<M extends Machine>(
   const refuseMethods = refuseOtherMethods(app)
   monitoringRoutes(app, node)
   forceRoute(app, node.replica)
+  backupRoute(app, node)
   statusRoutes(app, node, status)
   logRoutes(app, node)
   await pageRoutes(app)

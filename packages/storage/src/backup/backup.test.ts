@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import fsPromises from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
+import { Readable } from 'node:stream'
 import { QuorateError, type QuorateErrorCode, type Replica, type Stored } from '@quorate/core'
 import { stateAtEnd, upTo } from '@quorate/core/tools'
 import { suite } from 'uvu'
@@ -11,7 +12,7 @@ import { equal, instance, is, match, ok } from 'uvu/assert'
 import { ledger, note, openStored, smallLog, TestFolder } from '../../../../test/support/ledger.ts'
 import { digestBytes } from './format.ts'
 import { openBackup } from './read-backup.ts'
-import { backUp, writeBackup } from './write-backup.ts'
+import { backUp, encodeBackup, writeBackup } from './write-backup.ts'
 
 const test = suite('backups')
 const folder = new TestFolder()
@@ -36,7 +37,7 @@ async function whole(stored: Stored): Promise<unknown> {
 for (const suffix of ['', '-small']) {
   test(`a backup ${suffix === '' ? 'without' : 'with'} a snapshot contains what was stored`, async () => {
     const source = await openStored(folder.storage(1, suffix))
-    const summary = await writeBackup(file(`whole${suffix}`), source.stored)
+    const summary = await writeBackup(file(`whole${suffix}`), encodeBackup(source.stored))
     const backup = await openBackup(summary.file)
     equal(await whole(backup.stored), await whole(source.stored))
     is(source.stored.snapshot === null, suffix === '')
@@ -114,7 +115,7 @@ test('without a quorum no backup is written, since the other nodes may have conf
 
 test('a backup can end at an earlier index', async () => {
   const { stored, close } = await openBackup(file('whole'))
-  await writeBackup(file('cut'), upTo(stored, 4))
+  await writeBackup(file('cut'), encodeBackup(upTo(stored, 4)))
   const cut = await openBackup(file('cut'))
   equal(cut.stored.entries, stored.entries.slice(0, 4))
   equal([cut.stored.record.commit, cut.stored.record.certain], [4, 4])
@@ -198,7 +199,7 @@ test('entries that do not match their chain are detected, even if the digest is 
 test('an existing file is not overwritten', async () => {
   const before = readFileSync(file('whole'))
   const { stored, close } = await openBackup(file('cut'))
-  const error = await writeBackup(file('whole'), stored).catch((thrown: unknown) => thrown)
+  const error = await writeBackup(file('whole'), encodeBackup(stored)).catch((thrown: unknown) => thrown)
   match(String(error), /exists and would be overwritten\. Choose another name/)
   ok(readFileSync(file('whole')).equals(before))
   await close()
@@ -206,7 +207,9 @@ test('an existing file is not overwritten', async () => {
 
 test('if two backups are written to one name at once, one fails and the other is complete', async () => {
   const { stored, close } = await openBackup(file('whole'))
-  const both = await Promise.allSettled([1, 2].map(() => writeBackup(file('contested'), stored)))
+  const both = await Promise.allSettled(
+    [1, 2].map(() => writeBackup(file('contested'), encodeBackup(stored))),
+  )
   equal(both.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
   match(String(both.find((each) => each.status === 'rejected')?.reason), /contested.backup exists/)
   ok(readFileSync(file('contested')).equals(readFileSync(file('whole'))))
@@ -219,14 +222,27 @@ test('a backup that fails or is cancelled leaves nothing', async () => {
   const { stored, close } = await openBackup(file('whole-small'))
   const broken = { ...(stored.snapshot as NonNullable<Stored['snapshot']>), chunks: failing() }
   const reasons = [
-    writeBackup(`${path}/a`, { ...stored, snapshot: broken }),
-    writeBackup(`${path}/b`, stored, { signal: AbortSignal.abort(new Error('ended')) }),
-    writeBackup(`${path}/no/c`, stored),
+    writeBackup(`${path}/a`, encodeBackup({ ...stored, snapshot: broken })),
+    writeBackup(`${path}/b`, encodeBackup(stored), { signal: AbortSignal.abort(new Error('ended')) }),
+    writeBackup(`${path}/no/c`, encodeBackup(stored)),
   ].map((each) => each.catch(String))
   equal((await Promise.all(reasons)).slice(0, 2), ['Error: broken', 'Error: ended'])
   match(String(await reasons[2]), /c could not be written: ENOENT.*No file was left/)
   equal(readdirSync(path), [])
   await close()
+})
+
+test('bytes that are not a complete backup leave no file', async () => {
+  const path = folder.file('incomplete')
+  mkdirSync(path)
+  const bytes = readFileSync(file('whole-small'))
+  const changed = Buffer.from(bytes).fill(0, 100, 110)
+  const cut = [0, 10, bytes.length >> 1, -digestBytes, -1].map((end) => bytes.subarray(0, end))
+  for (const each of [...cut, changed, Buffer.from('<html>')]) {
+    const error = await writeBackup(`${path}/a`, Readable.from([each])).catch((thrown) => thrown)
+    is(error.code, 'Malformed')
+  }
+  equal(readdirSync(path), [])
 })
 
 test('a backup leaves no file if its folder cannot be synced', async () => {
@@ -237,7 +253,7 @@ test('a backup leaves no file if its folder cannot be synced', async () => {
     return open(path, ...all)
   }
   syncBuiltinESMExports()
-  const error = await writeBackup(file('unsynced'), stored).catch(String)
+  const error = await writeBackup(file('unsynced'), encodeBackup(stored)).catch(String)
   fsPromises.open = open
   syncBuiltinESMExports()
   match(String(error), /unsynced.backup could not be written: EACCES. No file was left/)
@@ -254,7 +270,7 @@ test('a backup leaves no file if the first attempt to remove its temporary file 
     throw new Error('EIO')
   }
   syncBuiltinESMExports()
-  const error = await writeBackup(file('unremoved'), stored).catch(String)
+  const error = await writeBackup(file('unremoved'), encodeBackup(stored)).catch(String)
   match(String(error), /unremoved.backup could not be written: EIO. No file was left/)
   ok(!existsSync(file('unremoved')))
   await close()

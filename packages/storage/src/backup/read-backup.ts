@@ -34,10 +34,7 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
     const found = await handle.stat()
     if (found.isDirectory()) throw new Damage('it is a directory, not a backup of a replica', chooseAnother)
     const { size } = found
-    await checkPrefix(handle, size)
-    const digest = await checkDigest(handle, size, work)
-    const stored = await readStored(handle, size)
-    return { stored, diskBytes: size, digest, close: () => handle.close() }
+    return { ...(await checkBackup(handle, size, work)), diskBytes: size, close: () => handle.close() }
   } catch (error) {
     await handle.close()
     if (error instanceof Damage)
@@ -47,12 +44,26 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
   }
 }
 
+/** @throws {Damage} the file is not a complete backup */
+export async function checkBackup(
+  handle: FileHandle,
+  size: number,
+  work: LongWork,
+): Promise<Pick<Backup, 'stored' | 'digest'>> {
+  await checkPrefix(handle, size)
+  const digest = await checkDigest(handle, size, work)
+  return { stored: await readStored(handle, size), digest }
+}
+
 const unreadable = (file: string, cause: Error): QuorateError =>
   new QuorateError('StorageFailed', `The backup ${file} cannot be read: ${cause.message}`, { cause })
 
-class Damage extends Error {
+export class Damage extends Error {
+  readonly problem: string
+
   constructor(problem: string, remedy = 'Copy it again, or use another backup') {
     super(`${problem}. ${remedy}`)
+    this.problem = problem
   }
 }
 

@@ -1,4 +1,5 @@
-// Writes backups. `backUp` saves a running replica, and `writeBackup` saves the contents of a storage.
+// Writes backups. `encodeBackup` yields the bytes of a backup, and `writeBackup` saves them in a file. A network can be
+// between the two. `backUp` does both for a replica in this process.
 
 import { createHash, randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -10,6 +11,7 @@ import { endOf } from '@quorate/core/tools'
 import { isStorage } from '../directory.ts'
 import { syncFile } from '../disk.ts'
 import { endHead, frameHead, frameHeadBytes, type Header, kinds, prefix } from './format.ts'
+import { checkBackup, Damage } from './read-backup.ts'
 
 /**
  * Writes a backup of an open replica. It contains everything that was confirmed before this call. The replica accepts
@@ -30,7 +32,7 @@ export async function backUp(replica: Replica, file: string, work: LongWork = {}
   const { signal } = work
   // The state is captured within the read, before the replica can apply or replace anything.
   const stored = await replica.read(() => replica.capture(), { signal })
-  return writeBackup(resolve(file), stored, work)
+  return writeBackup(resolve(file), encodeBackup(stored), work)
 }
 
 /** Progress and cancellation of work that takes long. */
@@ -50,15 +52,18 @@ export interface BackupSummary {
 }
 
 /**
- * Writes a backup. If it fails, it leaves no file.
+ * Saves a backup in a new file with mode 0600. The file gets its name only after it has passed the checks of
+ * `openBackup`. If anything fails, no file is left.
  *
  * @param file absolute path of the new file
- * @throws {QuorateError} `BadOption` and `StorageFailed` as {@link backUp}
- * @throws the signal's reason, or the error of reading `stored`
+ * @param blocks the bytes from {@link encodeBackup} or `GET /backup`. They are read only if the file can be created
+ * @throws {QuorateError} `BadOption` and `StorageFailed` as {@link backUp}; `Malformed`: the bytes are not a complete
+ * backup; `VersionTooNew`: they have a newer format
+ * @throws the signal's reason, or the error of reading `blocks`
  */
 export async function writeBackup(
   file: string,
-  stored: Stored,
+  blocks: AsyncIterable<Uint8Array>,
   { progress, signal }: LongWork = {},
 ): Promise<BackupSummary> {
   checkFolder(dirname(file))
@@ -67,20 +72,20 @@ export async function writeBackup(
   // process id would not be unique: the next process in a container can have the same id.
   const unfinished = join(dirname(file), `.${basename(file)}.${randomUUID()}.unfinished`)
   // Only the owner may read the file, since a backup contains all data of the group.
-  const handle = await attempt(file, () => open(unfinished, 'wx', 0o600))
-  const hash = createHash('sha256')
+  const handle = await attempt(file, () => open(unfinished, 'wx+', 0o600))
   let bytes = 0
   try {
-    for await (const block of blocksOf(stored)) {
+    for await (const block of blocks) {
       signal?.throwIfAborted()
-      hash.update(block)
       await attempt(file, () => handle.appendFile(block))
       bytes += block.length
       progress?.(bytes)
     }
-    const digest = hash.digest()
+    const { stored, digest } = await checkBackup(handle, bytes, { signal }).catch((error: Error) => {
+      signal?.throwIfAborted()
+      throw notWritten(file, error)
+    })
     await attempt(file, async () => {
-      await handle.appendFile(digest)
       await handle.sync()
       await handle.close()
       await nameFile(unfinished, file)
@@ -93,7 +98,7 @@ export async function writeBackup(
         throw error
       }
     })
-    return { file, bytes: bytes + digest.length, digest: digest.toString('hex'), index: endOf(stored).index }
+    return { file, bytes, digest, index: endOf(stored).index }
   } catch (error) {
     await handle.close().catch(() => {})
     await rm(unfinished, { force: true })
@@ -109,6 +114,16 @@ function checkFolder(folder: string): void {
     'BadOption',
     `${folder} belongs to the storage of a replica, which must not contain other files. Choose another folder`,
   )
+}
+
+/** Yields the bytes of a backup. Each block is encoded only when it is read, so a slow reader costs no memory. */
+export async function* encodeBackup(stored: Stored): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256')
+  for await (const block of blocksOf(stored)) {
+    hash.update(block)
+    yield block
+  }
+  yield hash.digest()
 }
 
 const blockBytes = 2 ** 20
@@ -143,10 +158,18 @@ async function attempt<T>(file: string, act: () => Promise<T>): Promise<T> {
   try {
     return await act()
   } catch (cause) {
-    if (cause instanceof QuorateError) throw cause
-    const message = `The backup ${file} could not be written: ${(cause as Error).message}. No file was left`
-    throw new QuorateError('StorageFailed', message, { cause })
+    throw notWritten(file, cause as Error)
   }
+}
+
+function notWritten(file: string, cause: Error): QuorateError {
+  if (cause instanceof QuorateError) return cause
+  const [code, problem] =
+    cause instanceof Damage
+      ? (['Malformed', cause.problem] as const)
+      : (['StorageFailed', cause.message] as const)
+  const message = `The backup ${file} could not be written: ${problem}. No file was left`
+  return new QuorateError(code, message, { cause })
 }
 
 /**

@@ -2,8 +2,11 @@
 // because this file needs all of `@quorate/core`.
 
 import { resolve } from 'node:path'
+import type { AnyCommand } from '@quorate/command-line'
 import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
-import { type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
+import { downloadBackup } from '@quorate/server/client'
+import { encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
+import { clientOptions, forShell } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { logLines } from './log-lines.ts'
 import { backupText, inspection, inspectionText, replayText, restoreText } from './output.ts'
@@ -47,13 +50,35 @@ export const replay = (dir: string, options: ReplayOptions, io: Io): Promise<voi
     await io.out(replayText(found, stored.record, json))
   })
 
-export const backup = (dir: string, file: string, options: RangeOptions, io: Io): Promise<void> =>
+export async function backUpGroup(
+  command: AnyCommand,
+  file: string,
+  options: ReadOptions,
+  io: Io,
+): Promise<void> {
+  // Other commands give up after a second. A nightly backup must outlast the pause that a dead host causes.
+  const blocks = downloadBackup({ ...clientOptions(command), signal: io.signal })
+  await save(file, blocks, options, io).catch((error: unknown) => {
+    throw forShell(error)
+  })
+}
+
+export const backUpStorage = (dir: string, file: string, options: RangeOptions, io: Io): Promise<void> =>
   withSource(dir, options.archive, io, async ({ stored }) => {
     const cut = options.to === undefined ? stored : upTo(stored, options.to)
     if (endOf(cut).index === 0) throw new Error('There is nothing to back up: the log is empty, or --to is 0')
-    const summary = await withProgress(io, 'written', (work) => writeBackup(resolve(file), cut, work))
-    await io.out(options.json ? JSON.stringify(summary) : backupText(summary))
+    await save(file, encodeBackup(cut), options, io)
   })
+
+async function save(
+  file: string,
+  blocks: AsyncIterable<Uint8Array>,
+  { json }: ReadOptions,
+  io: Io,
+): Promise<void> {
+  const summary = await withProgress(io, 'written', (work) => writeBackup(resolve(file), blocks, work))
+  await io.out(json ? JSON.stringify(summary) : backupText(summary))
+}
 
 export async function restoreBackup(
   file: string,

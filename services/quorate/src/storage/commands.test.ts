@@ -156,19 +156,23 @@ test('a machine with another name or version is refused', async () => {
 
 test('a storage can be backed up and restored', async () => {
   const file = folder.file('one.backup')
-  match(await done('backup', full, file), /one\.backup: [\d,]+ bytes, .* entry \d+\nsha256 [0-9a-f]{64}$/)
+  match(
+    await done('backup', file, '--storage', full),
+    /one\.backup: [\d,]+ bytes, .* entry \d+\nsha256 [0-9a-f]{64}$/,
+  )
   const { digest } = JSON.parse(await done('inspect', file, '--json'))
   match(await done('inspect', file), new RegExp(`^sha256 +${digest}$`, 'm'))
   is(await done('log', file), await done('log', full))
   is(await done('replay', file, '--machine', machine), await done('replay', full, '--machine', machine))
-  await fails(/one\.backup exists/, 'backup', full, file)
+  await fails(/one\.backup exists/, 'backup', file, '--storage', full)
   for (const within of ['day.backup', 'storage/day.backup'])
-    await fails(/belongs to the storage of a replica/, 'backup', full, join(full, within))
+    await fails(/belongs to the storage of a replica/, 'backup', join(full, within), '--storage', full)
   await fails(
     /nothing to back up: the log is empty, or --to is 0/,
     'backup',
-    full,
     folder.file('none'),
+    '--storage',
+    full,
     '--to',
     '0',
   )
@@ -194,7 +198,7 @@ test('archives can be read', async () => {
   match(await done('inspect', path), /^archive 1 +committed up to \d+, log up to \d+$/m)
   match(await done('inspect', path), /^log +no entry after 0$/m)
   match(await done('log', path, '--archive', '1'), /note\('old1'\)/)
-  await done('backup', path, folder.file('archive.backup'), '--archive', '1')
+  await done('backup', folder.file('archive.backup'), '--storage', path, '--archive', '1')
   match(await done('log', folder.file('archive.backup')), /note\('old1'\)/)
   await fails(/has no archive 2\. The highest archive number is 1/, 'log', path, '--archive', '2')
   await fails(/contains no archive/, 'inspect', full, '--archive', '1')
@@ -219,7 +223,12 @@ for (const args of [
   ['log', 'a', '--from', '4', '--to', '2'],
   ['restore', 'a', ''],
   ['inspect', 'a', '--to', '1'],
-  ['backup', 'a'],
+  ['backup'],
+  ['backup', 'a', 'b'],
+  ['backup', 'a', '--to', '0'],
+  ['backup', 'a', '--archive', '1'],
+  ['backup', 'a', '--storage', ''],
+  ['backup', 'a', '--storage', 'b', '--url', 'http://127.0.0.1:1'],
   ['restore', 'a', 'b', '--voters', '1,'],
   ['restore', 'a', 'b', '--policy', 'some'],
 ]) {
@@ -232,7 +241,7 @@ for (const args of [
 
 test('--help and --version succeed', async () => {
   match(await done('--version'), /^\d+\.\d+\.\d+/)
-  match(await done('--help'), /^Usage: quorate .*inspect .*log .*replay .*backup .*restore /s)
+  match(await done('--help'), /^Usage: quorate .*backup .*inspect .*log .*replay .*restore /s)
   match(await done('log', '--help'), /--from <n>/)
 })
 

@@ -1,9 +1,47 @@
-// The commands for the storage of a stopped replica: inspect, log, replay, backup and restore.
+// The commands for the storage of a stopped replica: inspect, log, replay and restore. Also `backup`, which reads such a
+// storage or asks a running group.
 
 import { type Command, nodeids, Option, UsageError, wholeNumber } from '@quorate/command-line'
+import { addConnectionOptions } from '../connection.ts'
 import type { Io } from '../io.ts'
 
 const loadTools = () => import('./actions.ts')
+
+const archiveOption = [
+  '--archive <k>',
+  'read an old state that the replica has archived, instead of the present one; 1 is the oldest',
+  wholeNumber({ min: 1 }),
+] as const
+
+const backupNotes = `
+The backup contains every change that was confirmed before this command began. The group works on meanwhile.
+Run the command as root on a host of the group, or give it the access token of an operator.`
+
+export function backupCommand(program: Command, io: Io): void {
+  const command = program
+    .command('backup')
+    .description('write a backup of the running group')
+    .argument('<file>', 'the new file')
+    .option('--json', 'print one JSON object')
+    .optionsGroup('Without a running group:')
+    .option('--storage <dir>', 'read the storage of a stopped node, or another backup', notEmpty)
+    .option('--to <n>', 'last entry of its log', wholeNumber())
+    .option(...archiveOption)
+    .addHelpText('after', backupNotes)
+    .action(async (file, { storage, ...options }, self) => {
+      if (storage === undefined && (options.to ?? options.archive) !== undefined)
+        throw new UsageError(
+          '--to and --archive need --storage: a running group gives only its present state.',
+        )
+      if (storage !== undefined && self.getOptionValueSource('url') === 'cli')
+        throw new UsageError('Give either --url for a running group, or --storage for a stopped node.')
+      const { backUpGroup, backUpStorage } = await loadTools()
+      await (storage === undefined
+        ? backUpGroup(self, file, options, io)
+        : backUpStorage(storage, file, options, io))
+    })
+  addConnectionOptions(command)
+}
 
 export function storageCommands(program: Command, io: Io): void {
   const reading = (name: string, description: string) =>
@@ -12,12 +50,7 @@ export function storageCommands(program: Command, io: Io): void {
       .description(description)
       .argument('<dir>', 'storage of a replica, or a backup')
       .option('--json', 'print one JSON object on each line')
-      .option(
-        '--archive <k>',
-        'read an old state that the replica has archived, instead of the present one; 1 is the oldest',
-        wholeNumber({ min: 1 }),
-      )
-  const lastEntry = ['--to <n>', 'last entry', wholeNumber()] as const
+      .option(...archiveOption)
 
   reading('inspect', 'show what the storage contains').action(async (dir, options) =>
     (await loadTools()).inspect(dir, options, io),
@@ -25,7 +58,7 @@ export function storageCommands(program: Command, io: Io): void {
 
   reading('log', 'print the log, one line for each entry')
     .option('--from <n>', 'first entry', wholeNumber())
-    .option(...lastEntry)
+    .option('--to <n>', 'last entry', wholeNumber())
     .action(async (dir, options) => {
       const { from = 0, to = Number.POSITIVE_INFINITY } = options
       if (from > to) throw new UsageError(`--from ${from} is after --to ${to}.`)
@@ -45,11 +78,6 @@ export function storageCommands(program: Command, io: Io): void {
     )
     .action(async (dir, options) => (await loadTools()).replay(dir, options, io))
 
-  reading('backup', 'write the state and the log to a new file')
-    .argument('<file>', 'the new file')
-    .option(...lastEntry)
-    .action(async (dir, file, options) => (await loadTools()).backup(dir, file, options, io))
-
   program
     .command('restore')
     .description('make a storage for a new group')
@@ -58,7 +86,7 @@ export function storageCommands(program: Command, io: Io): void {
     .option('--json', 'print one JSON object')
     .option(
       '--node <id>',
-      'node that gets the storage; default: the node of the backup',
+      'node that gets the storage; default: the node that the backup came from',
       wholeNumber({ min: 1 }),
     )
     .option('--voters <list>', 'voters, such as 1,2,3; default: those of the backup', nodeids)

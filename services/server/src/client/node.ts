@@ -16,7 +16,7 @@ interface Credentials {
 
 export interface NodeOptions extends Credentials {
   /**
-   * How long an event stream may be silent before it is given up, in milliseconds. Default: 15,000, which is three
+   * How long an event stream or a backup may be silent before it is given up, in milliseconds. Default: 15,000, which is three
    * times the service's heartbeat interval.
    */
   readonly silenceMs?: number
@@ -39,7 +39,10 @@ export interface Attempt {
 export interface Answer {
   readonly node: Node
   readonly status: number
-  /** The parsed JSON, or `null` if there is none. For plain text, the text. For an event stream, the stream itself. */
+  /**
+   * The parsed JSON, or `null` if there is none. For plain text, the text. For an event stream or a backup, the stream
+   * itself.
+   */
   readonly body: unknown
 }
 
@@ -64,6 +67,9 @@ export class NoAnswer {
  * `idleMs`, Node.js would ignore the time that the server announces.
  */
 const idleMs = 60_000
+
+/** Content type of the answer to `GET /backup`. */
+export const backupType = 'application/vnd.quorate.backup'
 
 export class Node {
   readonly url: string
@@ -104,8 +110,10 @@ export class Node {
       const timer = setTimeout(() => sent.destroy(new Error(`no answer in ${answerMs} ms`)), answerMs)
       sent.on('close', () => clearTimeout(timer))
       sent.on('response', (response) => {
-        const { statusCode: status = 0, headers } = response.setEncoding('utf8')
-        if (headers['content-type'] === 'text/event-stream') {
+        const { statusCode: status = 0, headers } = response
+        const isBackup = headers['content-type'] === backupType
+        if (!isBackup) response.setEncoding('utf8')
+        if (isBackup || headers['content-type'] === 'text/event-stream') {
           clearTimeout(timer)
           response.setTimeout(this.#silenceMs, () => sent.destroy(new Error('no sign of life')))
           return resolve({ node: this, status, body: response })

@@ -1,0 +1,82 @@
+// `quorate backup` of a running group. test/backup.long.test.ts restores such a backup on real daemons.
+
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { createServer, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { openOperatorSocket } from '@quorate/server'
+import { suite } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import { finish, openNodes, start, token, until } from '../program.test-support.ts'
+
+const test = suite('quorate backup')
+const nodes = await openNodes()
+const folder = mkdtempSync(join(tmpdir(), 'quorate-backup-'))
+const whole = join(folder, 'whole')
+/** Stays empty, because all backups into it fail. */
+const empty = mkdtempSync(join(folder, 'empty-'))
+const failing = join(empty, 'file')
+
+test.after(async () => {
+  await nodes.close()
+  rmSync(folder, { recursive: true })
+})
+
+/** Starts a web server that stands in for a node, or for a proxy in front of one. */
+async function openProxy(answer: RequestListener) {
+  const server = createServer((request, response) =>
+    answer(request, response.setHeader('content-type', 'application/vnd.quorate.backup')),
+  )
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return { url, [Symbol.dispose]: () => server.close().closeAllConnections() }
+}
+
+test('the first node that answers sends the backup, which only its owner can read', async () => {
+  await finish('kv', 'put', 'greeting', 'hello', '--url', nodes.url(1))
+  const urls = ['--url', 'http://127.0.0.1:1', '--url', nodes.url(2)]
+  const { code, out, problems } = await finish('backup', whole, ...urls, '--token', token, '--json')
+  equal([code, problems], [0, []])
+  const { size, mode } = statSync(whole)
+  const { digest, snapshot } = JSON.parse((await finish('inspect', whole, '--json')).out.join())
+  equal(JSON.parse(out.join()), { file: whole, bytes: size, digest, index: snapshot.index })
+  is(mode & 0o777, 0o600)
+  match((await finish('replay', whole)).out.join(), /'greeting' => \{\s+value: 'hello'/)
+})
+
+test("without a token, only the operator's socket gives a backup", async () => {
+  const refused = await finish('backup', failing, '--url', nodes.url(1))
+  is(refused.code, 1)
+  match(refused.problems.join(), /as root .* or use the access token of an operator/)
+  equal(readdirSync(empty), [])
+  const socket = join(folder, 'operator')
+  await using _ = await openOperatorSocket(nodes.node(1).app, socket)
+  is((await finish('backup', join(folder, 'by-socket'), '--url', `unix:${socket}`)).code, 0)
+})
+
+test('a truncated download leaves no file, even if HTTP reports a success', async () => {
+  using proxy = await openProxy((_, response) => response.end(readFileSync(whole).subarray(0, -1)))
+  const { code, out, problems } = await finish('backup', failing, '--url', proxy.url)
+  equal([code, out, readdirSync(empty)], [1, [], []])
+  match(problems.join(), /ends too early.* No file was left/)
+})
+
+test('a download shows its progress under another name, and Ctrl-C removes it', async () => {
+  using proxy = await openProxy((_, response) => {
+    const timer = setInterval(() => response.write(Buffer.alloc(2 ** 16)), 10)
+    response.on('close', () => clearInterval(timer))
+  })
+  const shown: string[] = []
+  const { code, problems, interrupt } = start(['backup', failing, '--url', proxy.url], {
+    progress: (text) => shown.push(text),
+  })
+  await until(() => shown.length > 0)
+  match(shown.at(-1) ?? '', /^\d+ MiB written$/)
+  match(readdirSync(empty).join(), /^\.file\.[\w-]+\.unfinished$/)
+  interrupt()
+  equal([await code, problems, shown.at(-1), readdirSync(empty)], [130, [], '', []])
+})
+
+test.run()

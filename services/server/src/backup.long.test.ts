@@ -1,0 +1,121 @@
+// GET /backup, for a service that has done nothing to support it.
+
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { get, type IncomingMessage } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setImmediate as turn } from 'node:timers/promises'
+import { defineMachine, type StateOf } from '@quorate/core'
+import { stateAtEnd } from '@quorate/core/tools'
+import { openBackup, writeBackup } from '@quorate/storage'
+import { suite } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { hashOf, noTokens } from './access.ts'
+import { backupsMax } from './backup.ts'
+import { downloadBackup } from './client/index.ts'
+import { patientLimits } from './counter.test-support.ts'
+import { DevGroup } from './dev-group.ts'
+
+const test = suite('GET /backup')
+const folder = mkdtempSync(join(tmpdir(), 'quorate-backup-'))
+
+/** The state is much larger than the buffers of a connection. */
+const pageCount = 1_000
+const page = 'x'.repeat(64 * 1024)
+
+const machine = defineMachine({
+  name: 'book',
+  version: 1,
+  initial: () => ({ pages: [] as string[], edition: 0 }),
+  reducers: {
+    fill(state) {
+      state.pages = Array.from({ length: pageCount }, () => page)
+    },
+    revise: (state) => ++state.edition,
+  },
+})
+
+const tokens = new Map([
+  ...noTokens,
+  [hashOf('ann'), { name: 'ann', role: 'operator' as const }],
+  [hashOf('bob'), { name: 'bob', role: 'client' as const }],
+])
+const group = await DevGroup.open(
+  { machine, routes: () => {} },
+  { log: null, limits: patientLimits, tokens: () => tokens },
+)
+await group.node(1).replica.submit.fill()
+
+test.after(async () => {
+  await group.close()
+  rmSync(folder, { recursive: true })
+})
+
+const download = (nodeid: number, token?: string) =>
+  downloadBackup({ urls: [group.url(nodeid)], token, answerMs: 60_000, silenceMs: 60_000 })
+
+/** Asks for a backup, and reads nothing of it. */
+async function begin(nodeid: number): Promise<IncomingMessage> {
+  const request = get(`${group.url(nodeid)}/backup`, { headers: { authorization: 'Bearer ann' } })
+  return (await once(request, 'response'))[0]
+}
+
+async function editionIn(name: string, blocks: AsyncIterable<Uint8Array>): Promise<number> {
+  const { stored, close } = await openBackup((await writeBackup(join(folder, name), blocks)).file)
+  const { pages, edition } = (await stateAtEnd(machine, stored)).state as StateOf<typeof machine>
+  await close()
+  is(pages.length, pageCount)
+  return edition
+}
+
+test('only an operator whose identity is proven gets a backup', async () => {
+  const refusal = (token?: string) =>
+    download(1, token)
+      .next()
+      .catch(({ code }) => code)
+  equal(await Promise.all([undefined, 'guessed', 'bob'].map(refusal)), [
+    'identity-needed',
+    'identity-needed',
+    'forbidden',
+  ])
+})
+
+test('a reader that pauses delays no command, fills no buffer, and gets the state of its request', async () => {
+  const { app, replica } = group.node(2)
+  const before = await group.node(1).replica.submit.revise()
+  const [[, response], paused] = await Promise.all([once(app.server, 'request'), begin(2)])
+  // Encoding the whole state would take one turn of the event loop for each two pages.
+  for (let count = 0; count < pageCount; count++) await turn()
+  await replica.submit.revise()
+  ok(response.writableLength < 4 * 2 ** 20, `${response.writableLength} bytes are buffered`)
+  is(await editionIn('paused', paused), before)
+})
+
+test('a node that is cut off sends no backup until it has what the others confirmed', async () => {
+  group.network.partition([[1, 2], [3]])
+  const { replica } = group.node(1)
+  while (!replica.status.primary || replica.status.members.length > 2) await turn()
+  const confirmed = await replica.submit.revise()
+  const edition = editionIn('cut-off', download(3, 'ann'))
+  await once(group.node(3).app.server, 'request')
+  await turn()
+  group.network.heal()
+  is(await edition, confirmed)
+})
+
+test('an operator can read only a few backups at once, and one that is given up frees its place', async () => {
+  const open = await Promise.all(Array.from({ length: backupsMax }, () => begin(1)))
+  is((await begin(1)).resume().statusCode, 429)
+  for (const each of open) each.destroy()
+  for (let status = 429; status !== 200; ) status = (await begin(1)).destroy().statusCode ?? 0
+})
+
+test('a download fails if its node dies', async () => {
+  const blocks = download(3, 'ann')
+  await blocks.next()
+  await group.crash(3)
+  is((await writeBackup(join(folder, 'interrupted'), blocks).catch((error) => error)).code, 'interrupted')
+})
+
+test.run()

@@ -1,0 +1,52 @@
+// GET /backup: a backup of the running group, in the format that `quorate restore` reads.
+
+import { finished, Readable } from 'node:stream'
+import { encodeBackup } from '@quorate/storage'
+import { z } from 'zod'
+import { allow } from './access.ts'
+import { backupType } from './client/node.ts'
+import { RequestError } from './failures.ts'
+import { Quota } from './limits.ts'
+import { failures, type Routes } from './schemas.ts'
+import type { ServiceNode } from './service-node.ts'
+
+/** Backups that one operator may read from a node at the same time. Each keeps a past state in memory until it ends. */
+export const backupsMax = 4
+
+const unproven =
+  'A backup contains all data, so only an operator whose identity is proven may read it. Run `quorate backup` as root ' +
+  'on a host of the group, or use the access token of an operator'
+
+const tooMany = (name: string, most: number): RequestError =>
+  new RequestError(
+    429,
+    'too-many-backups',
+    `${name} already reads ${most} backups from this node. Wait until one has ended, or ask another node`,
+  )
+
+export function backupRoute(app: Routes, node: ServiceNode): void {
+  const quota = new Quota(() => backupsMax, tooMany)
+  app.get(
+    '/backup',
+    {
+      schema: {
+        summary:
+          'Returns a backup with everything that was confirmed before this request. Needs a proven identity',
+        response: { 200: { content: { [backupType]: { schema: z.any() } } }, ...failures },
+      },
+      ...allow('operator'),
+      // For HEAD, fastify would encode the whole state and discard it.
+      exposeHeadRoute: false,
+    },
+    async ({ identity, log }, reply) => {
+      if (!identity.isProven) throw new RequestError(403, 'identity-needed', unproven)
+      finished(reply.raw, quota.take(identity.name))
+      // The state is captured within the read, before the replica can apply or replace anything.
+      const stored = await node.read(() => node.replica.capture())
+      const blocks = Readable.from(encodeBackup(stored))
+      // Once the answer has begun, the client sees only that its connection closes.
+      blocks.once('error', (err) => log.error({ err }, 'A backup has failed'))
+      return reply.type(backupType).header('cache-control', 'no-store').send(blocks)
+    },
+  )
+}

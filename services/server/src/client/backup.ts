@@ -1,0 +1,40 @@
+// Downloads a backup of a running group.
+
+import { Readable } from 'node:stream'
+import { errorOf, ServiceError } from './errors.ts'
+import { Nodes, type NodesOptions } from './nodes.ts'
+
+export interface BackupOptions extends NodesOptions {
+  /** Addresses of the nodes. The first one that has a majority sends the backup. */
+  readonly urls: readonly string[]
+  /** Ends the download, which then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * Yields the bytes of a backup. It contains everything that was confirmed before the first block was requested. Save
+ * the bytes with `writeBackup` of `@quorate/storage`, which checks that they are complete.
+ *
+ * @throws {ServiceError} `identity-needed` or `forbidden`: the client is not a proven operator; `unavailable`: no node
+ * can answer; `interrupted`: the node or its connection failed during the download
+ */
+export async function* downloadBackup({
+  urls,
+  signal,
+  ...options
+}: BackupOptions): AsyncGenerator<Uint8Array> {
+  const nodes = new Nodes(urls, options)
+  try {
+    const answer = await nodes.ask(() => ({ method: 'GET', path: '/backup' }), { signal })
+    if (!(answer.body instanceof Readable)) throw errorOf(answer)
+    try {
+      yield* answer.body
+    } catch (cause) {
+      signal?.throwIfAborted()
+      const message = `The backup from ${answer.node.url} was interrupted before its end. Try again. If it fails again, see the log of that node`
+      throw new ServiceError('interrupted', message, { cause })
+    }
+  } finally {
+    nodes.close()
+  }
+}
