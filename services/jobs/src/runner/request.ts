@@ -3,21 +3,24 @@
 import { once } from 'node:events'
 import http, { type ClientRequest, type IncomingMessage } from 'node:http'
 import https from 'node:https'
+import { reasonOf, systemTrust } from '@quorate/server/client'
 import type { JobSpec } from '../machine/job-spec.ts'
 import type { AttemptResult, Cause } from '../machine/state.ts'
 import type { Attempt } from './attempt.ts'
 
-/** Reading stops when an answer exceeds this size. */
-const answerBytesMax = 64 * 1024
-
-/** Sends the request of an attempt. The attempt succeeds if the answer has a status from 200 to 299. */
+/**
+ * Sends the request of an attempt. The attempt succeeds if the answer has a status from 200 to 299, and is complete:
+ * many servers send the status first, and stop their work if the client hangs up.
+ */
 export async function sendRequest(attempt: Attempt): Promise<AttemptResult> {
   const { run, token, lease, output } = attempt
   const { url, method = 'POST', headers, body } = attempt.spec.request as NonNullable<JobSpec['request']>
   const sent = body ?? (['GET', 'DELETE'].includes(method) ? undefined : JSON.stringify(bodyOf(attempt)))
   const isChunked = Object.keys(headers ?? {}).some((name) => name.toLowerCase() === 'transfer-encoding')
-  const request = (/^https:/i.test(url) ? https : http).request(url, {
+  const isSecure = new URL(url).protocol === 'https:'
+  const request = (isSecure ? https : http).request(url, {
     method,
+    ...(isSecure && { secureContext: systemTrust() }),
     headers: {
       'user-agent': 'quorate',
       ...(sent !== undefined && { 'content-type': 'application/json' }),
@@ -36,11 +39,10 @@ export async function sendRequest(attempt: Attempt): Promise<AttemptResult> {
   request.end(sent)
   const [answer]: IncomingMessage[] = await Promise.race([once(request, 'response'), closed(request)])
   const { statusCode = 0 } = answer as IncomingMessage
-  let length = 0
-  for await (const data of answer as IncomingMessage) {
-    output.write(data)
-    length += data.length
-    if (length > answerBytesMax) break
+  try {
+    for await (const data of answer as IncomingMessage) output.write(data)
+  } catch (error) {
+    throw new Error(`The answer with the status ${statusCode} broke off: ${reasonOf(error as Error)}`)
   }
   const ok = statusCode >= 200 && statusCode < 300
   return { ok, exitCode: null, message: ok ? '' : `The answer has the status ${statusCode}` }

@@ -1,7 +1,7 @@
 import dns from 'node:dns'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { createServer, type IncomingMessage } from 'node:http'
+import { createServer, type IncomingMessage, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { userInfo } from 'node:os'
 import { text } from 'node:stream/consumers'
@@ -321,15 +321,34 @@ test('a request fails with a reason if its host has several addresses, and all r
   match(message, /^connect ECONNREFUSED 127/)
 })
 
-test('a request fails if the server wants to change the protocol', async (context) => {
-  const server = createServer((_, response) => {
-    response.socket?.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n')
-  }).listen(0, '127.0.0.1')
+/** Runs a request to a server that answers like this. */
+async function requestTo(context: Context, answer: RequestListener, spec: JobSpec = {}) {
+  const server = createServer(answer).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-  const { status, message } = await runOnce(context, { request: { url } })
+  return runOnce(context, { request: { url }, ...spec }).finally(() => server.close())
+}
+
+test('a request fails if the server wants to change the protocol', async (context) => {
+  const { status, message } = await requestTo(context, (_, response) => {
+    response.socket?.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n')
+  })
   equal([status, message], ['failed', 'The server sent no valid answer'])
-  server.close()
+})
+
+const longText = '.'.repeat(240_000)
+
+test('a request reads a long answer to its end, and keeps the end', async (context) => {
+  const { status, text } = await requestTo(context, (_, response) => response.end(`${longText}done`))
+  equal([status, text.slice(-5)], ['succeeded', '.done'])
+})
+
+test('a request has not succeeded if a long answer breaks off, or does not end in time', async (context) => {
+  const broken = await requestTo(context, (_, response) => response.write(longText, () => response.destroy()))
+  is(broken.status, 'failed')
+  match(broken.message, /^The answer with the status 200 broke off/)
+  const endless = await requestTo(context, (_, response) => response.write(longText), { timeout: '200ms' })
+  is(endless.status, 'timed-out')
 })
 
 test('a job can be started by hand after the last time of its cron expression', async (context) => {

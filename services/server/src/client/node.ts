@@ -6,11 +6,12 @@ import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
 import { urlToHttpOptions } from 'node:url'
 import { reasonOf } from './errors.ts'
 import { parseJson } from './json.ts'
+import { systemTrust } from './system-trust.ts'
 
 interface Credentials {
   /** Access token, sent with each request. */
   readonly token?: string | undefined
-  /** Certificates of the CAs of the nodes, in PEM. Default: those that Node.js trusts. */
+  /** Certificates of the CAs of the nodes, in PEM. Default: those that the system trusts. */
   readonly ca?: string | Buffer | undefined
 }
 
@@ -92,7 +93,9 @@ export class Node {
     const isFile = protocol === 'unix:'
     const place = isFile ? { socketPath: decodeURIComponent(`${path}`) } : { hostname, port }
     const options = { keepAlive: true, scheduling: 'lifo', timeout: idleMs } as const
-    const agent = isSecure ? new TlsAgent({ ...options, ...(ca && { ca }) }) : new Agent(options)
+    const agent = isSecure
+      ? new TlsAgent({ ...options, ...(ca ? { ca } : { secureContext: systemTrust() }) })
+      : new Agent(options)
     const prefix = isFile ? '' : `${path}`.replace(/\/$/, '')
     this.url = url
     this.#agent = agent
