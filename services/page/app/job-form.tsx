@@ -545,7 +545,13 @@ function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
         )}
       </Fold>
       <Fold title="If something goes wrong">
-        <Field draft={draft} place="retries" label="Retries after a failure" hint="0" type="number" />
+        <Field
+          draft={draft}
+          place="retries"
+          label="Retries after a failure"
+          hint={draft.schedule === 'after' && !['', 'success'].includes(draft.textOf('on')) ? '10' : '0'}
+          type="number"
+        />
         <Field draft={draft} place="retryAfter" label="Time before the first retry" hint="10s" />
         <Field
           draft={draft}

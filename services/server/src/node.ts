@@ -149,8 +149,10 @@ async function open<M extends Machine>(
   const status = keep(new GroupStatus(replica, machine, version ?? null))
   await status.open(transport)
   const { load } = status
+  let listeningUrl: string | null = null
   const host = {
     limits,
+    pageUrl: () => status.urls[0] ?? listeningUrl,
     majority,
     load,
     polls,
@@ -177,7 +179,8 @@ async function open<M extends Machine>(
       const { advertise = urlOf(scheme, isWildcard(host) ? address : host, bound) } = options
       // An address with a zone, such as fe80::1%eth0, has no URL.
       status.url = advertise !== null && URL.canParse(advertise) ? advertise : null
-      return urlOf(scheme, host, bound)
+      listeningUrl = urlOf(scheme, host, bound)
+      return listeningUrl
     },
   }
 }

@@ -23,6 +23,8 @@ import type { Load } from './status/load.ts'
 export interface NodeHost {
   /** Returns the limits of this node's HTTP interface at present. */
   readonly limits: () => HttpLimits
+  /** See `ServiceNode.pageUrl`. */
+  readonly pageUrl: () => string | null
   readonly majority: Majority
   readonly load: Load
   readonly polls: Polls
@@ -86,6 +88,14 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Limits of this node's HTTP interface at present. */
   get limits(): HttpLimits {
     return this.#host.limits()
+  }
+
+  /**
+   * URL of the web page, for links that people receive: the URL that this node advertises, or else that of another
+   * node. If no node advertises one, the address at which this node listens. `null` until it does.
+   */
+  get pageUrl(): string | null {
+    return this.#host.pageUrl()
   }
 
   /**

@@ -403,7 +403,10 @@ test('when a node gets other labels, `changes` reports that any job may have cha
   const changes = client.changes(stop.signal)
   equal((await changes.next()).value, [])
   const { replica } = group.node(1)
-  await replica.submit.announce({ labels: [...(replica.state.nodes.get('1')?.labels ?? []), 'tag new'] })
+  await replica.submit.announce({
+    labels: [...(replica.state.nodes.get('1')?.labels ?? []), 'tag new'],
+    host: 'host1',
+  })
   // Changes by earlier tests may still be reported.
   for await (const jobs of changes) if (jobs.length === 0) break
   stop.abort()

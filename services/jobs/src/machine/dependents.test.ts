@@ -16,7 +16,49 @@ test('a job runs after another one has succeeded, and knows which run that was',
   jobs.run('backup')
   jobs.end(2, { message: '5 files' })
   equal(jobs.history('copy'), ['00:00 waiting'])
-  equal(jobs.get(3).cause, { type: 'job', job: 'backup', on: 'success', run: 2, message: '5 files' })
+  equal(jobs.get(3).cause, {
+    type: 'job',
+    job: 'backup',
+    on: 'success',
+    run: 2,
+    message: '5 files',
+    node: null,
+    host: null,
+    output: '',
+  })
+})
+
+test('an alert knows the host and the last lines of the run, even after that run was deleted', () => {
+  const jobs = new Jobs()
+  jobs.put('a', { keepRuns: 1 })
+  jobs.put('alert', { after: '*', on: 'failure' })
+  const line = `${'x'.repeat(399)}\n`
+  const expected = [
+    ['short', 'short'],
+    [line.repeat(3), line.repeat(2)],
+    [`${'y'.repeat(2_000)}\n`, `${'y'.repeat(999)}\n`],
+  ]
+  for (const [output] of expected) {
+    const [run] = jobs.run('a') as [number]
+    jobs.begin(run, 2)
+    jobs.end(run, { ok: false, output: output as string })
+  }
+  equal(
+    jobs
+      .runs()
+      .flatMap(({ cause }) => (cause.type === 'job' ? [[cause.node, cause.host, cause.output]] : [])),
+    expected.map(([, output]) => [2, 'host2', output]),
+  )
+})
+
+test('only alerts are retried by default', () => {
+  for (const on of jobEvent.options)
+    for (const retries of [undefined, 0]) {
+      const jobs = new Jobs()
+      jobs.put('alert', { after: '*', on, retries })
+      jobs.fail(jobs.run('alert')[0] as number)
+      is(jobs.get(1).status, on === 'success' || retries === 0 ? 'failed' : 'waiting', on)
+    }
 })
 
 test('an alert runs after the last retry has failed, and after lost and missed runs', () => {

@@ -2,9 +2,10 @@
 
 import type { Context } from '@quorate/core'
 import type { JobEvent, JobSpec } from './job-spec.ts'
+import { lastLinesOf } from './output.ts'
 import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
-import { type Cause, changeJob, type Draft, type Job } from './state.ts'
+import { changeJob, type Draft, type Job, type JobCause, runKey } from './state.ts'
 
 /** Any job, as the value of `after`. */
 const any = '*'
@@ -17,13 +18,16 @@ const chainMax = 100
 /** Events that the end of a run can cause. */
 export type EndEvent = 'success' | 'failure'
 
-type Event = Omit<Extract<Cause, { readonly type: 'job' }>, 'type' | 'job'>
+/** Highest number of characters of output in an alert. Chat services refuse long messages. */
+const alertOutputMax = 1_000
+
+type Event = Pick<JobCause, 'on' | 'run' | 'message'>
 
 /** Input of the timer `startAfter`. */
 export interface StartAfter {
   /** Names of the jobs to start. */
   readonly jobs: readonly string[]
-  readonly cause: Extract<Cause, { readonly type: 'job' }>
+  readonly cause: JobCause
 }
 
 /** Notes that a job has succeeded or failed, and starts the jobs that run after this event. */
@@ -47,7 +51,12 @@ export function noteEvent(
 /** Starts the jobs that run after this event, each in a later entry. */
 function startDependents(state: Draft, ctx: Context, job: Job, event: Event): void {
   const jobs = dependentsOf(state, job, event.on).map(({ name }) => name)
-  scheduleDependents(ctx, { jobs, cause: { type: 'job', job: job.name, ...event } })
+  if (jobs.length === 0) return
+  const run = event.run === null ? undefined : state.runs.get(runKey(event.run))
+  const node = run?.node ?? null
+  const host = state.nodes.get(`${node}`)?.host ?? null
+  const output = run === undefined || event.on === 'success' ? '' : lastLinesOf(state, run, alertOutputMax)
+  scheduleDependents(ctx, { jobs, cause: { type: 'job', job: job.name, ...event, node, host, output } })
 }
 
 /**

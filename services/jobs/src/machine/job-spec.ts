@@ -170,7 +170,7 @@ export const jobFields = z.strictObject({
   missed: z.enum(['once', 'skip', 'all']).optional(),
   /** Missed times that are longer ago than this get no run. Minimum: 1m. Default: 1d. */
   missedFor: atLeast(60_000, '1m').optional(),
-  /** Number of retries after a failure. Default: 0. */
+  /** Number of retries after a failure. Default: 0, or 10 if `on` is not `success`. */
   retries: z.int().min(0).max(100).optional(),
   /** Time before the first retry. It doubles with each further retry, up to an hour. Default: 10s. */
   retryAfter: duration.optional(),

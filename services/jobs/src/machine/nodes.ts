@@ -50,11 +50,20 @@ export function checkLabels(labels: readonly string[]): void {
     reject('invalid', `At most ${labelsMax} labels of up to ${labelLengthMax} characters are allowed`)
 }
 
-/** Replaces the labels of the node that submits the command. */
-export function announce({ nodes }: Draft, { labels }: Pick<JobNode, 'labels'>, { origin }: Context): void {
+/** Replaces the labels and the host name of the node that submits the command. */
+export function announce(
+  { nodes }: Draft,
+  { labels, host }: Pick<JobNode, 'labels' | 'host'>,
+  { origin }: Context,
+): void {
   checkLabels(labels)
   if (origin !== null)
-    nodes.set(`${origin.nodeid}`, { nodeid: origin.nodeid, labels: [...labels], isPresent: true })
+    nodes.set(`${origin.nodeid}`, {
+      nodeid: origin.nodeid,
+      host: `${host}`.slice(0, 255),
+      labels: [...labels],
+      isPresent: true,
+    })
 }
 
 export function noteMembers({ nodes }: Draft, { members }: MembershipChange): void {

@@ -20,6 +20,13 @@ export function outputOf(
   return text.slice(Math.max(0, from - output.start))
 }
 
+/** Returns at most `lengthMax` characters from the end of a run's output. They are whole lines, if one fits. */
+export function lastLinesOf(state: Pick<JobsState, 'outputs'>, run: Run, lengthMax: number): string {
+  const text = outputOf(state, run, run.output.end - lengthMax - 1)
+  if (text.length <= lengthMax) return text
+  return text.slice(text.trimEnd().indexOf('\n') + 1).slice(-lengthMax)
+}
+
 /** Adds to the output of a run, and drops the oldest output if a limit is exceeded. */
 export function addOutput(state: Draft, { id, output }: Run, text: string): void {
   if (text === '') return

@@ -195,7 +195,7 @@ test('a busy job cannot be started by hand, and the refusal leaves no record in 
 
 test('a job for every node has a run on each node that can run it, and `overlap` applies to each node', () => {
   const jobs = new Jobs()
-  jobs.stage.from(3).announce({ labels: [] })
+  jobs.stage.from(3).announce({ labels: [], host: 'host3' })
   jobs.put('a', { cron: '0 * * * *', nodes: 'every' })
   jobs.pass('1h')
   equal(

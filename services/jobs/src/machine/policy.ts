@@ -15,6 +15,9 @@ const onTimeMs = minuteMs
 /** A run that has this many `losses` is not started again, because it may have caused them. */
 export const lossesMax = 5
 
+/** Default of `retries` for an alert. With the default `retryAfter`, the last one comes after more than two hours. */
+const alertRetries = 10
+
 const texts = [
   'description',
   'cron',
@@ -51,6 +54,8 @@ function readPolicy(spec: JobSpec) {
       reject('invalid', `${name} must be a string`)
   // A job with `after` must run for each event of the other job. So its runs may overlap by default.
   const overlap = spec.overlap ?? (spec.after === undefined ? 'skip' : 'allow')
+  // An event happens only once, so no later run makes up for an alert that has failed.
+  const isAlert = (spec.on ?? 'success') !== 'success'
   return {
     everyMs: every === undefined ? null : Math.max(secondMs, durationMs(every)),
     atMs: at === undefined ? null : instantMs(at),
@@ -60,7 +65,7 @@ function readPolicy(spec: JobSpec) {
     missed: spec.missed ?? 'once',
     /** An attempt that cannot begin within this time is given up. */
     beginWithinMs: spec.missed === 'skip' ? onTimeMs : Math.max(onTimeMs, durationMs(spec.missedFor ?? '1d')),
-    retries: integer(spec.retries ?? 0, 0, 100),
+    retries: integer(spec.retries ?? (isAlert ? alertRetries : 0), 0, 100),
     retryAfterMs: Math.max(secondMs, durationMs(spec.retryAfter ?? '10s')),
     whenLost: spec.whenLost ?? 'retry',
     delayMs: durationMs(spec.delay ?? '0s'),

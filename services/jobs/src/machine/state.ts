@@ -70,14 +70,23 @@ export type RunStatus =
 export type Cause =
   | { readonly type: 'schedule' }
   | { readonly type: 'person'; readonly by: string }
-  /** An event of another job. `run` is that job's run; `null` for the event `overdue`, which has none. */
-  | {
-      readonly type: 'job'
-      readonly job: string
-      readonly on: JobEvent
-      readonly run: number | null
-      readonly message: string
-    }
+  | JobCause
+
+/** An event of another job. It has copies of what alerts report, because the run may be deleted before they arrive. */
+export interface JobCause {
+  readonly type: 'job'
+  readonly job: string
+  readonly on: JobEvent
+  /** Run of that job; `null` for the event `overdue`, which has none. */
+  readonly run: number | null
+  readonly message: string
+  /** Node on which the run began last; `null` if there is none. */
+  readonly node: number | null
+  /** Host name of that node. */
+  readonly host: string | null
+  /** The last lines of the run's output, at most 1,000 characters. Empty for the event `success`. */
+  readonly output: string
+}
 
 export interface Run {
   readonly id: number
@@ -134,6 +143,7 @@ export type Ending = Pick<Run, 'status' | 'message'> & Partial<Pick<Run, 'exitCo
 /** A node and the labels that it has announced. */
 export interface JobNode {
   readonly nodeid: number
+  readonly host: string
   /** See `label` in nodes.ts. */
   readonly labels: readonly string[]
   /** Whether it is a member of the group. */

@@ -6,9 +6,11 @@
 
 import type { AttemptInput, AttemptResult } from '../machine/state.ts'
 import { type Attempt, lost } from './attempt.ts'
+import type { DescribedCause } from './cause.ts'
 
 /** A run as its application receives it. */
-export interface HandlerRun extends Pick<AttemptInput, 'run' | 'job' | 'dueMs' | 'attempt' | 'cause'> {
+export interface HandlerRun extends Pick<AttemptInput, 'run' | 'job' | 'dueMs' | 'attempt'> {
+  readonly cause: DescribedCause
   readonly handler: string
   readonly input: unknown
   readonly token: number

@@ -3,9 +3,11 @@
 import type { Lease } from '@quorate/leased-process'
 import type { JobSpec } from '../machine/job-spec.ts'
 import type { AttemptInput, AttemptResult } from '../machine/state.ts'
+import type { DescribedCause } from './cause.ts'
 import type { Output } from './output.ts'
 
-export interface Attempt extends Omit<AttemptInput, 'spec' | 'target'> {
+export interface Attempt extends Omit<AttemptInput, 'spec' | 'target' | 'cause'> {
+  readonly cause: DescribedCause
   readonly spec: JobSpec
   /** Fencing token. It is higher than those of all earlier attempts of any run. */
   readonly token: number

@@ -55,6 +55,10 @@ function variablesOf(attempt: Attempt): Readonly<Record<string, string>> {
       QUORATE_CAUSE_EVENT: cause.on,
       QUORATE_CAUSE_RUN: `${cause.run ?? ''}`,
       QUORATE_CAUSE_MESSAGE: cause.message,
+      QUORATE_CAUSE_HOST: cause.host ?? '',
+      QUORATE_CAUSE_OUTPUT: cause.output,
+      QUORATE_CAUSE_LINK: cause.link ?? '',
+      QUORATE_CAUSE_TEXT: cause.text,
     }),
   }
 }

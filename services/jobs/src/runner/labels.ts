@@ -1,5 +1,6 @@
 // Tells the group what this node can run.
 
+import { hostname } from 'node:os'
 import type { JobsReplica } from '../machine/machine.ts'
 
 /** Returns a function that replaces the labels of this node. */
@@ -7,7 +8,7 @@ export function labelSetter(replica: JobsReplica): (labels: readonly string[]) =
   let labels: readonly string[] = []
   const announce = (): void => {
     // The command fails if the replica is closed or cut off. It is sent again at the event `current`.
-    replica.submit.announce({ labels }).catch(() => {})
+    replica.submit.announce({ labels, host: hostname() }).catch(() => {})
   }
   replica.on('current', announce)
   return (given) => {

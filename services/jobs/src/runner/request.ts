@@ -5,7 +5,7 @@ import http, { type ClientRequest, type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { reasonOf, systemTrust } from '@quorate/server/client'
 import type { JobSpec } from '../machine/job-spec.ts'
-import type { AttemptResult, Cause } from '../machine/state.ts'
+import type { AttemptResult } from '../machine/state.ts'
 import type { Attempt } from './attempt.ts'
 
 /**
@@ -57,19 +57,6 @@ async function closed(request: ClientRequest): Promise<never> {
 /** Returns the default body of a request, which describes the attempt. Chat services show `text`. */
 function bodyOf({ job, run, dueMs, attempt, token, lockToken, cause }: Attempt): object {
   const due = new Date(dueMs).toISOString()
-  return { text: sentenceOf(job, cause), job, run, due, attempt, token, lockToken, cause }
-}
-
-const events = {
-  success: 'has succeeded',
-  failure: 'has failed',
-  broken: 'has begun to fail',
-  recovered: 'has recovered',
-  overdue: 'is overdue',
-}
-
-function sentenceOf(job: string, cause: Cause): string {
-  if (cause.type !== 'job') return `The job ${job} is due`
-  const run = cause.run === null ? '' : ` (run ${cause.run})`
-  return `The job ${cause.job} ${events[cause.on]}${run}${cause.message && `: ${cause.message}`}`
+  const text = cause.type === 'job' ? cause.text : `The job ${job} is due`
+  return { text, job, run, due, attempt, token, lockToken, cause }
 }

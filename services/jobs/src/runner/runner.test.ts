@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { userInfo } from 'node:os'
+import { hostname, userInfo } from 'node:os'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryNetwork, openReplica } from '@quorate/core'
@@ -56,6 +56,7 @@ test.before(async (context) => {
     users,
     kinds: ['command', 'request', 'handler'],
     holdLock,
+    pageUrl: () => 'https://proxy.example/quorate/',
   })
 })
 test.after(({ replica }) => replica.close())
@@ -385,6 +386,47 @@ test('an application performs a run', async (context) => {
   equal([status, text], ['succeeded', 'sent'])
   is(context.applications.end(id, token, { ok: true }), false)
   disconnect()
+})
+
+test('requests, commands and handlers receive the same alert, without control characters', async (context) => {
+  const { replica } = context
+  const { given, disconnect } = connect(context)
+  const put = (name: string, spec: JobSpec) => replica.submit.put({ name, spec, condition: 'any', by: 'ann' })
+  const alert = { after: 'a/b', on: 'broken', retries: 0 } as const
+  const variables = ['HOST', 'OUTPUT', 'LINK', 'TEXT'].map((name) => `$QUORATE_CAUSE_${name}`).join('|')
+  await put('a/b', { handler: 'mail' })
+  await put('by-command', { ...alert, command: `printf %s "${variables}"` })
+  await put('by-handler', { ...alert, handler: 'mail' })
+  const run = replica.state.lastRun + 1
+  const { body } = await withServer(200, async (url) => {
+    await put('by-request', { ...alert, request: { url } })
+    await replica.submit.run({ name: 'a/b', by: 'ann' })
+    const { token } = await until(() => given[0])
+    await context.applications.renew(run, token)
+    // The message is cut after 1,000 code units, within its last character.
+    const message = `${'\0'.repeat(992)}"Full"!😀`
+    context.applications.end(run, token, { ok: false, message, output: '\x1b[31mred\x1b[0m\0 é\r\n' })
+    const handled = await until(() => given[1])
+    context.applications.end(handled.run, handled.token, { ok: true })
+    await until(() => replica.state.lastRun === run + 3 && replica.state.openRuns === 0)
+  })
+  disconnect()
+  const [host, output, link] = [hostname(), 'red é\n', `https://proxy.example/quorate/#/jobs/a%2Fb/${run}`]
+  const text = `The job a/b has begun to fail on ${host} (node 1, run ${run}): "Full"!\n\`\`\`\nred é\n\`\`\`\n${link}`
+  const cause = {
+    type: 'job',
+    job: 'a/b',
+    on: 'broken',
+    run,
+    message: '"Full"!',
+    node: 1,
+    host,
+    output,
+    link,
+    text,
+  }
+  equal([JSON.parse(body).text, JSON.parse(body).cause, given[1]?.cause], [text, cause, cause])
+  is(printed(context, run + 1), [host, output, link, text].join('|'))
 })
 
 test('an application is asked to stop, and its last output is kept', async (context) => {

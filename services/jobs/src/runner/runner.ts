@@ -9,6 +9,7 @@ import { label, labelsMax } from '../machine/nodes.ts'
 import type { AttemptInput, AttemptResult, LockTurn } from '../machine/state.ts'
 import { Applications } from './applications.ts'
 import { type Attempt, lost } from './attempt.ts'
+import { describeCause } from './cause.ts'
 import { runCommand } from './command.ts'
 import { labelSetter } from './labels.ts'
 import { type HeldLock, type HoldLock, RunLocks } from './locks.ts'
@@ -21,6 +22,8 @@ export interface RunnerOptions extends PermissionOptions {
   readonly concurrency?: number | undefined
   /** Gets the locks that jobs need. Without this function, jobs with a `lock` fail on this node. */
   readonly holdLock?: HoldLock | undefined
+  /** Returns the URL of the web page, for links in alerts. Default: alerts have no links. */
+  readonly pageUrl?: (() => string | null) | undefined
 }
 
 /**
@@ -48,6 +51,7 @@ class Runner {
   readonly #permissions: Permissions
   readonly #reports: Reports
   readonly #locks: RunLocks
+  readonly #pageUrl: () => string | null
   #attempts = 0
 
   constructor(replica: JobsReplica, options: RunnerOptions) {
@@ -56,6 +60,7 @@ class Runner {
     this.#permissions = new Permissions(this.#nodeid, options)
     this.#reports = new Reports(replica)
     this.#locks = new RunLocks(options.holdLock)
+    this.#pageUrl = options.pageUrl ?? (() => null)
     const { labels, permitsHandlers } = this.#permissions
     const setLabels = labelSetter(replica)
     const changed = (handlers: readonly string[]): void =>
@@ -96,8 +101,9 @@ class Runner {
       if (spec.handler === undefined) await begin()
       const output = this.#reports.open({ run, token })
       const lockToken = lock?.token ?? null
+      const cause = describeCause(input, this.#pageUrl())
       const result = await this.#performInTime(
-        { ...input, spec, token, lockToken, lease, output, begin },
+        { ...input, spec, cause, token, lockToken, lease, output, begin },
         lock,
       )
       output.end()

@@ -12,6 +12,7 @@ export type {
   AttemptResult,
   Cause,
   Job,
+  JobCause,
   JobNode,
   JobsState,
   LockTurn,
@@ -25,6 +26,7 @@ export type {
   HandlerRun,
   RunLease,
 } from '../runner/applications.ts'
+export type { DescribedCause } from '../runner/cause.ts'
 export type { HeldLock, HoldLock } from '../runner/locks.ts'
 export { type JobKind, jobKinds } from '../runner/permissions.ts'
 export { type RunnerOptions, runJobs } from '../runner/runner.ts'

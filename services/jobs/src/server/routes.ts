@@ -35,5 +35,5 @@ export const jobRoutes =
     jobListRoutes(app, node)
     runRoutes(app, node)
     scheduleRoutes(app, node)
-    workRoutes(app, node, runJobs(node.replica, options))
+    workRoutes(app, node, runJobs(node.replica, { pageUrl: () => node.pageUrl, ...options }))
   }

@@ -44,7 +44,9 @@ const fieldOptions = [
     '--missed <policy>',
     'what to do about times missed while the service was down; default: once',
   ).choices(jobSpec.shape.missed.unwrap().options),
-  new Option('--retries <n>', 'try N times again after a failure; default: 0').argParser(wholeNumber()),
+  new Option('--retries <n>', 'try N times again after a failure; default: 0 (alerts: 10)').argParser(
+    wholeNumber(),
+  ),
   new Option(
     '--retry-after <duration>',
     'time before the first retry, doubled for each further one; default: 10s',
@@ -64,6 +66,7 @@ const addNotes = `
 To use pipes or variables, put the whole COMMAND in single quotes: -- 'pg_dump | gzip > /backup/db.gz'
 --on broken: the job of --after has failed for the first time since its last success.
 --on recovered: the job of --after has succeeded after a failure, or after it was overdue.
+A job with any --on except success is an alert. $QUORATE_CAUSE_TEXT tells its COMMAND what has happened.
 Without --cron, --every, --at and --after, the job runs only by hand.
 Other fields need a file (see quorate job apply --help): ${fileFields.join(' ')}`
 
