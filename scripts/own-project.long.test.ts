@@ -1,7 +1,8 @@
-// A project that follows README.md word for word can import everything that the packages' examples import.
+// A project that follows README.md word for word can import everything that the packages' examples import, and can
+// test its code with vitest.
 
 import { spawnSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
@@ -20,8 +21,9 @@ const imported = new Set(
   pages.flatMap((page) => page.match(/(?<= from )'(@quorate|quorate|zod)\b.*'$/gm) ?? []),
 )
 
+const folder = temporaryFolder('own-project')
+
 test('the commands of README.md create a project that can import the packages', () => {
-  const folder = temporaryFolder('own-project')
   writeFileSync(join(folder, 'main.ts'), [...imported].map((name) => `await import(${name})\n`).join(''))
   // Uses the sources, so that the clone need not be built.
   const sources = { npm_config_offline: 'true', NODE_OPTIONS: '--conditions=@quorate/source' }
@@ -29,5 +31,15 @@ test('the commands of README.md create a project that can import the packages', 
   const { status, stderr } = spawnSync('sh', ['-ec', commands], { cwd: folder, encoding: 'utf8', env })
   is(status, 0, stderr)
 })
+
+// The pool `vmForks` runs tests as jest does: in a realm of their own, where `require` cannot load an ES module.
+for (const pool of ['forks', 'vmForks'])
+  test(`the project's tests pass under vitest with the pool ${pool}`, () => {
+    cpSync(join(root, 'scripts/own-project'), folder, { recursive: true })
+    const vitest = join(root, 'node_modules/.bin/vitest')
+    const options = { cwd: folder, encoding: 'utf8' } as const
+    const { status, stdout, stderr } = spawnSync(vitest, ['run', '--pool', pool], options)
+    is(status, 0, `${stdout}${stderr}`)
+  })
 
 test.run()

@@ -1,6 +1,6 @@
 // Configuration for reducers, which must be the same on all nodes: docs/configuration.md, "Replicated settings".
 
-import { inspect, isDeepStrictEqual } from 'node:util'
+import { inspect, isDeepStrictEqual, types } from 'node:util'
 import { checkedDelayMs } from '@quorate/corosync-ffi'
 import { isPlain, type LiveConfig } from './live-config/live-config.ts'
 
@@ -254,6 +254,6 @@ export function compare(prefix: string, own: unknown, replicated: unknown): Repl
 
 /** Compares bytes by their content, since a Buffer comes back from the log as a Uint8Array. */
 function isSame(own: unknown, replicated: unknown): boolean {
-  const areBytes = own instanceof Uint8Array && replicated instanceof Uint8Array
+  const areBytes = types.isUint8Array(own) && types.isUint8Array(replicated)
   return areBytes ? Buffer.compare(own, replicated) === 0 : isDeepStrictEqual(own, replicated)
 }

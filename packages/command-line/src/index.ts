@@ -1,6 +1,7 @@
 // The command line of all Quorate programs: commander, with one style of help, errors and exit codes.
 // https://github.com/tj/commander.js
 
+import { types } from 'node:util'
 import { Command, CommanderError, InvalidArgumentError, type Option } from '@commander-js/extra-typings'
 
 export { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings'
@@ -78,7 +79,8 @@ export async function runProgram(
     return 0
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2 // commander has printed it.
-    if (!(error instanceof Error)) throw error
+    // Under jest, the errors of Node.js are not instances of `Error`.
+    if (!(error instanceof Error || types.isNativeError(error))) throw error
     if (error.message !== '') err(`${error.message}\n`)
     if (error instanceof UsageError) err(`${seeHelp(running)}\n`)
     return error instanceof ProgramError ? error.exitCode : 1

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { isError } from './realms.ts'
 
 /**
  * Whether a command that failed can still take effect. `'unapplied'`: it never will. `'unknown'`: it may have been
@@ -133,7 +134,7 @@ export function isolated(act: () => void): void {
 
 /** Returns the message of a thrown value, which may be anything, to quote it in another message. */
 export function messageOf(thrown: unknown): string {
-  if (thrown instanceof Error)
+  if (isError(thrown))
     return typeof thrown.message === 'string' ? thrown.message : 'an error whose message is not text'
   return typeof thrown === 'object'
     ? inspect(thrown, { depth: 1, breakLength: Number.POSITIVE_INFINITY })

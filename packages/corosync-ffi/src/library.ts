@@ -120,7 +120,7 @@ export class Library {
       this.#functions.set(name, native as NativeFunction)
       return native as NativeFunction
     } catch (error) {
-      if (!(error instanceof Error) || !error.message.startsWith('Cannot find function')) throw error
+      if (!(error as Error).message.startsWith('Cannot find function')) throw error
       const hint = `The installed ${this.table.soname} has no function ${name}. Another version of Corosync has it.`
       throw new CorosyncError('LIBRARY_MISSING', name, hint)
     }

@@ -48,13 +48,13 @@ export class Consumers {
   /** Closes the connection within some seconds, even if the daemon hangs. */
   async close(): Promise<void> {
     this.#closed = true
-    if (!(this.#stats instanceof Error)) await this.#stats.close()
+    if (this.#stats instanceof CmapConnection) await this.#stats.close()
   }
 
   async #look(): Promise<Consumer[]> {
     if (this.#closed) return []
     const stats = this.#stats
-    if (stats instanceof Error) throw stats
+    if (!(stats instanceof CmapConnection)) throw stats
     await this.#list(stats)
     const byProcess = new Map<number, Consumer>()
     for (const queue of this.#queues) {

@@ -229,7 +229,7 @@ export class Cpg extends Handle<CpgReceiver> {
   mcast(bytes: Uint8Array | readonly Uint8Array[], guarantee: CpgGuarantee = 'AGREED'): boolean {
     const name = 'cpg_mcast_joined'
     this.#requireJoined(name)
-    const length = this.#iovecs.fill(bytes instanceof Uint8Array ? [bytes] : bytes)
+    const length = this.#iovecs.fill(ArrayBuffer.isView(bytes) ? [bytes] : bytes)
     if (length > this.atomicBytesMax)
       throw new RangeError(
         `The message has ${length} bytes, and at most ${this.atomicBytesMax} can be sent in one piece. Split it.`,

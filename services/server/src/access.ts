@@ -175,7 +175,7 @@ export class TokenFile {
     if (`${found}` === this.#found) return
     this.#found = `${found}`
     try {
-      if (found instanceof Error) throw found
+      if (typeof found !== 'string') throw found
       this.#tokens = readTokens(this.#path, found)
     } catch (error) {
       this.#failed(error as Error)

@@ -107,7 +107,7 @@ export async function openApp<M extends Machine>(
   backupRoute(app, node)
   statusRoutes(app, node, status)
   logRoutes(app, node)
-  await pageRoutes(app)
+  pageRoutes(app)
   await app.register(routes, node)
   refuseMethods()
   await app.ready()

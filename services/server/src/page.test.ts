@@ -16,7 +16,7 @@ test('the page may use only its own files, and browsers may cache /assets for a 
   writeFileSync(join(folder, 'index.html'), 'the page')
   writeFileSync(join(folder, 'assets/main-1a2b.js'), 'the program')
   const app = Fastify()
-  await pageRoutes(app, folder)
+  pageRoutes(app, folder)
   const page = await app.inject('/')
   equal([page.payload, page.headers['cache-control']], ['the page', 'no-cache'])
   match(`${page.headers['content-type']}`, 'text/html')
@@ -28,13 +28,16 @@ test('the page may use only its own files, and browsers may cache /assets for a 
   )
   // The slashes are encoded, because `inject` itself would resolve `../`.
   is((await app.inject('/assets/..%2f..%2fsecret')).statusCode, 403)
+  for (const name of ['', 'none.js']) is((await app.inject(`/assets/${name}`)).statusCode, 404)
+  const headers = { 'if-none-match': page.headers.etag }
+  is((await app.inject({ url: '/', headers })).statusCode, 304)
   await app.close()
   rmSync(parent, { recursive: true })
 })
 
 test('without the files, the answer says how to build them', async () => {
   const app = Fastify()
-  await pageRoutes(app, '/nowhere')
+  pageRoutes(app, '/nowhere')
   match((await app.inject('/')).json().message, 'npm run build')
   await app.close()
 })

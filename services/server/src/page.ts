@@ -2,8 +2,10 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import files from '@fastify/static'
+// @fastify/static wraps this package, but jest cannot load it before Node.js 24.9.
+import send, { type SendOptions } from '@fastify/send'
 import { pageFolder } from '@quorate/page'
+import type { FastifyReply } from 'fastify'
 import { allow } from './access.ts'
 import { RequestError } from './failures.ts'
 import type { Routes } from './schemas.ts'
@@ -12,7 +14,7 @@ import type { Routes } from './schemas.ts'
 const policy =
   "default-src 'self'; connect-src http: https:; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-export async function pageRoutes(app: Routes, folder = pageFolder): Promise<void> {
+export function pageRoutes(app: Routes, folder = pageFolder): void {
   const open = { schema: { hide: true }, ...allow(null) }
   if (!existsSync(join(folder, 'index.html'))) {
     app.get('/', open, () => {
@@ -20,21 +22,34 @@ export async function pageRoutes(app: Routes, folder = pageFolder): Promise<void
     })
     return
   }
-  await app.register(files, { root: folder, serve: false })
   app.get('/', open, (_, reply) =>
-    reply
-      .headers({
+    sendFile(
+      reply.headers({
         'cache-control': 'no-cache',
         'content-security-policy': policy,
         'referrer-policy': 'no-referrer',
-        'x-content-type-options': 'nosniff',
-      })
-      .sendFile('index.html', { cacheControl: false }),
+      }),
+      'index.html',
+      { root: folder, cacheControl: false },
+    ),
   )
   // The names contain hashes of the files, so browsers may keep the files forever.
   app.get('/assets/*', open, ({ params }, reply) =>
-    reply
-      .header('x-content-type-options', 'nosniff')
-      .sendFile(`assets/${(params as { '*': string })['*']}`, { immutable: true, maxAge: '1y' }),
+    sendFile(reply, (params as { '*': string })['*'], {
+      root: join(folder, 'assets'),
+      immutable: true,
+      maxAge: '1y',
+    }),
   )
+}
+
+async function sendFile(reply: FastifyReply, name: string, options: SendOptions): Promise<FastifyReply> {
+  const { type, statusCode, headers, stream } = await send(reply.request.raw, encodeURI(name), options)
+  if (type !== 'file')
+    throw new RequestError(
+      type === 'error' ? statusCode : 404,
+      'no-such-file',
+      `The file '${name}' of the web page cannot be sent. Reload the page`,
+    )
+  return reply.code(statusCode).headers(headers).header('x-content-type-options', 'nosniff').send(stream)
 }

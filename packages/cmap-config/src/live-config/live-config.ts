@@ -252,9 +252,9 @@ function deepFreeze(value: unknown, seen: Set<unknown> = new Set()): void {
   for (const each of Object.values(value)) deepFreeze(each, seen)
 }
 
-/** Returns whether `value` is an array or a plain object. */
+/** Returns whether `value` is an array or a plain object, also one of another realm. */
 export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false
   const prototype = Object.getPrototypeOf(value)
-  return Array.isArray(value) || prototype === null || prototype === Object.prototype
+  return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null
 }

@@ -1,6 +1,7 @@
 // The result of a command in two forms: an answer, which the session keeps, and an outcome for the process that sent
 // the command.
 
+import { types } from 'node:util'
 import { Rejection } from '../errors.ts'
 import type { CommandsBody } from '../model/entry.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
@@ -33,7 +34,7 @@ export const notCalled: unique symbol = Symbol('not called')
 export function resultAnswer(result: unknown, command: string): Answer {
   if (typeof (result as { then?: unknown } | null)?.then === 'function') {
     // Without this handler, a rejection of the promise would end every replica.
-    if (result instanceof Promise) result.catch(() => {})
+    if (types.isPromise(result)) result.catch(() => {})
     throw new TypeError(
       `'${command}' returned a promise, but reducers must be synchronous. Do asynchronous work before submit, and ` +
         'pass its result to the command as input',

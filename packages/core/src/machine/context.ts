@@ -3,6 +3,7 @@ import { badOption, Rejection } from '../errors.ts'
 import type { Index, VoterClock } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
 import { timeOfDayOffset } from '../model/time-of-day.ts'
+import { isDate } from '../realms.ts'
 import type { MachineFunctions } from './application-state.ts'
 import { encodeCommand } from './commands.ts'
 import { type MissedRuns, newCron } from './cron.ts'
@@ -439,5 +440,4 @@ export class EntryContext implements Context {
 }
 
 /** Returns a time in milliseconds. `Number` would turn `null` and `''` into 0, a time long ago. */
-const toMs = (time: unknown): number =>
-  typeof time === 'number' || time instanceof Date ? Number(time) : Number.NaN
+const toMs = (time: unknown): number => (typeof time === 'number' || isDate(time) ? Number(time) : Number.NaN)

@@ -1,6 +1,7 @@
 // Schemas of the commands' inputs. `submit` checks an input before the command reaches the log. Replicas do not check
 // it again, because they may have different versions of the schema library.
 
+import { types } from 'node:util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { badOption, QuorateError } from '../errors.ts'
 
@@ -36,7 +37,7 @@ export function inputParser(
 
 function parse(schema: Schema, command: string, input: unknown): unknown {
   const result = schema['~standard'].validate(input)
-  if (result instanceof Promise)
+  if (types.isPromise(result))
     badOption(`inputs.${command} is asynchronous. Do asynchronous checks before submit`)
   if (result.issues === undefined) return result.value
   const issues = result.issues.map(describeIssue).join('; ')

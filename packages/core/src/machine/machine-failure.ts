@@ -1,6 +1,7 @@
 // Errors that a machine's functions throw. Most undo one command. A few stop the replica: see `isDeterministic`.
 
 import { messageOf, QuorateError, Rejection } from '../errors.ts'
+import { isError } from '../realms.ts'
 
 /** The phases in which an entry runs functions of the machine, in this order. */
 export type Phase = 'timers' | 'migration' | 'membership' | 'commands' | 'effects'
@@ -18,7 +19,7 @@ export interface MachineFailure {
 
 /** Returns whether every replica gets this error. Replicas may differ in stack, memory and reducers (R3.6). */
 export function isDeterministic(error: unknown): boolean {
-  if (!(error instanceof Error)) return true
+  if (!isError(error)) return true
   const isUnknown = error instanceof QuorateError && error.code === 'UnknownReducer'
   return !isUnknown && !isExhaustion(error) && !isExhaustion(error.cause)
 }
@@ -28,7 +29,8 @@ export function isDeterministic(error: unknown): boolean {
  * replicas by sending one of these texts.
  */
 const isExhaustion = (error: unknown): boolean =>
-  error instanceof RangeError &&
+  isError(error) &&
+  error.name === 'RangeError' &&
   /^(Maximum call stack size exceeded|Array buffer allocation failed)$/.test(error.message)
 
 /** Returns `thrown`, or a `TypeError` if `thrown` has properties that cannot be read, such as a getter that throws. */
@@ -57,7 +59,7 @@ export function explain(thrown: unknown): string {
 
 function hintFor(thrown: unknown, message: string): string {
   if (thrown instanceof Rejection) return 'only commands can be rejected'
-  if (!(thrown instanceof Error)) return ''
+  if (!isError(thrown)) return ''
   if (revoked.test(message))
     return (
       'a part of the state was used after its reducer or Table.update had ended. ' +

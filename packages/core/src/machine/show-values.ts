@@ -2,6 +2,7 @@
 // object with one key that begins with a dollar sign. The text is like that of `util.inspect`.
 
 import { inspect } from 'node:util'
+import { isBytes, isDate, isMap, isSet, localPrototype } from '../realms.ts'
 
 interface TableLike extends Iterable<readonly [string, unknown]> {
   readonly size: number
@@ -38,11 +39,10 @@ class JsonConverter {
     if (value === undefined) return { $undefined: true }
     if (typeof value !== 'object' || value === null) return value
     if (Array.isArray(value)) return this.#list(value, value.length)
-    if (value instanceof Uint8Array)
-      return { $bytes: this.#text(hex(value.subarray(0, Math.max(1, this.#left)))) }
-    if (value instanceof Date) return { $date: Number.isNaN(value.getTime()) ? null : value.toISOString() }
-    if (value instanceof Map) return { $map: this.#list(value, value.size) }
-    if (value instanceof Set) return { $set: this.#list(value, value.size) }
+    if (isBytes(value)) return { $bytes: this.#text(hex(value.subarray(0, Math.max(1, this.#left)))) }
+    if (isDate(value)) return { $date: Number.isNaN(value.getTime()) ? null : value.toISOString() }
+    if (isMap(value)) return { $map: this.#list(value, value.size) }
+    if (isSet(value)) return { $set: this.#list(value, value.size) }
     if (isTable(value)) return { $table: this.#list(value, value.size) }
     return this.#object(value)
   }
@@ -95,18 +95,18 @@ function isPlain(value: unknown): boolean {
   if (typeof value === 'number') return isPlainNumber(value)
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true
   if (Array.isArray(value)) return value.every(isPlain)
-  if (typeof value !== 'object' || Object.getPrototypeOf(value) !== Object.prototype) return false
+  if (typeof value !== 'object' || localPrototype(value) !== Object.prototype) return false
   return Object.values(value).every(isPlain)
 }
 
 /** Prepares a value for `util.inspect`. Tables become Maps. Byte arrays are shown up to `bytesMax`, in hexadecimal. */
 function shown(value: unknown, bytesMax: number): unknown {
   const inner = (each: unknown): unknown => shown(each, bytesMax)
-  if (typeof value !== 'object' || value === null || value instanceof Date) return value
+  if (typeof value !== 'object' || value === null || isDate(value)) return value
   if (Array.isArray(value)) return value.map(inner)
-  if (value instanceof Uint8Array) return { [inspect.custom]: () => bytesText(value, bytesMax) }
-  if (value instanceof Map) return new Map([...value].map(([key, each]) => [inner(key), inner(each)]))
-  if (value instanceof Set) return new Set([...value].map(inner))
+  if (isBytes(value)) return { [inspect.custom]: () => bytesText(value, bytesMax) }
+  if (isMap(value)) return new Map([...value].map(([key, each]) => [inner(key), inner(each)]))
+  if (isSet(value)) return new Set([...value].map(inner))
   if (isTable(value)) return new Map([...value].map(([key, each]) => [key, inner(each)]))
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, inner(each)]))
 }

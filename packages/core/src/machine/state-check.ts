@@ -12,6 +12,7 @@
 
 import { isDraft, isDraftable } from 'immer'
 import { badOption, QuorateError } from '../errors.ts'
+import { adopt, localPrototype } from '../realms.ts'
 import { describeInstance, describePath } from './data/encode.ts'
 import { depthMax } from './data/format.ts'
 import { contentsOf, registerMutables } from './determinism/mutable-values.ts'
@@ -63,15 +64,16 @@ export function checkDraft(draft: object): void {
 
 /** Checks an added value. Skips drafts, which `checkDraft` visits, and frozen objects, as immer does. */
 function checkNewPart(value: unknown, depth: number): void {
-  if (!isDraftable(value) || isDraft(value) || Object.isFrozen(value)) return
+  if (typeof value !== 'object' || value === null || isDraft(value)) return
+  adopt(value)
+  if (!isDraftable(value) || Object.isFrozen(value)) return
   if (depth > depthMax)
     badOption(
       `A reducer put a value into the state that nests deeper than ${depthMax} levels. If a client gives the path, ` +
         'limit its length',
     )
   if (Array.isArray(value)) checkHoles(value, 0)
-  for (const part of value instanceof Map ? value.values() : contentsOf(value as object))
-    checkNewPart(part, depth + 1)
+  for (const part of value instanceof Map ? value.values() : contentsOf(value)) checkNewPart(part, depth + 1)
 }
 
 function checkHoles(array: readonly unknown[], lengthBefore: number): void {
@@ -105,7 +107,9 @@ function check(value: unknown, before: unknown): void {
 function checkObject(value: object, before: unknown): void {
   // If each command wraps the old value in a new object, the state gets ever deeper. `checkDraft` does not notice.
   if (path.length >= depthMax) refuse(`it nests deeper than ${depthMax} levels, perhaps in a circle`)
-  const prototype = Object.getPrototypeOf(value)
+  const prototype = localPrototype(value)
+  if (!adopt(value) && prototype !== Array.prototype && prototype !== Object.prototype)
+    refuse('it is a frozen object of another realm. Do not freeze it')
   if (prototype === Array.prototype) checkArray(value as unknown[], before)
   else if (prototype === Map.prototype) checkMap(value as Map<unknown, unknown>, before)
   else if (prototype === Set.prototype) checkSet(value as Set<unknown>)

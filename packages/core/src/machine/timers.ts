@@ -3,12 +3,10 @@
 // Timers fire only while an entry is applied. So when a timer is due, the coordinator proposes an entry: a TICK
 // (protocol/time.ts).
 
-import sortedBTree from 'sorted-btree'
 import { CommandBatch, type CommandSource } from './commands.ts'
 import { type CronSchedule, type CronTimes, fireCron, isSearchDue, restartCron } from './cron.ts'
 import { Journal } from './journal.ts'
-
-const BTree = sortedBTree.default
+import { BTree } from './sorted-tree.ts'
 
 /** A function of the machine that waits for its time. */
 export interface Timer {

@@ -2,11 +2,10 @@
 // effect of a queue can perform all of them. So assigning only looks at the first effect of each queue, and an effect
 // that nobody can perform delays no other queue.
 
-import sortedBTree from 'sorted-btree'
 import type { Effect } from './effects.ts'
+import { BTree } from './sorted-tree.ts'
 
-const BTree = sortedBTree.default
-export type SortedEffects = sortedBTree.default<Effect, true>
+export type SortedEffects = BTree<Effect, true>
 
 /** Returns a set of effects, sorted by the time from which they can be assigned, then by `sequence`. */
 export const sortedEffects = (effects: readonly Effect[] = []): SortedEffects =>

@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto'
 import { type FileHandle, open } from 'node:fs/promises'
+import { types } from 'node:util'
 import { type Entry, type Position, QuorateError, type Stored } from '@quorate/core'
 import { chainAfter, decodeBody, decodeRecord, StoredEntry } from '@quorate/core/encoding'
 import { endOf } from '@quorate/core/tools'
@@ -40,7 +41,7 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
     if (error instanceof Damage)
       throw new QuorateError('Malformed', `The backup ${file} cannot be used: ${error.message}`)
     // Only errors of the operating system name a system call.
-    throw error instanceof Error && 'syscall' in error ? unreadable(file, error) : error
+    throw types.isNativeError(error) && 'syscall' in error ? unreadable(file, error) : error
   }
 }
 

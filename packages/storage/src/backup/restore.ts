@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { promisify, types } from 'node:util'
 import { type Entry, QuorateError, type Storage, type StorageWrite, type Stored } from '@quorate/core'
 import { type NewGroup, type NewGroupOptions, newGroup } from '@quorate/core/tools'
 import { syncFile } from '../disk.ts'
@@ -45,7 +45,7 @@ export async function restore(
 /** Rewords the error of a storage that cannot write, because its advice is meant for a running replica. */
 function reworded(path: string, error: unknown): unknown {
   if (!(error instanceof QuorateError) || error.code !== 'StorageFailed') return error
-  const { message: problem } = error.cause instanceof Error ? error.cause : error
+  const { message: problem } = types.isNativeError(error.cause) ? error.cause : error
   const message = `${path} could not be written: ${problem}. Nothing was left there. Correct the cause, then restore again`
   return new QuorateError('StorageFailed', message, { cause: error })
 }

@@ -4,6 +4,7 @@
 // `Writer`, but can pause within a value.
 
 import { QuorateError } from '../../errors.ts'
+import { isBytes, isDate, isMap, isSet, localPrototype } from '../../realms.ts'
 import { depthMax, firstTag, tag } from './format.ts'
 
 /** Strings of up to this length are written character by character, which is faster than `Buffer.write`. */
@@ -102,7 +103,7 @@ export class Writer {
 
   /** Writes the head of a plain object, and returns its keys. */
   objectHead(value: object): readonly string[] {
-    const prototype = Object.getPrototypeOf(value)
+    const prototype = localPrototype(value)
     if (prototype !== Object.prototype && prototype !== null) this.refuse(describeInstance(prototype))
     if (Object.getOwnPropertySymbols(value).length > 0) this.refuse('an object with symbols as keys')
     const keys = Object.keys(value)
@@ -246,10 +247,10 @@ function write(value: unknown): void {
 function writeObject(value: object): void {
   writer.checkDepth()
   if (Array.isArray(value)) writeArray(value)
-  else if (value instanceof Map) writeMap(value)
-  else if (value instanceof Set) writeSet(value)
-  else if (value instanceof Uint8Array) writer.bytes(value)
-  else if (value instanceof Date) writer.date(value)
+  else if (isMap(value)) writeMap(value)
+  else if (isSet(value)) writeSet(value)
+  else if (isBytes(value)) writer.bytes(value)
+  else if (isDate(value)) writer.date(value)
   else writePlainObject(value)
 }
 

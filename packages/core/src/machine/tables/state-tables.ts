@@ -3,6 +3,7 @@
 // a copy of the state, in which the tables never change.
 
 import { badOption } from '../../errors.ts'
+import { localPrototype } from '../../realms.ts'
 import { setProperty } from '../data/decode.ts'
 import { frozenCopy } from '../data/frozen-copy.ts'
 import { TableJournal } from '../journal.ts'
@@ -188,7 +189,7 @@ function mapProperties<State>(state: State, change: (part: unknown, name: string
   const parts = propertiesOf(state)
   const changed = Object.entries(parts).map(([name, part]) => [name, change(part, name)] as const)
   if (changed.every(([name, part]) => part === parts[name])) return state
-  const copy = Object.create(Object.getPrototypeOf(state))
+  const copy = Object.create(localPrototype(state as object))
   for (const [name, part] of changed) setProperty(copy, name, part)
   return Object.freeze(copy)
 }
@@ -196,6 +197,6 @@ function mapProperties<State>(state: State, change: (part: unknown, name: string
 /** Returns the properties of a plain object. Other states cannot have tables, so the result is `{}` for them. */
 function propertiesOf(state: unknown): Readonly<Record<string, unknown>> {
   if (typeof state !== 'object' || state === null) return {}
-  const prototype = Object.getPrototypeOf(state)
+  const prototype = localPrototype(state)
   return prototype === Object.prototype || prototype === null ? (state as Record<string, unknown>) : {}
 }

@@ -4,12 +4,11 @@
 // Snapshots do not contain indexes. Each replica computes its indexes from the entries, so equal entries lead to equal
 // indexes.
 
-import sortedBTree from 'sorted-btree'
 import { badOption, messageOf } from '../../errors.ts'
 import { lendMutables } from '../determinism/mutable-values.ts'
+import { BTree } from '../sorted-tree.ts'
 
-const BTree = sortedBTree.default
-type Tree = sortedBTree.default<IndexItem, undefined>
+type Tree = BTree<IndexItem, undefined>
 
 /** A value by which an index sorts. Values of different types are sorted by the names of their types. */
 export type IndexKey = string | number | bigint | boolean

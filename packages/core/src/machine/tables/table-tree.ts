@@ -4,12 +4,11 @@
 // to a shared node copies it. Values of a restored snapshot stay encoded until they are read.
 
 import { freeze } from 'immer'
-import sortedBTree from 'sorted-btree'
-import diffTrees from 'sorted-btree/extended/diffAgainst.js'
 import { mix } from '../../digest.ts'
 import { Reader, read } from '../data/decode.ts'
 import { encode, encodeAll } from '../data/encode.ts'
 import { PackedValue } from '../data/frozen-copy.ts'
+import { BTree, diffTrees } from '../sorted-tree.ts'
 import {
   emptyIndexes,
   type IndexBounds,
@@ -18,8 +17,7 @@ import {
   type TableIndexes,
 } from './table-indexes.ts'
 
-const BTree = sortedBTree.default
-type Tree = sortedBTree.default<string, unknown>
+type Tree = BTree<string, unknown>
 
 export type Pair = [key: string, value: unknown]
 
@@ -191,7 +189,7 @@ export class TableTree {
   /** Returns the differences from an earlier version, in the order of keys. Skips nodes that both versions share. */
   changesSince(earlier: TableTree): EntryChange[] {
     const changes: EntryChange[] = []
-    diffTrees.default(
+    diffTrees(
       earlier.#tree,
       this.#tree,
       (key, before) => void changes.push({ key, before: unstored(before), after: undefined }),
