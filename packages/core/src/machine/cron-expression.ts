@@ -2,6 +2,7 @@
 // also work in browsers.
 
 import { Cron } from 'croner'
+import { dialectProblem } from './cron-dialects.ts'
 
 export interface CronTimesOptions {
   /** Default: UTC. */
@@ -12,12 +13,18 @@ export interface CronTimesOptions {
   readonly max?: number
 }
 
-/** Returns the next times, in milliseconds since 1970. @throws {Error} the expression or the time zone is not valid */
+/**
+ * Returns the next times, in milliseconds since 1970.
+ *
+ * @throws {Error} the expression or the time zone is not valid, or other dialects of cron read the expression differently
+ */
 export function timesOfCron(
   expression: string,
   { timeZone = 'UTC', after = Date.now(), max = 1 }: CronTimesOptions = {},
 ): readonly number[] {
   if (timeZone !== 'UTC') checkTimeZone(timeZone)
+  const problem = dialectProblem(expression, timeZone)
+  if (problem !== undefined) throw new Error(`The cron expression '${expression}' ${problem}`)
   try {
     // For UTC, Croner is three times as fast with an offset as with the name of the time zone. In other time zones,
     // expressions cannot have seconds. With seconds, Croner could need several minutes to find out that an expression
