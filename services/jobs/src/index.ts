@@ -9,6 +9,7 @@ export {
   type RunFilter,
   type ScheduleOptions,
 } from './client/client.ts'
+export { type PreviewOptions, previewTimes } from './client/preview.ts'
 export type { Handler, Work } from './client/work.ts'
 export { type JobSpec, jobSpec, jobSpecs } from './machine/job-spec.ts'
 export type {

@@ -6,6 +6,7 @@ import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quora
 import { structuredPatch } from 'diff'
 import type { Io } from '../io.ts'
 import { plain } from '../text.ts'
+import { nextTimesLines } from './output.ts'
 import { type Jobs, yamlOf } from './yaml.ts'
 
 export interface Change {
@@ -47,13 +48,14 @@ function inOrder(specs: ReadonlyMap<string, JobSpec>): Set<string> {
   return ordered
 }
 
-/** Shows a change like `diff -u`. */
+/** Shows a change like `diff -u`, followed by a comment with the next times of the job. */
 export function differenceOf({ job, before, spec }: Change): string {
   const [old, now] = [before?.spec, spec].map((each) => (each === undefined ? '' : yamlOf({ [job]: each })))
   const { hunks } = structuredPatch('', '', old ?? '', now ?? '', '', '', {
     context: Number.POSITIVE_INFINITY,
   })
-  return hunks.flatMap(({ lines }) => lines.map(plain)).join('\n')
+  const comments = spec === undefined ? [] : nextTimesLines(spec, before).map((line) => `   # ${line}`)
+  return [...hunks.flatMap(({ lines }) => lines.map(plain)), ...comments].join('\n')
 }
 
 /**

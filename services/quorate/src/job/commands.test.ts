@@ -28,6 +28,7 @@ test('a command is scheduled in one line, and the answer says when it runs', asy
   const options = ['--cron', '0 2 * * *', '--retries', '3']
   const table = await done('add', 'backup', ...options, '--', 'echo', "it's", '$HOME')
   match(table, /^JOB .*\nbackup +0 2 \* \* \* +\d{4}-\d\d-\d\dT02:00:00Z +-/)
+  match(table, /\nNext times: (\S+T02:00:00Z(, |$)){3}/)
   const [{ spec }] = await objects('show', 'backup')
   equal(spec, { cron: '0 2 * * *', command: `echo 'it'\\''s' '$HOME'`, retries: 3 })
   const again = await finish('job', 'add', 'backup', '--', 'true')
@@ -37,6 +38,12 @@ test('a command is scheduled in one line, and the answer says when it runs', asy
   equal((await objects('show', 'backup'))[0].spec, { command: 'exit 3 | cat' })
   is(await done('rm', 'backup'), 'backup: deleted')
   is((await finish('job', 'rm', 'backup')).code, 3)
+})
+
+test('a schedule of another dialect is refused, with what was probably meant', async () => {
+  const { code, problems } = await finish('job', 'add', 'aws', '--cron', '0 2 * * ? *', '--', 'true')
+  is(code, 2)
+  match(problems.join('\n'), /AWS.*'0 2 \* \* \*'/)
 })
 
 test('a command after -- is not taken for the name of the job', async () => {

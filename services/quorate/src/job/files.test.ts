@@ -20,6 +20,12 @@ async function apply(file: string, ...options: string[]) {
   return { code: await code, text: out.join('\n'), problems: problems.join('\n') }
 }
 
+/** Like `apply`, but leaves out the next times, which depend on the date. */
+async function applyTimeless(file: string, ...options: string[]) {
+  const result = await apply(file, ...options)
+  return { ...result, text: result.text.replace(/\n +# Next times: .*/g, '') }
+}
+
 const first = `backup:
   cron: 0 2 * * *
   command: pg_dump
@@ -29,17 +35,34 @@ verify:
 
 test('apply shows the changes that a file causes, and makes them', async () => {
   const added = first.replaceAll(/^/gm, '+')
-  equal(await apply(first, '--dry-run'), { code: 0, text: added, problems: '' })
+  equal(await applyTimeless(first, '--dry-run'), { code: 0, text: added, problems: '' })
   is(await exported(), '{}')
-  equal(await apply(first, '--yes'), { code: 0, text: `${added}\n2 jobs changed`, problems: '' })
+  equal(await applyTimeless(first, '--yes'), { code: 0, text: `${added}\n2 jobs changed`, problems: '' })
   is((await apply(await exported(), '--yes')).text, 'All jobs in the file are up to date')
 
   const second = 'backup: { cron: 0 3 * * *, command: pg_dump }'
   const changed = ' backup:\n-  cron: 0 2 * * *\n+  cron: 0 3 * * *\n   command: pg_dump'
-  is((await apply(second, '--yes')).text, `${changed}\n1 job changed`)
+  is((await applyTimeless(second, '--yes')).text, `${changed}\n1 job changed`)
   match((await apply(second, '--prune', '--yes')).text, /^-verify:\n(-.*\n)+1 job changed$/)
   is(await exported(), 'backup:\n  cron: 0 3 * * *\n  command: pg_dump')
   equal(await apply('', '--prune', '--yes').then(({ code }) => code), 0)
+})
+
+test('apply shows the next three times of each job before it changes anything', async () => {
+  const timesOf = async (fields: string): Promise<string | undefined> =>
+    /^ {3}# Next times: (.*)$/m.exec((await apply(`a: {command: x, ${fields}}`, '--dry-run')).text)?.[1]
+  is(
+    await timesOf('cron: 0 0 2 1 1-6 * 2099'),
+    '2099-01-01T02:00:00Z, 2099-02-01T02:00:00Z, 2099-03-01T02:00:00Z',
+  )
+  is(await timesOf("cron: 0 0 2 1 1-6 * 2099, expires: '2099-01-15T00:00:00Z'"), '2099-01-01T02:00:00Z')
+  is(await timesOf("at: '2099-01-01T03:00:00+01:00'"), '2099-01-01T02:00:00Z')
+  is(await timesOf("at: '2001-01-01T00:00:00Z'"), 'none')
+  is(await timesOf('after: b'), undefined)
+  const [, added] =
+    /Next times: (.*)/.exec((await finish('job', 'add', 'a', '--every', '1d', '--', 'y')).out.join()) ?? []
+  is(await timesOf('every: 1d'), added)
+  is((await finish('job', 'rm', 'a')).code, 0)
 })
 
 test('apply changes nothing without a yes', async () => {

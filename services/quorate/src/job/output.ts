@@ -1,6 +1,13 @@
 // Jobs and their runs as text.
 
-import type { JobClient, JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/jobs'
+import {
+  type JobClient,
+  type JobDetails,
+  type JobInfo,
+  type JobSpec,
+  previewTimes,
+  type RunInfo,
+} from '@quorate/jobs'
 import type { Io } from '../io.ts'
 import { brief, plain, table } from '../text.ts'
 import { yamlOf } from './yaml.ts'
@@ -15,6 +22,12 @@ export function jobsText(jobs: readonly JobInfo[]): string {
     `${last?.status ?? '-'}${isOverdue ? ', overdue' : ''}`,
   ])
   return table([head, ...rows])
+}
+
+/** Returns a line with the next three times of a job, which show a misread schedule. No line if it has no schedule. */
+export function nextTimesLines(spec: JobSpec, before: JobInfo | undefined): string[] {
+  const times = previewTimes(spec, { max: 3, before })
+  return times === null ? [] : [`Next times: ${times.map(timeText).join(', ') || 'none'}`]
 }
 
 /** Warns about each job that will not run as its author may expect. */
