@@ -74,12 +74,12 @@ test('a run is skipped only while another one lasts, and the command of a skippe
   match(problems({ runs: [slow, skipped] }), /took place, but the history says that it was skipped/)
 })
 
-test('a run counts as missed only if it was given up at least a minute late', () => {
+test('a run counts as missed only if it was given up at least a minute late, or after its next time', () => {
   const missed = (endedS: number) =>
     run(2, 20, { status: 'missed', attempt: 0, token: 0, endedMs: endedS * 1000 })
   const given = { spec: { missed: 'skip' }, record: fineRecord.slice(0, 2) } as const
-  equal(problems({ ...given, runs: [run(1, 10), missed(80)] }), '')
-  match(problems({ ...given, runs: [run(1, 10), missed(79)] }), /given up after only 59000 ms/)
+  equal(problems({ ...given, runs: [run(1, 10), missed(30)] }), '')
+  match(problems({ ...given, runs: [run(1, 10), missed(29)] }), /given up after only 9000 ms/)
 })
 
 test('every run ends, and its command has ended as the history says', () => {

@@ -139,8 +139,12 @@ function* judgeEnd(
     if (overlap !== 'replace' || !others.some((other) => other.id > id)) yield 'was stopped without reason'
   } else if (attempts.length > 0) yield `took place, but the history says that it was ${status}`
   else if (status === 'missed') {
-    const lateMs = endedMs - (untilMs ?? dueMs)
-    const lateMsMin = missed === 'skip' ? onTimeMs : Math.max(onTimeMs, msOf(missedFor))
+    const lateMs = endedMs - (missed === 'skip' ? dueMs : (untilMs ?? dueMs))
+    // With `skip`, a time is also missed once the next one has come.
+    const [nextMs = Number.POSITIVE_INFINITY] =
+      spec.cron === undefined ? [] : nextCronTimes(spec.cron, { after: dueMs })
+    const lateMsMin =
+      missed === 'skip' ? Math.min(onTimeMs, nextMs - dueMs) : Math.max(onTimeMs, msOf(missedFor))
     if (lateMs < lateMsMin) yield `was given up after only ${lateMs} ms: ${run.message}`
   } else if (status === 'skipped') {
     const isReason = (other: RunInfo): boolean =>

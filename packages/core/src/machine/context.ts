@@ -78,6 +78,12 @@ export interface Context<Timers = AnyTimers, Effects = AnyEffects> {
   /** Cancels the timer with this key, if there is one. */
   cancel(key: string): void
   /**
+   * Returns the known next times of the timer with this key, as times of day. They may have passed. In the function of a
+   * cron timer, these are the times after the present one. Empty if there is no such timer, and shortly after a cron
+   * timer was scheduled.
+   */
+  timesOf(key: string): readonly number[]
+  /**
    * Starts an effect of the machine's `effects`. A replica that has called `perform` for effects of this name does the
    * work, outside of the log. Then the effect's `done` receives the outcome.
    *
@@ -118,7 +124,8 @@ export interface CronWhen {
   readonly timeZone?: string
   /**
    * Policy for times at which the group could not run the timer. `once` (the default): the timer runs once for all of
-   * them. `all`: it runs once for each. `skip`: like `once`, but a run that is more than a minute late is dropped.
+   * them. `all`: it runs once for each. `skip`: it does not run for them. A time is not missed if its run is at most a
+   * minute late, and begins before the next time.
    */
   readonly missed?: MissedRuns
   /** The timer fires only for times after this date. The date may be in the past (see `missed`). Default: now. */
@@ -380,6 +387,11 @@ export class EntryContext implements Context {
   readonly cancel = (key: string): void => {
     this.#assertRunning('cancel')
     this.timers.cancel(this.#full(key))
+  }
+
+  readonly timesOf = (key: string): readonly number[] => {
+    this.#assertRunning('timesOf')
+    return [...this.timers.timesOf(this.#full(key), timeOfDayOffset(this.#options.clocks))]
   }
 
   readonly start = (...[key, effect, input]: Started<AnyEffects>): boolean => {

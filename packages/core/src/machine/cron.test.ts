@@ -170,20 +170,22 @@ test('a timer makes up for missed runs even if a single search finds only some o
   assert.equal(once.runs.slice(1), ['03-28T12:21'])
 })
 
-test("with the policy 'skip', the last missed run still happens if it is less than a minute late", () => {
+test("with the policy 'skip', a single run still happens if it is less than a minute late", () => {
   const group = new Group()
   group.submit('every', { cron: '* * * * *', missed: 'skip' })
-  group.sleep(10 * minuteMs + 10_000)
+  group.sleep(minuteMs + 50_000)
   group.pass(minuteMs)
-  assert.equal(group.runs, ['03-28T12:10', '03-28T12:11'])
+  assert.equal(group.runs, ['03-28T12:01', '03-28T12:02'])
 })
 
-test("with the policy 'skip', a timer that fires every second runs only once for an outage", () => {
-  for (const outageMs of [30_000, 10 * minuteMs]) {
+test("with the policy 'skip', a timer that fires every second has no run for an outage", () => {
+  for (const outageMs of [2_500, 30_000, 125_000]) {
     const group = new Group()
     group.submit('every', { cron: '* * * * * *', missed: 'skip' })
     group.sleep(outageMs)
     group.pass(0)
+    assert.is(group.runs.length, 0)
+    group.pass(1000)
     assert.is(group.runs.length, 1)
   }
 })

@@ -35,7 +35,7 @@ export interface CronTimes {
   readonly times: readonly number[]
 }
 
-/** With `skip`, a run is left out if it would be late by more than this. */
+/** A run that would be late by more than this is missed. So is a run that would begin after the next time. */
 const lateMsMax = 60_000
 /** If the clock is set back by up to this much, no run repeats. If it is set back further, runs may repeat. */
 const repeatMsMin = 3 * 3_600_000
@@ -71,10 +71,9 @@ export function fireCron(cron: CronSchedule, nowMs: number): Firing {
   const passed = missed === 'all' ? 1 : times.filter((timeMs) => timeMs <= nowMs).length
   const lastMs = times[passed - 1] as number
   const left = times.slice(passed)
-  const isSkipped = missed === 'skip' && nowMs - lastMs > lateMsMax
-  // With 'all', the search must also find the missed times. After a skipped run, it must find one that is not too late.
-  const resumeMs = isSkipped ? nowMs - lateMsMax : nowMs
-  const afterMs = left.length > 0 || missed === 'all' ? searchedMs : Math.max(searchedMs, resumeMs)
+  const isSkipped = missed === 'skip' && (passed > 1 || nowMs - lastMs > lateMsMax)
+  // With 'all', the search must also find the missed times.
+  const afterMs = left.length > 0 || missed === 'all' ? searchedMs : Math.max(searchedMs, nowMs)
   const isOver = left.length === 0 && afterMs === Number.POSITIVE_INFINITY
   return {
     dueMs: isSkipped ? null : lastMs,

@@ -164,8 +164,8 @@ export const jobFields = z.strictObject({
   overlap: z.enum(['skip', 'allow', 'queue', 'replace']).optional(),
   /**
    * Rule for times at which the group could not run the job. `once`: one run makes up for all times of an outage.
-   * `all`: each time gets its run, one after the other. `skip`: runs that are late by more than a minute are left out.
-   * Default: once.
+   * `all`: each time gets its run, one after the other. `skip`: they get no run. A time is not missed if its run is at
+   * most a minute late, and begins before the next time. Default: once.
    */
   missed: z.enum(['once', 'skip', 'all']).optional(),
   /** Missed times that are longer ago than this get no run. Minimum: 1m. Default: 1d. */

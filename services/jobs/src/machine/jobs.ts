@@ -135,8 +135,10 @@ export function due(state: Draft, name: string, ctx: Context): void {
   const nowMs = ctx.timeOfDay
   // With `every`, `ctx.dueAt` is in cluster time, and is converted to a time of day.
   const dueMs = everyMs === null ? (ctx.dueAt as number) : nowMs - ctx.now + (ctx.dueAt as number)
+  const [nextMs = Number.POSITIVE_INFINITY] =
+    everyMs === null ? ctx.timesOf(dueTimer(name)) : [dueMs + everyMs]
   // If `untilMs` is not null, this call also handles all later due times until then.
-  const { untilMs, ending } = whenDue(job, { dueMs, nowMs, isFull: isFull(state, job) })
+  const { untilMs, ending } = whenDue(job, { dueMs, nextMs, nowMs, isFull: isFull(state, job) })
   // With `every`, the next due time is counted from `lastDueMs`. So round `untilMs` down to a due time.
   const passedMs = untilMs === null ? 0 : untilMs - dueMs
   const lastDueMs = dueMs + passedMs - (everyMs === null ? 0 : passedMs % everyMs)

@@ -29,14 +29,32 @@ test('missed `once`: one run makes up for all times of an outage', () => {
 test('missed `skip`: the history says which times were missed', () => {
   const jobs = afterOutage({ missed: 'skip' })
   jobs.pass('50m')
-  equal(jobs.history('a'), ['02:00-05:09 missed', '06:00 waiting'])
+  equal(jobs.history('a'), ['02:00-05:10 missed', '06:00 waiting'])
 })
 
 test('missed `skip`: a run that is less than a minute late is on time', () => {
   const jobs = new Jobs('2026-01-01T01:30:00Z')
   jobs.put('a', { cron: '0 * * * *', missed: 'skip' })
-  jobs.outage('1h 30m 50s')
-  equal(jobs.history('a'), ['02:00-02:59:50 missed', '03:00 waiting'])
+  jobs.outage('30m 50s')
+  equal(jobs.history('a'), ['02:00 waiting'])
+})
+
+test('after a short outage, a job of every second has no run with `skip`, and one with `once`', () => {
+  for (const schedule of [{ cron: '* * * * * *' }, { every: '1s' }])
+    for (const [outage, until, next] of [
+      ['30s', '00:00:30', '00:00:31'],
+      ['125s', '00:02:05', '00:02:06'],
+    ] as const)
+      for (const [missed, status] of [
+        ['skip', 'missed'],
+        ['once', 'waiting'],
+      ] as const) {
+        const jobs = new Jobs()
+        jobs.put('a', { ...schedule, missed, overlap: 'allow' })
+        jobs.outage(outage)
+        jobs.pass('1s')
+        equal(jobs.history('a'), [`00:00:01-${until} ${status}`, `${next} waiting`])
+      }
 })
 
 test('missed `all`: each time gets its run, one after the other', () => {

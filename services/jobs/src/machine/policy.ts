@@ -83,19 +83,26 @@ interface Due {
   readonly ending: Ending | null
 }
 
-/** @param isFull whether the job has too many open runs already. It then does not make up for missed times */
-export function whenDue(
-  job: Job,
-  { dueMs, nowMs, isFull }: { readonly dueMs: number; readonly nowMs: number; readonly isFull: boolean },
-): Due {
+interface DueTime {
+  readonly dueMs: number
+  /** The due time after this one; infinite if none is known. */
+  readonly nextMs: number
+  readonly nowMs: number
+  /** Whether the job has too many open runs already. It then does not make up for missed times. */
+  readonly isFull: boolean
+}
+
+export function whenDue(job: Job, { dueMs, nextMs, nowMs, isFull }: DueTime): Due {
   const { missed, beginWithinMs } = policyOf(job.spec)
   const isSingle = job.spec.at !== undefined
   // A job with `at` is due only once. Before that, `lastDueMs` is the time at which its schedule was set.
   if (isSingle && isLate(dueMs, job.lastDueMs))
     return { untilMs: null, ending: { status: 'skipped', message: 'It was due before its schedule was set' } }
-  const lateMsMax = isFull ? onTimeMs : beginWithinMs
-  if (nowMs - dueMs <= lateMsMax) {
-    const isForAll = missed === 'once' && isLate(dueMs, nowMs) && !isSingle
+  // Without the second condition, a frequent job would make a run for each time in the last minute of an outage.
+  const isMissed = isLate(dueMs, nowMs) || nextMs <= nowMs
+  const lateMsMax = missed === 'skip' ? 0 : isFull ? onTimeMs : beginWithinMs
+  if (!isMissed || nowMs - dueMs <= lateMsMax) {
+    const isForAll = missed === 'once' && isMissed && !isSingle
     return { untilMs: isForAll ? nowMs : null, ending: null }
   }
   const obstacle = obstacleTo(job, { type: 'schedule' }, nowMs)
