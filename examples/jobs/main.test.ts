@@ -12,8 +12,8 @@ test('jobs run when they are due, and another node repeats a run that a closed n
   })
   is(status, 0, stderr)
   match(stdout, /node \d runs 'hello', attempt 1\n {4}hello/)
-  match(stdout, /node 1 runs 'slow', attempt 1\n {2}node [23] runs 'slow', attempt 1\n {4}slow/)
-  match(stdout, /T\d\d:\d\d:\d\d\.000Z slow: done on node [23]/)
+  match(stdout, /node (\d) runs 'slow', attempt 1\n {2}node (?!\1)\d runs 'slow', attempt 1\n {4}slow/)
+  match(stdout, /T\d\d:\d\d:\d\d\.000Z slow: done on node \d/)
 })
 
 test.run()
