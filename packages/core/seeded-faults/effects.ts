@@ -14,7 +14,7 @@ export const faultsInEffects = {
     rule: 'R14.4',
     fault: 'When the clock of one member leaps, two replicas perform an effect at the same time.',
     file: 'replica/performer.ts',
-    text: 'leapMsMax + leaseMs / 10',
+    text: 'leapMsMax + lifetimeMs(performer) / 10',
     becomes: '0',
   },
   'attempt-ends-before-its-work': {

@@ -9,6 +9,7 @@ export {
 } from './errors.ts'
 export { MemoryNetwork, type MemoryNetworkOptions } from './in-process/memory-network.ts'
 export { MemoryDisk } from './in-process/memory-storage.ts'
+export type { HeldLease } from './lease.ts'
 export {
   type Combination,
   type CombinedMachine,
@@ -53,6 +54,7 @@ export {
   type RecordOutcome,
 } from './machine/history.ts'
 export type { Schema } from './machine/input-schemas.ts'
+export type { DrainEnd } from './machine/nodes.ts'
 export type { GroupMember, MembershipChange } from './machine/sessions.ts'
 export {
   Table,
@@ -84,6 +86,7 @@ export type { CallOptions } from './replica/call-options.ts'
 export type { Tunables } from './replica/change-bounds.ts'
 export { systemClock } from './replica/clock.ts'
 export { describeObstacle, describeWarning } from './replica/describe.ts'
+export type { DrainOptions, NodeDrain, ResumeOptions } from './replica/drains.ts'
 export type {
   Emitted,
   EmittedStream,

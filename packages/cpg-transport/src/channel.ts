@@ -2,13 +2,8 @@ import type { Channel, Consumer, Member, TransportEvent, TransportListener } fro
 import { CorosyncError, callHandler, Reconnector } from '@quorate/corosync-ffi'
 import { Membership, type MembershipOptions } from './membership.ts'
 
-interface ChannelOptions extends MembershipOptions {
-  readonly failureDetectionMs?: number
-}
-
 /** Keeps this process in a group. If the daemon dies, the channel joins again. */
 export class CpgChannel implements Channel {
-  readonly failureDetectionMs: number | undefined
   readonly messageBytesMax: number
   readonly #listener: TransportListener
   readonly #memberships: Reconnector<Membership>
@@ -19,8 +14,7 @@ export class CpgChannel implements Channel {
   #refused = false
   #closed = false
 
-  private constructor(group: string, options: ChannelOptions, listener: TransportListener) {
-    this.failureDetectionMs = options.failureDetectionMs
+  private constructor(group: string, options: MembershipOptions, listener: TransportListener) {
     this.messageBytesMax = options.messageBytesMax
     this.#listener = listener
     this.#memberships = new Reconnector<Membership>({
@@ -42,7 +36,7 @@ export class CpgChannel implements Channel {
   /** Joins a group. Events are delivered only after the promise has resolved. */
   static async join(
     group: string,
-    options: ChannelOptions,
+    options: MembershipOptions,
     listener: TransportListener,
   ): Promise<CpgChannel> {
     const channel = new CpgChannel(group, options, listener)

@@ -1,5 +1,5 @@
-import { CmapConnection } from '@quorate/cmap-config'
-import { checkGroupName, makeSystemVoteLock, type Transport, type TransportListener } from '@quorate/core'
+import { Cmap, CmapConnection } from '@quorate/cmap-config'
+import { checkGroupName, type FailureDetection, makeSystemVoteLock, type Transport } from '@quorate/core'
 import { unixListener } from '@quorate/corosync-ffi'
 import { CpgChannel } from './channel.ts'
 import { Cpg } from './cpg.ts'
@@ -50,12 +50,10 @@ export function cpgTransport({
     if (Number.isSafeInteger(bound) && bound >= least) continue
     throw new RangeError(`${name} must be a whole number of at least ${least} (got ${bound})`)
   }
-  // Read the failure detection time before joining. If the caller had to wait for it after the join, events could
-  // arrive before the caller has the channel.
-  const join = async (group: string, listener: TransportListener): Promise<CpgChannel> =>
-    CpgChannel.join(group, { ...bounds, waitOn, failureDetectionMs: await failureDetectionMs() }, listener)
   return {
-    join: async (group, listener) => warnIfSilent(join(checkGroupName(group), listener)),
+    join: async (group, listener) =>
+      warnIfSilent(CpgChannel.join(checkGroupName(group), { ...bounds, waitOn }, listener)),
+    trackFailureDetection: (changed) => warnIfSilent(trackFailureDetection(changed)),
     nodeid: () => warnIfSilent(nodeid()),
     configuredNodes: () => warnIfSilent(configuredNodes()),
     voteLock: makeSystemVoteLock(unixListener),
@@ -73,11 +71,33 @@ async function warnIfSilent<T>(work: Promise<T>): Promise<T> {
   return work.finally(() => clearTimeout(timer))
 }
 
-/** Returns how long Corosync takes to exclude a lost node: it waits for the token, and then for consensus. */
-async function failureDetectionMs(): Promise<number> {
-  await using cmap = await CmapConnection.open()
-  const tokenMs = await cmap.getOnThread('runtime.config.totem.token', 'uint32')
-  return tokenMs + (await cmap.getOnThread('runtime.config.totem.consensus', 'uint32'))
+/** Corosync excludes a lost node after two timeouts: it waits for the token, and then for consensus. */
+const timeoutKeys = ['runtime.config.totem.token', 'runtime.config.totem.consensus']
+
+/** Follows the timeouts through reloads of corosync.conf, and through restarts of the daemon. */
+async function trackFailureDetection(changed: () => void): Promise<FailureDetection> {
+  const cmap = await Cmap.open()
+  const timeoutsMs = new Map<string, number>()
+  const take = (key: string, value: unknown): void => {
+    if (timeoutKeys.includes(key) && typeof value === 'number') timeoutsMs.set(key, value)
+  }
+  try {
+    // One tracking for both keys, so that a reload is reported once.
+    const { entries } = await cmap.track({ prefix: 'runtime.config.totem.' }, ({ differences }) => {
+      for (const { key, value } of differences) take(key, value?.value)
+      changed()
+    })
+    for (const { key, value } of entries) if (!timeoutsMs.has(key)) take(key, value)
+  } catch (error) {
+    await cmap.close()
+    throw error
+  }
+  return {
+    get ms() {
+      return timeoutKeys.reduce((sum, key) => sum + (timeoutsMs.get(key) ?? 0), 0)
+    },
+    close: () => cmap.close(),
+  }
 }
 
 async function nodeid(): Promise<number> {

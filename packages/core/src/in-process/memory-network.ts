@@ -20,6 +20,8 @@ const packetsPerToken = 64
 interface MemoryNode extends Node {
   /** Ids of the nodes from which this one receives nothing for now. */
   readonly withheld: Set<number>
+  /** The failure detection time that the node reports, and the functions to call when it changes. */
+  readonly detection: { ms: number; readonly listeners: Set<() => void> }
 }
 
 /**
@@ -59,7 +61,12 @@ export class MemoryNetwork {
     this.#nodes = new Map(
       options.nodes.map((nodeid) => [
         nodeid,
-        { daemon: new Daemon(nodeid, driver), channels: new Set(), withheld: new Set() },
+        {
+          daemon: new Daemon(nodeid, driver),
+          channels: new Set(),
+          withheld: new Set(),
+          detection: { ms: 0, listeners: new Set() },
+        },
       ]),
     )
     this.#components = [options.nodes]
@@ -77,7 +84,28 @@ export class MemoryNetwork {
       voteLock: this.#voteLock,
       join: (group, listener) => this.#join(node, group, listener),
       configuredNodes: async () => [...this.#nodes.keys()].sort(ascending),
+      trackFailureDetection: async (changed) => {
+        const { detection } = node
+        detection.listeners.add(changed)
+        return {
+          get ms() {
+            return detection.ms
+          },
+          close: async () => void detection.listeners.delete(changed),
+        }
+      },
     }
+  }
+
+  /**
+   * Sets the failure detection time that a node reports, as a reload of Corosync's timeouts does. At first, it is 0.
+   * It changes only the lifetime of leases: this network always notices a failure at once.
+   */
+  setFailureDetection(nodeid: number, ms: number): void {
+    checkNumber('the failure detection time', ms, 0)
+    const { detection } = this.#node(nodeid)
+    detection.ms = ms
+    for (const changed of detection.listeners) changed()
   }
 
   /** Divides the network into components, which do not reach each other. Each node must be in exactly one. */

@@ -56,6 +56,14 @@ export interface Context<Timers = AnyTimers, Effects = AnyEffects> {
   readonly origin: Process | null
   /** The version of the machine that the group runs. */
   readonly version: number
+  /**
+   * The default lifetime of a lease, in milliseconds. A holder that renews after a third of it keeps its lease when
+   * another host dies. It follows the timeouts of Corosync, so it can change. Name the lifetime in each grant or
+   * renewal, and never shorten what was granted.
+   */
+  readonly leaseMs: number
+  /** Returns whether a node is draining (`replica.drain`). A node that drained before it stopped still counts. */
+  isDraining(nodeid: number): boolean
   /** Returns a random number from 0 up to, but not including, 1. It can be predicted: never use it for secrets. */
   random(): number
   /** Returns a new UUID. Like `random()`, it can be predicted. */
@@ -342,7 +350,13 @@ export class EntryContext implements Context {
     return this.#part?.versionIn(this.#version) ?? this.#version
   }
 
+  get leaseMs(): number {
+    return this.effects.nodes.leaseMs
+  }
+
   // These are properties and not methods, so that reducers can destructure the context.
+  readonly isDraining = (nodeid: number): boolean => this.effects.nodes.drainEnd(nodeid) !== null
+
   readonly random = (): number => this.#stream('random').fraction()
 
   readonly id = (): string => this.#stream('id').uuid()

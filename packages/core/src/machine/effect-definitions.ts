@@ -2,8 +2,9 @@ import { inspect } from 'node:util'
 import { checkChoice, namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import type { InputOf } from './context.ts'
-import { type EffectOutcome, isReserved, type Placement, waitMsMax } from './effects.ts'
+import { type EffectOutcome, isReserved, type Placement } from './effects.ts'
 import { checkLabels } from './labels.ts'
+import { waitMsMax } from './nodes.ts'
 
 /**
  * One effect of a machine. Declare the types of the parameters `input` and `outcome` of `done`. The type of `outcome`

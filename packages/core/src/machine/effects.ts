@@ -10,10 +10,9 @@ import { type CommandSource, encodeCommand } from './commands.ts'
 import { decode } from './data/decode.ts'
 import { encode } from './data/encode.ts'
 import { Journal } from './journal.ts'
+import { Nodes, noNodes, type SavedNodes } from './nodes.ts'
+import type { GroupMember } from './sessions.ts'
 import { type SortedEffects, sortedEffects, WaitingEffects } from './waiting-effects.ts'
-
-/** Longest lease, and longest time between two attempts. */
-export const waitMsMax = 3_600_000
 
 /** Highest `concurrency` of an offer. Each assignment takes processor time on every replica. */
 export const concurrencyMax = 1000
@@ -70,6 +69,7 @@ export interface OfferedEffect extends Pick<Effect, 'attemptsIfLost'> {
 
 /** The input of `$offer`. An offer replaces the last one of the same process, and renews the process's lease. */
 export interface Offer {
+  /** Lifetime of the lease. It does not shorten a lease that lasts longer. */
   readonly leaseMs: number
   readonly effects: Readonly<Record<string, OfferedEffect>>
   readonly labels: ReadonlySet<string>
@@ -89,6 +89,8 @@ export interface Settlement extends Pick<Effect, 'key' | 'token'> {
 export interface Performer extends Offer, Pick<Process, 'nodeid' | 'incarnation'> {
   /** Only members of the group are assigned further effects. */
   readonly isMember: boolean
+  /** Cluster time at which the lease was granted or last renewed. */
+  readonly leaseStartMs: number
   /** Cluster time at which the process loses its effects, unless it renews its lease. */
   readonly leaseEndMs: number
   /** Keys of the effects that are assigned to the process. */
@@ -107,7 +109,10 @@ export interface SavedEffects {
   readonly started: number
   readonly effects: readonly Effect[]
   readonly performers: readonly Performer[]
+  readonly nodes: SavedNodes
 }
+
+const noEffects: SavedEffects = { started: 0, effects: [], performers: [], nodes: noNodes }
 
 /** Names that begin with `$` belong to Quorate. Effects with such names never end: they wait for the next performer. */
 export const isReserved = (name: string): boolean => name.startsWith('$')
@@ -120,6 +125,8 @@ export const reservedKey = (name: string): string => `\0${name}`
 
 export class Effects {
   readonly journal: Journal = new Journal()
+  /** The default lifetime of leases, and the nodes that get no effects. */
+  readonly nodes: Nodes
   readonly #byKey = new Map<string, Effect>()
   readonly #performers = new Map<Incarnation, Performer>()
   readonly #waiting = new WaitingEffects()
@@ -128,7 +135,8 @@ export class Effects {
   #ended: Ended[] = []
   #started = 0
 
-  constructor({ started, effects, performers }: SavedEffects = { started: 0, effects: [], performers: [] }) {
+  constructor({ started, effects, performers, nodes }: SavedEffects = noEffects) {
+    this.nodes = new Nodes(nodes, this.journal, () => this.#waiting.performersChanged())
     this.#started = started
     for (const effect of effects) this.#put(effect.key, effect)
     for (const performer of performers) this.#performers.set(performer.incarnation, performer)
@@ -159,9 +167,17 @@ export class Effects {
     return this.#performers.get(incarnation)
   }
 
+  /** Returns the effects that the processes of a node perform, in the order of their starts. */
+  performedOn(nodeid: number): readonly Effect[] {
+    return [...this.#performers.values()]
+      .flatMap((performer) => (performer.nodeid === nodeid ? performer.keys : []))
+      .map((key) => this.#byKey.get(key) as Effect)
+      .sort((a, b) => a.sequence - b.sequence)
+  }
+
   save(): SavedEffects {
     const performers = [...this.#performers.values()].sort((a, b) => a.incarnation - b.incarnation)
-    return { started: this.#started, effects: this.all(), performers }
+    return { started: this.#started, effects: this.all(), performers, nodes: this.nodes.save() }
   }
 
   /** Starts an effect. Returns false if its key is in use. */
@@ -204,11 +220,10 @@ export class Effects {
   }
 
   offer({ nodeid, incarnation }: Process, { leaseMs, effects, labels }: Offer, nowMs: number): void {
-    const { keys = [], lastToken = 0 } = this.#performers.get(incarnation) ?? {}
-    const isMember = true
-    const leaseEndMs = nowMs + leaseMs
-    const performer = { nodeid, incarnation, leaseMs, effects, labels, isMember, leaseEndMs, keys, lastToken }
-    this.#setPerformer(incarnation, performer)
+    const before = this.#performers.get(incarnation)
+    const { keys = [], lastToken = 0 } = before ?? {}
+    const performer = { nodeid, incarnation, leaseMs, effects, labels, isMember: true, keys, lastToken }
+    this.#setPerformer(incarnation, { ...performer, ...renewedLease(before, leaseMs, nowMs) })
     for (const name of Object.keys(effects).filter(isReserved))
       this.start(
         { key: reservedKey(name), name, input: encode(undefined).slice(), labels: [], avoid: [] },
@@ -231,7 +246,8 @@ export class Effects {
   }
 
   /** Records the members of the group. A performer that has left keeps its effects until its lease ends. */
-  setMembers(members: readonly Process[]): void {
+  setMembers(members: readonly GroupMember[]): void {
+    this.nodes.setMembers(members)
     for (const performer of [...this.#performers.values()]) {
       const isMember = members.some(({ incarnation }) => incarnation === performer.incarnation)
       if (!isMember && performer.keys.length === 0) this.#setPerformer(performer.incarnation, undefined)
@@ -297,13 +313,8 @@ export class Effects {
       attemptsIfLost: (effects[effect.name] as OfferedEffect).attemptsIfLost,
       token,
     })
-    const leaseEndMs = keys.length === 0 ? nowMs + leaseMs : performer.leaseEndMs
-    this.#setPerformer(incarnation, {
-      ...performer,
-      leaseEndMs,
-      keys: [...keys, effect.key],
-      lastToken: token,
-    })
+    const lease = keys.length === 0 && renewedLease(performer, leaseMs, nowMs)
+    this.#setPerformer(incarnation, { ...performer, ...lease, keys: [...keys, effect.key], lastToken: token })
   }
 
   /** Takes an effect from its performer, which may still be at work. */
@@ -342,7 +353,7 @@ export class Effects {
   #assignable(): SortedEffects {
     const performers = [...this.#performers.values()]
     const firsts = this.#waiting.firsts((effect) =>
-      performers.some((performer) => canPerform(performer, effect)),
+      performers.some((performer) => this.#canPerform(performer, effect)),
     )
     return sortedEffects(firsts.filter((effect) => this.#choosePerformer(effect) !== undefined))
   }
@@ -350,7 +361,7 @@ export class Effects {
   /** Prefers nodes that the effect does not avoid, then the least busy performers. Equal ones take turns (R14.11). */
   #choosePerformer(effect: Effect): Performer | undefined {
     const free = [...this.#performers.values()].filter(
-      (performer) => canPerform(performer, effect) && this.#hasRoom(performer, effect),
+      (performer) => this.#canPerform(performer, effect) && this.#hasRoom(performer, effect),
     )
     return free.sort(
       (a, b) =>
@@ -360,6 +371,13 @@ export class Effects {
         a.nodeid - b.nodeid ||
         a.incarnation - b.incarnation,
     )[0]
+  }
+
+  /** Whether a process may perform the effect as soon as the process has room. */
+  #canPerform(performer: Performer, { name, labels }: Effect): boolean {
+    const isOffered =
+      Object.hasOwn(performer.effects, name) && labels.every((each) => performer.labels.has(each))
+    return isOffered && performer.isMember && !this.nodes.isDraining(performer)
   }
 
   #hasRoom(performer: Performer, effect: Effect): boolean {
@@ -449,6 +467,12 @@ const argumentsOfDone = ({ effect, outcome }: Ended): readonly unknown[] => [
 
 const performedId = (performer: Incarnation, { name }: Effect): string => `${performer} ${name}`
 
-/** Whether a process may perform the effect as soon as the process has room. */
-const canPerform = ({ isMember, effects, labels }: Performer, effect: Effect): boolean =>
-  isMember && Object.hasOwn(effects, effect.name) && effect.labels.every((label) => labels.has(label))
+/** Returns a lease that begins now. The performer relies on the time that it was granted, so it keeps it (R14.7). */
+function renewedLease(
+  before: Performer | undefined,
+  leaseMs: number,
+  nowMs: number,
+): Pick<Performer, 'leaseStartMs' | 'leaseEndMs'> {
+  const grantedUntilMs = before !== undefined && before.keys.length > 0 ? before.leaseEndMs : 0
+  return { leaseStartMs: nowMs, leaseEndMs: Math.max(grantedUntilMs, nowMs + leaseMs) }
+}

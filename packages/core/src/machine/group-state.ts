@@ -53,7 +53,7 @@ export function emptyGroupState(guard: boolean): GroupState {
 }
 
 const magic = 'quorate-state'
-const format = 7
+const format = 8
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
 type SavedSession = readonly [

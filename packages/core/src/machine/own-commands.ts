@@ -1,6 +1,7 @@
 // The commands of Quorate itself. Every process that Corosync admits can submit them with any input. So their input is
 // checked: a malformed value in the state would stop every replica later (R14.10).
 
+import { nodeidsProblem } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import type { Process } from '../model/identity.ts'
 import type { ReducerFunction } from './application-state.ts'
@@ -13,9 +14,12 @@ import {
   leadership,
   type Offer,
   type Settlement,
-  waitMsMax,
 } from './effects.ts'
 import { checkLabels } from './labels.ts'
+import { type DrainOrder, type ProcessReport, waitMsMax } from './nodes.ts'
+
+/** Highest number of nodes that can be draining. No cluster has that many. */
+const nodesMax = 1_000
 
 export const ownCommands: ReadonlyMap<string, ReducerFunction> = new Map(
   Object.entries({
@@ -30,6 +34,17 @@ export const ownCommands: ReadonlyMap<string, ReducerFunction> = new Map(
           (retryAfterMs === null || isUpTo(waitMsMax, retryAfterMs)),
       )
       effects.settle(origin as Process, settlement, now)
+    },
+    $report(_: unknown, report: ProcessReport, { effects, origin }: EntryContext) {
+      const { failureDetectionMs, isStopping } = report
+      check(isUpTo(Number.MAX_SAFE_INTEGER, failureDetectionMs) && typeof isStopping === 'boolean')
+      effects.nodes.report(origin as Process, report)
+    },
+    $drain(_: unknown, order: DrainOrder, { effects }: EntryContext) {
+      const { nodeid, isDraining } = order
+      check(nodeidsProblem([nodeid]) === null && typeof isDraining === 'boolean')
+      check(!isDraining || effects.nodes.nodeids.length < nodesMax)
+      effects.nodes.drain(order)
     },
     $cron(_: unknown, found: readonly CronTimes[], { timers }: EntryContext) {
       for (const times of found) {

@@ -99,11 +99,6 @@ export interface Channel {
   /** Size of the largest message that `send` accepts, in bytes. */
   readonly messageBytesMax: number
   /**
-   * Longest time until the members notice that a node is lost, and continue without it. Without this field, replicas
-   * assume less than three seconds.
-   */
-  readonly failureDetectionMs?: number | undefined
-  /**
    * Multicasts a message to the group, including the sender.
    *
    * Returns `true` if the message was accepted. The caller may then reuse `bytes`. Returns `false` if the queue is full
@@ -125,6 +120,14 @@ export interface Channel {
    * Sends the queued messages, leaves the group and frees everything. After that, no event follows. Closing takes a
    * bounded time even if the daemon hangs. A second call waits for the first.
    */
+  close(): Promise<void>
+}
+
+/** How long this node takes to notice that another one is lost, and to continue without it. */
+export interface FailureDetection {
+  /** The longest time in milliseconds, according to the present configuration of this node. */
+  readonly ms: number
+  /** Stops following the configuration. Takes a bounded time even if the daemon hangs. */
   close(): Promise<void>
 }
 
@@ -179,4 +182,11 @@ export interface Transport {
    * @throws {Error} the configuration cannot be read
    */
   configuredNodes?(): Promise<readonly number[]>
+  /**
+   * Follows the failure detection time of this node, and calls `changed` after each change. The lifetime of leases
+   * depends on it. Without this method, replicas assume less than three seconds.
+   *
+   * @throws {Error} the configuration cannot be read
+   */
+  trackFailureDetection?(changed: () => void): Promise<FailureDetection>
 }

@@ -2,11 +2,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { encode } from '../machine/data/encode.ts'
 import { Attempt, type EffectAttempt, type EffectHandler } from './attempt.ts'
-import { leaseEnded } from './call-errors.ts'
 import { systemClock } from './clock.ts'
 
 function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
-  const attempt: Attempt = new Attempt({
+  return new Attempt({
     effect: {
       key: 'a',
       name: 'run',
@@ -25,9 +24,7 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
     handler,
     clock: systemClock,
     leaseLeftMs,
-    leaseEnded: () => attempt.abort({ status: 'lost' }, leaseEnded()),
   })
-  return attempt
 }
 
 test('a handler that continues after a pause of the process sees at once that it must end', async () => {
@@ -56,9 +53,9 @@ test('a pause of the process while `expiresAtNs` runs does not extend the lease'
   let lookedAtNs = 0n
   const leaseLeftMs = (): number => {
     lookedAtNs = process.hrtime.bigint()
-    return 1000
+    return 3000
   }
-  const attempt = begin((_, { lease }) => lease.expiresAtNs() <= lookedAtNs + 1_000_000_000n, leaseLeftMs)
+  const attempt = begin((_, { lease }) => lease.expiresAtNs() <= lookedAtNs + 3_000_000_000n, leaseLeftMs)
   assert.equal(await attempt.outcome, { status: 'done', result: true })
 })
 

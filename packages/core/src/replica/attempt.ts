@@ -1,15 +1,16 @@
 // One attempt to perform an effect. It runs the handler and determines the outcome.
 
-import { setMaxListeners } from 'node:events'
 import { messageOf, QuorateError } from '../errors.ts'
+import { type HeldLease, Lease } from '../lease.ts'
 import { decode } from '../machine/data/decode.ts'
 import { frozenCopy } from '../machine/data/frozen-copy.ts'
 import type { EffectRules } from '../machine/effect-definitions.ts'
 import type { Effect, EffectOutcome } from '../machine/effects.ts'
 import type { CancelTimer, Clock } from '../ports/clock.ts'
+import { leaseEnded } from './call-errors.ts'
 
 /** The right to perform an effect. It is renewed while the replica can reach its group. */
-export interface EffectLease {
+export interface EffectLease extends HeldLease {
   /**
    * Fires when this process must end its work: the lease ended, the attempt took too long, the effect was stopped, or
    * the replica is being closed. If the lease ended while the process was paused, `aborted` is true even before the
@@ -51,8 +52,6 @@ interface AttemptOptions {
   readonly clock: Clock
   /** Returns for how long this process holds the lease; 0 or less if it has ended. */
   leaseLeftMs(): number
-  /** Aborts this attempt, because its lease has ended. */
-  leaseEnded(): void
 }
 
 /** How long an attempt waits for its handler after the signal has fired. */
@@ -63,29 +62,29 @@ export const endingMs = 2000
 export class Attempt {
   readonly outcome: Promise<EffectOutcome>
   readonly #options: AttemptOptions
-  readonly #controller = new AbortController()
-  readonly #signal: AbortSignal
+  readonly #lease: Lease
   #end: (outcome: EffectOutcome) => void = () => {}
-  /** Time by which the attempt must end: `Infinity` until it is aborted, and `-Infinity` once it has ended. */
-  #endsAtMs = Number.POSITIVE_INFINITY
+  /** The outcome of an aborted attempt, whatever its handler returns; `null` until it is aborted. */
+  #abortedAs: EffectOutcome | null = null
+  #hasEnded = false
   /** Promises for which the attempt waits besides its handler. */
   readonly #awaited = new Set<Promise<unknown>>()
   #cancelTimer: CancelTimer = () => {}
 
   constructor(options: AttemptOptions) {
     this.#options = options
-    // Each child process adds a listener, and Node.js warns if there are many.
-    setMaxListeners(0, this.#controller.signal)
-    this.#signal = leaseSignal(this.#controller, () => {
-      if (!this.#isAborted && options.leaseLeftMs() <= endingMs) options.leaseEnded()
-    })
+    const { clock, rules, leaseLeftMs } = options
+    const leftMs = (): number => (this.#hasEnded ? 0 : leaseLeftMs())
+    const expiry = { leftMs, graceMs: endingMs, reason: leaseEnded }
+    this.#lease = new Lease({ expiry, stopMsMax: graceMs, clock })
     this.outcome = new Promise<EffectOutcome>((resolve) => {
-      this.#end = resolve
+      this.#end = (outcome) => resolve(this.#abortedAs ?? outcome)
     }).finally(() => {
-      this.#endsAtMs = Number.NEGATIVE_INFINITY
+      this.#hasEnded = true
+      this.#lease[Symbol.dispose]()
       this.#cancelTimer()
     })
-    const { clock, rules } = options
+    this.#lease.signal.addEventListener('abort', () => this.#awaitHandler({ status: 'lost' }))
     const { timeoutMs } = rules
     if (timeoutMs !== null)
       this.#cancelTimer = clock.setTimer(timeoutMs, () => {
@@ -98,22 +97,20 @@ export class Attempt {
 
   /** Aborts the handler. The attempt then has this outcome, whatever the handler returns. */
   abort(outcome: EffectOutcome, reason: QuorateError): void {
-    if (this.#isAborted) return
-    const { clock } = this.#options
-    this.#cancelTimer()
-    this.#endsAtMs = clock.monotonicMs() + graceMs
-    const end = this.#end
-    this.#end = () => end(outcome)
-    this.#cancelTimer = clock.setTimer(graceMs, () => end(outcome))
-    this.#controller.abort(reason)
+    this.#awaitHandler(outcome)
+    this.#lease.end(reason)
   }
 
-  get #isAborted(): boolean {
-    return this.#endsAtMs < Number.POSITIVE_INFINITY
+  /** Gives an aborted handler some time to end. Only the first call counts. */
+  #awaitHandler(outcome: EffectOutcome): void {
+    if (this.#abortedAs !== null || this.#hasEnded) return
+    this.#abortedAs = outcome
+    this.#cancelTimer()
+    this.#cancelTimer = this.#options.clock.setTimer(graceMs, () => this.#end(outcome))
   }
 
   async #run(): Promise<void> {
-    const outcome: EffectOutcome = this.#isAborted ? { status: 'lost' } : await this.#callHandler()
+    const outcome: EffectOutcome = this.#lease.signal.aborted ? { status: 'lost' } : await this.#callHandler()
     if (this.#awaited.size > 0) this.abort(outcome, new QuorateError('Aborted', 'The handler has ended'))
     while (this.#awaited.size > 0) await Promise.allSettled(this.#awaited)
     this.#end(outcome)
@@ -121,11 +118,11 @@ export class Attempt {
 
   async #callHandler(): Promise<EffectOutcome> {
     const { effect, handler } = this.#options
-    const signal = this.#signal
+    const { signal } = this.#lease
     const { token, attempt, name } = effect
     const lease: EffectLease = {
       signal,
-      expiresAtNs: () => this.#expiresAtNs(),
+      expiresAtNs: () => this.#lease.expiresAtNs(),
       waitUntil: (ended) => {
         this.#awaited.add(ended)
         const remove = (): boolean => this.#awaited.delete(ended)
@@ -139,34 +136,4 @@ export class Attempt {
       return { status: 'failed', error: messageOf(error) }
     }
   }
-
-  #expiresAtNs(): bigint {
-    // Reads the time first, so that a pause of the process in the next lines does not extend the lease.
-    const nowNs = process.hrtime.bigint()
-    const { clock, leaseLeftMs } = this.#options
-    const leftMs = Math.min(leaseLeftMs(), this.#endsAtMs - clock.monotonicMs())
-    return leftMs <= 0 ? 0n : nowNs + BigInt(Math.floor(leftMs * 1e6))
-  }
-}
-
-/**
- * Calls `look` whenever a handler asks whether the signal is aborted. `look` aborts `controller` if the lease has
- * ended. A timer is not enough: after a pause of the process, the handler may continue before the timer fires.
- */
-export function leaseSignal({ signal }: AbortController, look: () => void): AbortSignal {
-  const aborted = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted') as PropertyDescriptor
-  return Object.defineProperties(signal, {
-    aborted: {
-      get: () => {
-        look()
-        return aborted.get?.call(signal)
-      },
-    },
-    throwIfAborted: {
-      value: () => {
-        look()
-        AbortSignal.prototype.throwIfAborted.call(signal)
-      },
-    },
-  })
 }

@@ -6,6 +6,7 @@ import { inspect } from 'node:util'
 import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption, isolated, QuorateError } from '../errors.ts'
 import type { PartEvent } from '../machine/context.ts'
+import type { DrainEnd } from '../machine/nodes.ts'
 import { Table, type TableChange } from '../machine/tables/table.ts'
 import type { Index } from '../model/entry.ts'
 import type { Member } from '../model/identity.ts'
@@ -89,6 +90,8 @@ export interface ReplicaEventMap {
   readonly 'no-quorum': { readonly obstacle: Obstacle | null }
   /** The leader has changed. `leader` is `null` if nobody leads, or if this replica does not know. */
   readonly leader: { readonly leader: Leader | null }
+  /** This replica has begun to drain: see `replica.drain`. `until` is `null` if it was resumed instead. */
+  readonly drain: { readonly until: DrainEnd | null }
   /** This replica lacks entries and fetches them. `bytes` is the size of the part of a snapshot that has arrived. */
   readonly 'catching-up': { readonly from: Index; readonly to: Index; readonly bytes: number }
   /**
@@ -122,6 +125,7 @@ const eventNames = namesOf<ReplicaEventMap>({
   primary: true,
   'no-quorum': true,
   leader: true,
+  drain: true,
   'catching-up': true,
   current: true,
   warning: true,

@@ -3,10 +3,12 @@
 // process that hangs.
 
 import { messageOf } from '../errors.ts'
+import { Lease } from '../lease.ts'
 import type { EffectRules } from '../machine/effect-definitions.ts'
 import { type Effects, leadership, reservedKey } from '../machine/effects.ts'
 import type { Incarnation } from '../model/identity.ts'
-import { type EffectAttempt, type EffectLease, graceMs, leaseSignal } from './attempt.ts'
+import type { Clock } from '../ports/clock.ts'
+import { type EffectAttempt, graceMs } from './attempt.ts'
 import type { Leader, LeadingFailed, ReplicaEventMap } from './events.ts'
 import type { EffectPerformer } from './performer.ts'
 
@@ -14,6 +16,7 @@ import type { EffectPerformer } from './performer.ts'
 export type Term = Pick<EffectAttempt, 'signal' | 'token' | 'lease'>
 
 interface LeadershipOptions {
+  readonly clock: Clock
   readonly performer: EffectPerformer
   leader(): Leader | null
   changed(event: ReplicaEventMap['leader']): void
@@ -41,7 +44,7 @@ export function leaderIn(effects: Effects, self: Incarnation): Leader | null {
 interface Duty {
   readonly lead: (term: Term) => unknown
   /** The last call of `lead`, which may have ended; `null` before the first. */
-  lastCall: { readonly controller: AbortController; readonly ended: Promise<void> } | null
+  lastCall: { readonly lease: Lease; readonly ended: Promise<void> } | null
 }
 
 export class Leadership {
@@ -93,21 +96,19 @@ export class Leadership {
   #begin(duty: Duty): void {
     if (this.#attempt === null) return
     const { attempt, fail } = this.#attempt
-    const controller = new AbortController()
-    const signal = leaseSignal(controller, () => {
-      if (attempt.signal.aborted) controller.abort(attempt.signal.reason)
-    })
-    attempt.signal.addEventListener('abort', () => controller.abort(attempt.signal.reason), { signal })
+    // The lease of one function ends five seconds after its signal has fired, even if the replica still leads.
+    const own = new Lease({ within: [attempt.lease], stopMsMax: graceMs, clock: this.#options.clock })
+    const { signal } = own
     const { token } = attempt
-    const lease = leaseUntil(signal, attempt.lease)
+    const lease = { ...attempt.lease, signal, expiresAtNs: () => own.expiresAtNs() }
     const run = async (): Promise<void> => {
       // Call the function after `whileLeading` has returned.
       await undefined
-      if (controller.signal.aborted) return
+      if (signal.aborted) return
       try {
         await duty.lead({ signal, token, lease })
       } catch (error) {
-        if (controller.signal.aborted) return
+        if (signal.aborted) return
         const text = `A function given to whileLeading failed, and this replica no longer leads: ${messageOf(error)}`
         this.#options.failed({ notice: 'leading-failed', error, text })
         fail(error)
@@ -115,27 +116,11 @@ export class Leadership {
     }
     const ended = run()
     attempt.lease.waitUntil(ended)
-    duty.lastCall = { controller, ended }
+    duty.lastCall = { lease: own, ended }
   }
-}
-
-/**
- * Returns the lease of one function. This lease ends five seconds after the function's `signal` has fired, even if the
- * replica still leads. It never ends later than `lease`, the lease of the replica.
- */
-function leaseUntil(signal: AbortSignal, lease: EffectLease): EffectLease {
-  let lastNs: bigint | undefined
-  signal.addEventListener('abort', () => {
-    lastNs = process.hrtime.bigint() + BigInt(graceMs * 1e6)
-  })
-  const expiresAtNs = (): bigint => {
-    const endNs = lease.expiresAtNs()
-    return lastNs !== undefined && lastNs < endNs ? lastNs : endNs
-  }
-  return { ...lease, signal, expiresAtNs }
 }
 
 async function end({ lastCall }: Duty): Promise<void> {
-  lastCall?.controller.abort()
+  lastCall?.lease.end()
   await lastCall?.ended
 }

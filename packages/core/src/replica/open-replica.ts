@@ -6,7 +6,7 @@ import type { Machine } from '../machine/define-machine.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
 import { sameVoters, type VoterSet } from '../model/group.ts'
 import type { Storage } from '../ports/storage.ts'
-import type { Channel, TransportListener } from '../ports/transport.ts'
+import type { Channel, FailureDetection } from '../ports/transport.ts'
 import { replay } from './apply.ts'
 import { onAbort } from './call-options.ts'
 import type { LoopStorage } from './loop.ts'
@@ -91,26 +91,32 @@ async function openStorage(
   return withOwner(storage, { ...found, replayed }, owner)
 }
 
-type BeforeJoin = Omit<RuntimeOptions, 'channel'>
+type BeforeJoin = Omit<RuntimeOptions, 'channel' | 'failureDetection'>
 
 async function join<M extends Machine>(options: BeforeJoin, nodeid: number): Promise<Replica<M>> {
+  const { transport, group, signal } = options
+  let failureDetection: FailureDetection | undefined
   let channel: Channel | undefined
   let runtime: ReplicaRuntime | undefined
   try {
+    const tracking = transport.trackFailureDetection?.(() => runtime?.reporter.update())
+    failureDetection =
+      tracking && (await openUnlessAborted(signal, 'while the timeouts of the transport were read', tracking))
     // The transport sends the first event after `join` is fulfilled, so the runtime exists by then.
-    channel = await joinGroup(options, (event) => runtime?.event(event))
+    const joining = transport.join(group, (event) => runtime?.event(event))
+    channel = await openUnlessAborted(signal, 'while the group was joined', joining)
     const { self } = channel
     if (self.nodeid !== nodeid)
       throw new Error(
         `This node's id changed from ${nodeid} to ${self.nodeid} during the join. Open the replica again`,
       )
-    runtime = new ReplicaRuntime({ ...options, channel })
+    runtime = new ReplicaRuntime({ ...options, channel, failureDetection })
     runtime.start(self)
     if (runtime.ended !== null) throw startError(runtime.ended)
     return new Replica<M>(runtime)
   } catch (error) {
     try {
-      await channel?.close()
+      await Promise.all([channel?.close(), failureDetection?.close()])
     } finally {
       await options.vote.release()
     }
@@ -118,16 +124,17 @@ async function join<M extends Machine>(options: BeforeJoin, nodeid: number): Pro
   }
 }
 
-async function joinGroup(
-  { transport, group, signal }: BeforeJoin,
-  listener: TransportListener,
-): Promise<Channel> {
-  const joining = transport.join(group, listener)
+/** Returns what `opening` opens, or throws once the signal fires. */
+async function openUnlessAborted<T extends { close(): Promise<void> }>(
+  signal: AbortSignal | undefined,
+  when: string,
+  opening: Promise<T>,
+): Promise<T> {
   try {
-    return await unlessAborted(signal, 'while the group was joined', joining)
+    return await unlessAborted(signal, when, opening)
   } catch (error) {
-    // The join may still succeed later. Its channel must then be closed. If this fails, no caller is left to handle it.
-    joining.then((channel) => channel.close()).catch(() => {})
+    // The opening may still succeed later. Its result must then be closed. If this fails, no caller is left to handle it.
+    opening.then((late) => late.close()).catch(() => {})
     throw error
   }
 }

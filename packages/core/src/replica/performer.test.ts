@@ -14,7 +14,7 @@ const self = { nodeid: 1, incarnation: 7 as Incarnation }
 const performerOf = (effects: Effects, options: object = {}): EffectPerformer =>
   new EffectPerformer({
     clock: systemClock,
-    failureDetectionMs: undefined,
+    isDraining: () => false,
     effects: () => effects,
     self: () => self.incarnation,
     isPrimary: () => false,

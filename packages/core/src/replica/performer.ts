@@ -9,14 +9,15 @@
 import { isDeepStrictEqual } from 'node:util'
 import { badOption, messageOf, QuorateError } from '../errors.ts'
 import type { EffectRules } from '../machine/effect-definitions.ts'
-import type {
-  Effect,
-  EffectOutcome,
-  Effects,
-  Offer,
-  OfferedEffect,
-  Performer,
-  Settlement,
+import {
+  type Effect,
+  type EffectOutcome,
+  type Effects,
+  isReserved,
+  type Offer,
+  type OfferedEffect,
+  type Performer,
+  type Settlement,
 } from '../machine/effects.ts'
 import type { Incarnation } from '../model/identity.ts'
 import type { CancelTimer, Clock } from '../ports/clock.ts'
@@ -26,7 +27,7 @@ import { leaseEnded } from './call-errors.ts'
 
 interface Assignment {
   readonly effect: Effect
-  /** `null` if the assignment arrived after this process had stopped performing effects of this name. */
+  /** `null` if the assignment arrived while this process was draining, or no longer performed effects of this name. */
   readonly attempt: Attempt | null
   /** Fulfilled when the outcome is reported, or when the effect is no longer assigned to this process. */
   readonly over: Promise<void>
@@ -34,10 +35,9 @@ interface Assignment {
 
 interface EffectPerformerOptions {
   readonly clock: Clock
-  /** How long the transport takes to notice that a node is lost; `undefined` if that is unknown. */
-  readonly failureDetectionMs: number | undefined
   effects(): Effects
   self(): Incarnation
+  isDraining(): boolean
   /** Whether the group can commit what this process submits. */
   isPrimary(): boolean
   clusterTimeMs(): number
@@ -52,19 +52,11 @@ export interface Work {
   readonly concurrency: number
 }
 
-/**
- * Returns the length of a lease. When a node is lost, nobody can renew a lease until the transport notices the loss. A
- * lease must last longer than that (R14.7).
- */
-const leaseMsFor = (failureDetectionMs = 0): number =>
-  Math.max(15_000, leapMsMax + endingMs + 2.5 * failureDetectionMs)
-
 /** Pause before a command is submitted again after an error, such as the end of this process's session. */
 const pauseMs = 1000
 
 export class EffectPerformer {
   readonly #options: EffectPerformerOptions
-  readonly #leaseMs: number
   readonly #work = new Map<string, Work>()
   #labels: ReadonlySet<string> = new Set()
   readonly #assignments = new Map<number, Assignment>()
@@ -79,7 +71,6 @@ export class EffectPerformer {
 
   constructor(options: EffectPerformerOptions) {
     this.#options = options
-    this.#leaseMs = leaseMsFor(options.failureDetectionMs)
   }
 
   get isActive(): boolean {
@@ -110,6 +101,27 @@ export class EffectPerformer {
     const effects = this.#options.effects()
     const isNew = effects !== this.#seen?.effects || effects.journal.changeCount !== this.#seen.changeCount
     if (isNew && this.isActive) this.#reconcile()
+  }
+
+  /** To be called when this process begins or ceases to drain. */
+  drainChanged(): void {
+    if (this.isActive) this.#reconcile()
+  }
+
+  /**
+   * Resolves when the attempts that run now have ended, and the group has their outcomes. If the group does not answer,
+   * waits for it only as long as the lease lasts. The end of a leadership is not worth that wait.
+   */
+  async finished(): Promise<void> {
+    const assignments = [...this.#assignments.values()]
+    await Promise.all(assignments.map(({ attempt }) => attempt?.outcome))
+    const reports = assignments.filter(({ effect }) => !isReserved(effect.name)).map(({ over }) => over)
+    let cancel: CancelTimer = () => {}
+    const leaseEnd = new Promise<void>((resolve) => {
+      cancel = this.#options.clock.setTimer(Math.max(0, this.#leaseLeftMs()), resolve)
+    })
+    await Promise.race([leaseEnd, Promise.all(reports)])
+    cancel()
   }
 
   /** To be called when the group can no longer commit what this process submits. */
@@ -170,13 +182,12 @@ export class EffectPerformer {
     this.#seen = { effects, changeCount: effects.journal.changeCount }
     const performer = effects.performer(this.#options.self())
     const assigned = (performer?.keys ?? []).map((key) => effects.get(key) as Effect)
-    const mayWork = this.#workLeftMs() > 0
-    if (!mayWork) this.#abortAll(leaseEnded())
+    if (this.#workLeftMs() <= 0) this.#abortAll(leaseEnded())
     else for (const effect of assigned) if (!this.#assignments.has(effect.token)) this.#begin(effect)
     // An effect may be stopped before its attempt begins. This call then aborts the attempt before the handler runs.
     this.#abortObsolete(assigned)
     this.#offer(performer)
-    this.#setTimer(performer, mayWork)
+    this.#setTimer(performer)
   }
 
   #abortObsolete(assigned: readonly Effect[]): void {
@@ -187,12 +198,15 @@ export class EffectPerformer {
       else if (effect.isStopped) attempt?.abort({ status: 'stopped' }, aborted('The effect was stopped'))
       else if (!this.#work.has(effect.name))
         attempt?.abort({ status: 'lost' }, aborted('This replica no longer performs the effect'))
+      // Leadership never ends by itself, so a drain cannot wait for it.
+      else if (isReserved(effect.name) && this.#options.isDraining())
+        attempt?.abort({ status: 'lost' }, aborted('This node is draining'))
     }
   }
 
   #begin(effect: Effect): void {
-    const work = this.#work.get(effect.name)
-    const attempt: Attempt | null =
+    const work = this.#options.isDraining() ? undefined : this.#work.get(effect.name)
+    const attempt =
       work === undefined
         ? null
         : new Attempt({
@@ -202,7 +216,6 @@ export class EffectPerformer {
             clock: this.#options.clock,
             // An attempt that has lost its effect must not use a new lease of this process.
             leaseLeftMs: () => (this.#isAssigned(effect) ? this.#leaseLeftMs() : 0),
-            leaseEnded: () => attempt?.abort({ status: 'lost' }, leaseEnded()),
           })
     const outcome = attempt?.outcome ?? Promise.resolve<EffectOutcome>({ status: 'lost' })
     const over = outcome.then((outcome) => this.#report(effect, outcome, work?.rules))
@@ -248,11 +261,15 @@ export class EffectPerformer {
   #offer(performer: Performer | undefined): void {
     const effects = Object.fromEntries([...this.#work].map(([name, work]) => [name, offeredEffect(work)]))
     const labels = this.#labels
-    const known = this.#offered ?? performer ?? { effects: {}, labels }
-    const isKnown = isDeepStrictEqual([known.effects, known.labels], [effects, labels])
+    const { leaseMs } = this.#options.effects().nodes
+    const known = this.#offered ?? performer ?? { leaseMs, effects: {}, labels }
+    const isKnown = isDeepStrictEqual(
+      [known.leaseMs, known.effects, known.labels],
+      [leaseMs, effects, labels],
+    )
     const mustRenew = this.#offered === null && this.#untilRenewalMs(performer) <= 0
     if (isKnown && !mustRenew) return
-    const offer = { leaseMs: this.#leaseMs, effects, labels }
+    const offer = { leaseMs, effects, labels }
     this.#offered = offer
     const answered = (): void => {
       if (this.#offered !== offer) return
@@ -264,22 +281,20 @@ export class EffectPerformer {
       .then(answered, () => this.#pause().then(answered))
   }
 
-  /** Sets a timer that calls `#reconcile` when the lease must be renewed, or when all attempts must be aborted. */
-  #setTimer(performer: Performer | undefined, mayWork: boolean): void {
+  /** Sets a timer that calls `#reconcile` when the lease must be renewed. */
+  #setTimer(performer: Performer | undefined): void {
     this.#cancelTimer()
     this.#cancelTimer = () => {}
-    const untilRenewalMs = this.#offered === null ? this.#untilRenewalMs(performer) : Number.POSITIVE_INFINITY
-    const untilEndMs = mayWork && this.#assignments.size > 0 ? this.#workLeftMs() : Number.POSITIVE_INFINITY
-    const waitMs = Math.min(untilRenewalMs, untilEndMs)
+    const waitMs = this.#offered === null ? this.#untilRenewalMs(performer) : Number.POSITIVE_INFINITY
     if (waitMs === Number.POSITIVE_INFINITY) return
-    // Either time may have passed since `#reconcile` compared it. The timer then fires at once.
+    // The time may have passed since `#reconcile` compared it. The timer then fires at once.
     this.#cancelTimer = this.#options.clock.setTimer(Math.max(0, waitMs), () => this.#reconcile())
   }
 
   /** Returns the time until the lease must be renewed. The renewal is due after a third of the time for work. */
   #untilRenewalMs(performer: Performer | undefined): number {
     if (performer === undefined || performer.keys.length === 0) return Number.POSITIVE_INFINITY
-    const workMs = performer.leaseMs - clockMarginMs(performer) - endingMs
+    const workMs = lifetimeMs(performer) - clockMarginMs(performer) - endingMs
     return this.#workLeftMs() - (2 / 3) * workMs
   }
 
@@ -311,7 +326,9 @@ export class EffectPerformer {
  * A process that is cut off can only estimate cluster time. Returns by how much the estimate can be too low. Another
  * member's clock can leap (R11.9), and clocks differ in speed by up to 8 % (R11.7).
  */
-const clockMarginMs = ({ leaseMs }: Performer): number => leapMsMax + leaseMs / 10
+const clockMarginMs = (performer: Performer): number => leapMsMax + lifetimeMs(performer) / 10
+
+const lifetimeMs = ({ leaseStartMs, leaseEndMs }: Performer): number => leaseEndMs - leaseStartMs
 
 /** Returns the time until the next attempt; `null` if none follows. */
 function retryAfterMs({ attempt }: Effect, { status }: EffectOutcome, rules?: EffectRules): number | null {

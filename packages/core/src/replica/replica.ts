@@ -14,6 +14,7 @@ import type { Stored } from '../ports/storage.ts'
 import { notAFunction } from './call-errors.ts'
 import { type CallOptions, checkCallOptions } from './call-options.ts'
 import type { Tunables } from './change-bounds.ts'
+import type { DrainOptions, ResumeOptions } from './drains.ts'
 import type { EmittedStream, ReplicaEventMap, ReplicaEventName } from './events.ts'
 import type { Term } from './leadership.ts'
 import type { ForceOrder } from './options.ts'
@@ -304,9 +305,9 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * })
    * ```
    *
-   * A replica leads until it is closed, or until it has hung or been cut off for some seconds. Then `signal` fires, and
-   * `lead` must end its work. If `lead` returns earlier, the replica still leads. If `lead` throws, the replica gives
-   * up the leadership, and emits the warning `leading-failed`.
+   * A replica leads until it is closed or drained, or until it has hung or been cut off for some seconds. Then `signal`
+   * fires, and `lead` must end its work. If `lead` returns earlier, the replica still leads. If `lead` throws, the
+   * replica gives up the leadership, and emits the warning `leading-failed`.
    *
    * A leader runs only the functions that were passed to its own replica. So pass the same functions on every replica.
    */
@@ -315,6 +316,42 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
     if (typeof lead !== 'function')
       throw notAFunction('replica.whileLeading: lead', lead, '({ signal }) => {}')
     return this.#runtime.leadership.add(lead)
+  }
+
+  /**
+   * Drains a node: it gets no new effects, lets its running ones finish, and hands its leadership over. It still votes,
+   * and answers commands and reads. The promise is fulfilled when the node performs nothing any more. Meanwhile,
+   * `status.drains` shows what is left.
+   *
+   * ```ts
+   * await replica.drain({ nodeid: 2 })
+   * await replica.resume({ nodeid: 2 })
+   * ```
+   *
+   * Drain this replica before you close it, so that a restart aborts no work:
+   *
+   * ```ts
+   * await replica.drain({ until: 'restart', deadlineMs: 60_000 }).catch(console.error)
+   * await replica.close()
+   * ```
+   *
+   * An effect waits if only draining nodes can perform it. If all nodes are draining, nobody leads.
+   *
+   * @throws {QuorateError} `Deadline`, `Aborted`: the wait has ended, which does not end the drain. The code is also
+   * `Aborted` if somebody resumes the node first
+   */
+  drain(options: DrainOptions = {}): Promise<void> {
+    return this.#runtime.drains.drain(options)
+  }
+
+  /**
+   * Ends the drain of a node, so that it gets effects again. If the node has stopped after a drain, `ctx.isDraining`
+   * becomes false for it. The call has no effect on a replica that drains until its restart and still runs.
+   *
+   * @throws {QuorateError} `Deadline`, `Aborted`
+   */
+  resume(options: ResumeOptions = {}): Promise<void> {
+    return this.#runtime.drains.resume(options)
   }
 
   /**
@@ -428,7 +465,7 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * `Closed`, and streams of events end.
    *
    * First, the replica aborts its effects and gives them back to the group. This takes up to six seconds if a handler
-   * does not end, or if the group does not answer.
+   * does not end, or if the group does not answer. To let the effects finish instead, call `drain` first.
    */
   close(): Promise<void> {
     return this.#runtime.close()

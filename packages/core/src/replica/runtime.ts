@@ -19,7 +19,7 @@ import type { Index } from '../model/entry.ts'
 import type { Incarnation, Member, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { CancelTimer } from '../ports/clock.ts'
-import type { Channel, TransportEvent } from '../ports/transport.ts'
+import type { Channel, FailureDetection, TransportEvent } from '../ports/transport.ts'
 import type { HeldVote } from '../ports/vote-lock.ts'
 import type { Notice } from '../protocol/output.ts'
 import { rankOf } from '../protocol/round/takeover.ts'
@@ -34,6 +34,7 @@ import {
 import { type CallOptions, checkCallOptions } from './call-options.ts'
 import { changedNames, engineBounds, type Tunables, tuneBounds } from './change-bounds.ts'
 import { CronSearch } from './cron-search.ts'
+import { Drains } from './drains.ts'
 import { type Leader, MachineEvents, ReplicaEvents, StateSubscriptions, type Warning } from './events.ts'
 import { Leadership, leaderIn } from './leadership.ts'
 import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop.ts'
@@ -41,6 +42,7 @@ import { type CompleteOptions, completeForce, type ForceOrder, roleOf } from './
 import { Participation } from './participation.ts'
 import { EffectPerformer } from './performer.ts'
 import { Reads } from './reads.ts'
+import { Reporter } from './reporter.ts'
 import { archiveOnFirstWrite, protocolVersions } from './stored-state.ts'
 import { Submissions } from './submissions.ts'
 import { ConsumerWatch, DiskWatch, Divergences } from './supervision.ts'
@@ -48,6 +50,8 @@ import { ConsumerWatch, DiskWatch, Divergences } from './supervision.ts'
 /** The options of the replica, with what `openReplica` has opened so far. */
 export interface RuntimeOptions extends CompleteOptions {
   readonly channel: Channel
+  /** `undefined` if the transport does not know it. */
+  readonly failureDetection: FailureDetection | undefined
   readonly vote: HeldVote
   readonly loopStorage: LoopStorage | null
 }
@@ -67,6 +71,8 @@ export class ReplicaRuntime {
   readonly submissions: Submissions
   readonly reads: Reads
   readonly performer: EffectPerformer
+  readonly drains: Drains
+  readonly reporter: Reporter
   readonly #cronSearch: CronSearch
   readonly leadership: Leadership
   readonly divergences: Divergences
@@ -111,11 +117,36 @@ export class ReplicaRuntime {
       parseInput: options.machine.parseInput,
     })
     this.reads = new Reads({ clock, limits, input })
+    const effects = () => this.loop.replicated.effects
+    const self = () => this.loop.engine.state.self
+    this.reporter = new Reporter({
+      clock,
+      present: () => ({
+        failureDetectionMs: options.failureDetection?.ms ?? 0,
+        isStopping: this.drains.isStopping,
+      }),
+      known: () => effects().nodes.lastReport(self()),
+      submit: (command, report) => this.submissions.submitOwn(command, report),
+    })
+    this.drains = new Drains({
+      clock,
+      effects,
+      self,
+      voters: () => this.loop.engine.state.voters.nodeids,
+      submit: (command, order, call) => this.submissions.submitOwn(command, order, call),
+      finished: () => this.performer.finished(),
+      changed: (until) => {
+        // The report comes first, so that the group does not assign again what the performer gives back.
+        this.reporter.update()
+        this.performer.drainChanged()
+        this.events.publish('drain', { until })
+      },
+    })
     this.performer = new EffectPerformer({
       clock,
-      failureDetectionMs: channel.failureDetectionMs,
-      effects: () => this.loop.replicated.effects,
-      self: () => this.loop.engine.state.self.incarnation,
+      effects,
+      self: () => self().incarnation,
+      isDraining: () => this.drains.until !== null,
       isPrimary: () => this.participation.primary,
       clusterTimeMs: () => this.loop.clusterTimeMs,
       submit: (command, input) => this.submissions.submitOwn(command, input),
@@ -136,6 +167,7 @@ export class ReplicaRuntime {
       },
     })
     this.leadership = new Leadership({
+      clock,
       performer: this.performer,
       leader: () => this.leader,
       changed: (event) => this.events.publish('leader', event),
@@ -160,6 +192,8 @@ export class ReplicaRuntime {
   start(self: Member): void {
     this.#diskWatch.start()
     this.loop.start(self)
+    // The report precedes all commands of the application, so that the first lease has the right lifetime.
+    this.reporter.update()
     this.consumerWatch.start()
     this.#started = true
   }
@@ -282,9 +316,15 @@ export class ReplicaRuntime {
   #applied(index: Index): void {
     this.participation.applied(index)
     this.subscriptions.changed(index)
-    this.performer.applied()
+    this.#effectsChanged()
     this.#cronSearch.applied()
     this.leadership.reportLeader()
+  }
+
+  #effectsChanged(): void {
+    this.reporter.update()
+    this.performer.applied()
+    this.drains.update()
   }
 
   #noticed(notice: Notice): void {
@@ -294,7 +334,7 @@ export class ReplicaRuntime {
     if (notice.notice === 'archived') {
       this.machineEvents.startAfter(0)
       this.subscriptions.startAfter(0)
-      this.performer.applied()
+      this.#effectsChanged()
     }
     if (notice.notice !== 'adopted') return
     this.machineEvents.startAfter(notice.base)
@@ -346,7 +386,7 @@ export class ReplicaRuntime {
     if (quorum !== null) this.loop.input({ type: 'quorum', ...quorum })
     this.submissions.resubmit()
     this.reads.resubmit()
-    this.performer.applied()
+    this.#effectsChanged()
   }
 
   get #name(): string {
@@ -431,6 +471,8 @@ export class ReplicaRuntime {
     this.consumerWatch.end()
     this.#diskWatch.end()
     this.performer.end(reason)
+    this.drains.end(reason)
+    this.reporter.end()
     this.#cronSearch.end()
     this.submissions.end((outcome) => copyOf(reason, outcome))
     this.reads.fail(reason)
@@ -446,9 +488,9 @@ export class ReplicaRuntime {
 
   /** Releases the vote last, so that no other replica on this node votes while the channel may still send acks. */
   async #closePorts(): Promise<void> {
-    const { channel, storage, vote } = this.options
+    const { channel, failureDetection, storage, vote } = this.options
     try {
-      await channel.close()
+      await Promise.all([channel.close(), failureDetection?.close()])
     } finally {
       try {
         await storage?.close()

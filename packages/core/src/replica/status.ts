@@ -6,6 +6,7 @@ import type { Member, Role } from '../model/identity.ts'
 import type { Consumer } from '../ports/transport.ts'
 import type { Obstacle } from '../protocol/output.ts'
 import type { UnreadableReason } from '../wire/message-bytes.ts'
+import type { NodeDrain } from './drains.ts'
 import type { Leader, ReplicaEventMap } from './events.ts'
 import type { ReplicaRuntime } from './runtime.ts'
 
@@ -25,6 +26,15 @@ export interface ReplicaStatus {
   readonly primary: boolean
   /** The group's leader (see `whileLeading`). `null` if there is none, or if this replica does not know it. */
   readonly leader: Leader | null
+  /** The nodes that are draining, sorted by node id: see `replica.drain`. */
+  readonly drains: readonly NodeDrain[]
+  /**
+   * How long the group stands still when a host dies, in milliseconds: the longest time that a present voter reports.
+   * 0 if the transport does not know it.
+   */
+  readonly failureDetectionMs: number
+  /** The default lifetime of a lease in milliseconds, which follows from `failureDetectionMs`. See `ctx.leaseMs`. */
+  readonly leaseMs: number
   /** Why the view is not primary; `null` if it is, or if this replica does not know the reason. */
   readonly obstacle: Obstacle | null
   /** Progress while this replica fetches missing entries; otherwise `null`. */
@@ -75,7 +85,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
   const { loop, leader, submissions, ended } = runtime
   const { self, role, voters, group, commit, written, backlog } = loop.engine.state
   const { members, primary, obstacle, catchingUp } = runtime.participation
-  const { index, timeMs, versions } = loop.replicated
+  const { index, timeMs, versions, effects } = loop.replicated
   const { compaction: stored } = loop
   return {
     group: runtime.options.group,
@@ -85,6 +95,9 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     members,
     primary,
     leader,
+    drains: runtime.drains.all,
+    failureDetectionMs: effects.nodes.failureDetectionMs,
+    leaseMs: effects.nodes.leaseMs,
     obstacle,
     catchingUp,
     timeMs,

@@ -82,9 +82,12 @@ export class Submissions {
   }
 
   /** Submits a command of Quorate itself, for which the limits do not apply. */
-  submitOwn(name: string, input: unknown): Promise<unknown> {
+  submitOwn(name: string, input: unknown, call: CallOptions = {}): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      this.#start(submissionOf(this.#encode(name, input), resolve, reject))
+      const submission = submissionOf(this.#encode(name, input), resolve, reject)
+      this.#start(submission)
+      const { clock } = this.#options
+      submission.disarm = onGiveUp(clock, call, (reason, cause) => this.#giveUp(submission, reason, cause))
     })
   }
 

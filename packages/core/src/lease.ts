@@ -1,0 +1,169 @@
+// A lease as its holder sees it: the right to do something for a limited time. Effects, leadership, lock sessions and
+// the handlers of jobs all use this class. It is also the entry point `@quorate/core/lease`, which loads no replica.
+//
+//   granted or renewed      `signal` fires      `expiresAtNs`: others may take over
+//   |--- work --------------|--- graceMs -------|
+//
+// A timer is not enough to end a lease. After a pause of the process, the holder may continue before the timer fires.
+// So a lease reads the clock whenever somebody asks.
+
+import { setMaxListeners } from 'node:events'
+import type { CancelTimer, Clock } from './ports/clock.ts'
+import { systemClock } from './replica/clock.ts'
+
+/** What the holder of a lease needs to know. `spawnLeased` of `@quorate/leased-process` accepts it. */
+export interface HeldLease {
+  /**
+   * Fires when the holder must end its work. If the lease ended while the process was paused, `aborted` is true even
+   * before any timer has run.
+   */
+  readonly signal: AbortSignal
+  /**
+   * Returns the time by which all work must have ended, on the clock of `process.hrtime.bigint()`. 0 if that time has
+   * passed. Each renewal postpones this time.
+   */
+  expiresAtNs(): bigint
+}
+
+/** When a lease expires. */
+export interface Expiry {
+  /** Returns the time until others may take over, in milliseconds; 0 or less if they already may. */
+  leftMs(): number
+  /** The signal fires this long before the lease expires, so that the holder has time to stop. */
+  readonly graceMs: number
+  /** Returns the reason with which the signal fires if the lease runs out. */
+  reason(): Error
+}
+
+/** Options of a {@link Lease}. */
+export interface LeaseOptions {
+  /** Default: the lease does not expire by itself. */
+  readonly expiry?: Expiry
+  /** Other leases. This one ends with the first of them, and with the same reason. */
+  readonly within?: readonly HeldLease[]
+  /** Longest time from the signal to `expiresAtNs`, in milliseconds. Default: no limit. */
+  readonly stopMsMax?: number
+  /** Default: the system's clock. */
+  readonly clock?: Clock
+}
+
+/**
+ * A lease that is correct even after a pause of the process. Dispose of it, or call `end`, once the work is over.
+ *
+ * ```ts
+ * using lease = new Lease({ within: [attempt.lease, lock] })
+ * spawnLeased('backup', [], { lease })
+ * ```
+ */
+export class Lease implements HeldLease, Disposable {
+  readonly signal: AbortSignal
+  readonly #controller = new AbortController()
+  readonly #options: LeaseOptions
+  readonly #clock: Clock
+  /** Signals of the leases in `within`. */
+  readonly #outer: readonly AbortSignal[]
+  /** False once the lease has ended, or was disposed of. */
+  #isFollowed = true
+  /** Time by which the holder must have stopped; infinite until the signal fires. */
+  #stopByMs = Number.POSITIVE_INFINITY
+  #cancelTimer: CancelTimer = () => {}
+
+  constructor(options: LeaseOptions) {
+    this.#options = options
+    this.#clock = options.clock ?? systemClock
+    this.signal = checkedSignal(this.#controller.signal, this.#check)
+    this.#outer = (options.within ?? []).map(({ signal }) => signal)
+    for (const signal of this.#outer) signal.addEventListener('abort', this.#check)
+    this.#checkAndWait()
+  }
+
+  expiresAtNs(): bigint {
+    // Reads the time first, so that a pause of the process in the next lines does not extend the lease.
+    const nowNs = process.hrtime.bigint()
+    const { expiry, within = [] } = this.#options
+    const leftMs = Math.min(expiry?.leftMs() ?? endlessMs, this.#stopByMs - this.#clock.monotonicMs())
+    const ownNs = leftMs <= 0 ? 0n : nowNs + BigInt(Math.floor(leftMs * 1e6))
+    const times = [ownNs, ...within.map((outer) => outer.expiresAtNs())]
+    return times.sort((a, b) => Number(a - b))[0] as bigint
+  }
+
+  /** Fires the signal, unless it has fired or the lease was disposed of. */
+  end(reason?: Error): void {
+    if (!this.#isFollowed) return
+    this[Symbol.dispose]()
+    this.#stopByMs = this.#clock.monotonicMs() + (this.#options.stopMsMax ?? Number.POSITIVE_INFINITY)
+    this.#controller.abort(reason)
+  }
+
+  /** Frees the timer and the listeners. The signal does not fire any more. */
+  [Symbol.dispose](): void {
+    this.#isFollowed = false
+    this.#cancelTimer()
+    for (const signal of this.#outer) signal.removeEventListener('abort', this.#check)
+  }
+
+  readonly #check = (): void => {
+    if (!this.#isFollowed) return
+    const { expiry } = this.#options
+    const fired = this.#outer.find(({ aborted }) => aborted)
+    if (fired !== undefined) this.end(fired.reason)
+    else if (expiry !== undefined && expiry.leftMs() <= expiry.graceMs) this.end(expiry.reason())
+  }
+
+  /** A renewal does not change the timer. If the timer fires too early, it is set again. */
+  #checkAndWait(): void {
+    const { expiry } = this.#options
+    this.#check()
+    if (!this.#isFollowed || expiry === undefined) return
+    const waitMs = Math.max(0, expiry.leftMs() - expiry.graceMs)
+    this.#cancelTimer = this.#clock.setTimer(waitMs, () => this.#checkAndWait())
+  }
+}
+
+/**
+ * A lease that somebody else grants and renews. The grantor counts from the moment at which it receives a request. The
+ * holder must count from the moment at which it sent that request, so that its own lease ends first.
+ */
+export class RenewableLease extends Lease {
+  readonly #term: { expiresAtMs: number }
+
+  /** @param expiresAtMs on the clock of `performance.now()` */
+  constructor(expiresAtMs: number, { graceMs, reason }: Omit<Expiry, 'leftMs'>) {
+    const term = { expiresAtMs }
+    super({ expiry: { leftMs: () => term.expiresAtMs - performance.now(), graceMs, reason } })
+    this.#term = term
+  }
+
+  /** Time at which others may take over, on the clock of `performance.now()`. `end` does not change it. */
+  get expiresAtMs(): number {
+    return this.#term.expiresAtMs
+  }
+
+  /** Postpones the end of the lease. Has no effect if the signal has fired, or if the lease already lasts longer. */
+  extend(expiresAtMs: number): void {
+    if (!this.signal.aborted) this.#term.expiresAtMs = Math.max(this.#term.expiresAtMs, expiresAtMs)
+  }
+}
+
+/** Stands for the time of a lease that does not expire: about 35 years. */
+const endlessMs = 2 ** 40
+
+/** Makes a signal call `check` before it says whether it has fired, or why. */
+function checkedSignal(signal: AbortSignal, check: () => void): AbortSignal {
+  // Each child process and each request adds a listener, and Node.js warns if there are many.
+  setMaxListeners(0, signal)
+  const checked = (name: keyof AbortSignal): PropertyDescriptor => ({
+    get() {
+      check()
+      return Reflect.get(AbortSignal.prototype, name, signal)
+    },
+  })
+  const throwIfAborted = (): void => {
+    if (signal.aborted) throw signal.reason
+  }
+  return Object.defineProperties(signal, {
+    aborted: checked('aborted'),
+    reason: checked('reason'),
+    throwIfAborted: { value: throwIfAborted },
+  })
+}
