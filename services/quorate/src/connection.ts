@@ -50,6 +50,8 @@ export function addConnectionOptions(command: AnyCommand): void {
 
 export interface ClientOptions extends NodesOptions {
   readonly urls: readonly string[]
+  /** Receives the warnings of the client. */
+  readonly warn?: (message: string) => void
 }
 
 /**
@@ -127,7 +129,7 @@ export async function withClient<Client extends Closable>(
   io: Io,
   use: (client: Client) => Promise<void>,
 ): Promise<void> {
-  const client = new create({ ...clientOptions(command), deadlineMs })
+  const client = new create({ ...clientOptions(command), deadlineMs, warn: io.problem })
   await using _ = closing(client, io)
   try {
     await unlessAborted(io.signal, () => use(client))

@@ -40,6 +40,12 @@ export interface EffectDefinition<State, Context> {
    */
   readonly whenLost?: 'retry' | 'fail'
   /**
+   * Policy if the node that performs the effect begins to drain. `'finish'` (the default) lets the attempt run to its
+   * end. `'move'` aborts it, and another replica begins it again. The aborted attempt does not count. Use `'move'` for
+   * effects that only wait, or that never end.
+   */
+  readonly whenDraining?: 'finish' | 'move'
+  /**
    * Returns the labels that a replica needs to perform the effect (`replica.setLabels`). Like a reducer, this function
    * must return the same on every replica. Default: no labels.
    */
@@ -62,6 +68,7 @@ export interface EffectRules {
   /** Longest time between two attempts. */
   readonly backoffMsMax: number
   readonly whenLost: 'retry' | 'fail'
+  readonly whenDraining: 'finish' | 'move'
 }
 
 /** For each effect, the type of a function from the effect's input to its result. */
@@ -88,6 +95,7 @@ const definitionNames = namesOf<AnyDefinition>({
   timeoutMs: true,
   retry: true,
   whenLost: true,
+  whenDraining: true,
   labels: true,
   avoid: true,
   done: true,
@@ -143,7 +151,7 @@ export function effectRules(definitions: object): ReadonlyMap<string, EffectRule
 }
 
 function rulesOf(name: string, definition: AnyDefinition): EffectRules {
-  const { timeoutMs, retry = {}, whenLost = 'retry' } = definition
+  const { timeoutMs, retry = {}, whenLost = 'retry', whenDraining = 'finish' } = definition
   if (typeof retry !== 'object' || retry === null)
     badOption(`effects.${name}.retry must be an object such as { attempts: 3 } (got ${inspect(retry)})`)
   const { attempts = 3, backoffMs = 1000 } = retry
@@ -157,5 +165,13 @@ function rulesOf(name: string, definition: AnyDefinition): EffectRules {
     if (value !== undefined && !(Number.isSafeInteger(value) && value >= 1))
       badOption(`effects.${name}.${option} must be a positive integer (got ${inspect(value)})`)
   checkChoice(`effects.${name}.whenLost`, whenLost, ['retry', 'fail'])
-  return { timeoutMs: timeoutMs ?? null, attempts, backoffMs, backoffMsMax: waitMsMax, whenLost }
+  checkChoice(`effects.${name}.whenDraining`, whenDraining, ['finish', 'move'])
+  return {
+    timeoutMs: timeoutMs ?? null,
+    attempts,
+    backoffMs,
+    backoffMsMax: waitMsMax,
+    whenLost,
+    whenDraining,
+  }
 }

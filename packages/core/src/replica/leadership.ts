@@ -30,6 +30,7 @@ const rules: EffectRules = {
   backoffMs: 1000,
   backoffMsMax: 1000,
   whenLost: 'retry',
+  whenDraining: 'move',
 }
 
 /** Returns the leader according to the replicated state; `null` if nobody leads. */

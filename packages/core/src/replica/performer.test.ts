@@ -7,7 +7,14 @@ import type { EffectAttempt } from './attempt.ts'
 import { systemClock } from './clock.ts'
 import { EffectPerformer } from './performer.ts'
 
-const rules = { timeoutMs: null, attempts: 1, backoffMs: 1, backoffMsMax: 1, whenLost: 'retry' } as const
+const rules = {
+  timeoutMs: null,
+  attempts: 1,
+  backoffMs: 1,
+  backoffMsMax: 1,
+  whenLost: 'retry',
+  whenDraining: 'finish',
+} as const
 const self = { nodeid: 1, incarnation: 7 as Incarnation }
 
 /** Returns a performer that is cut off from its group. */

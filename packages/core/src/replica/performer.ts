@@ -198,10 +198,12 @@ export class EffectPerformer {
       else if (effect.isStopped) attempt?.abort({ status: 'stopped' }, aborted('The effect was stopped'))
       else if (!this.#work.has(effect.name))
         attempt?.abort({ status: 'lost' }, aborted('This replica no longer performs the effect'))
-      // Leadership never ends by itself, so a drain cannot wait for it.
-      else if (isReserved(effect.name) && this.#options.isDraining())
-        attempt?.abort({ status: 'lost' }, aborted('This node is draining'))
+      else if (this.#mustMove(effect)) attempt?.abort({ status: 'lost' }, aborted('This node is draining'))
     }
+  }
+
+  #mustMove({ name }: Effect): boolean {
+    return this.#work.get(name)?.rules.whenDraining === 'move' && this.#options.isDraining()
   }
 
   #begin(effect: Effect): void {
@@ -246,10 +248,13 @@ export class EffectPerformer {
 
   /**
    * Returns true if this process gives the effect back without an outcome. Either no attempt began (`rules` is
-   * undefined), or the attempt was lost and may be repeated, but this process no longer performs such effects.
+   * undefined), or the attempt was lost and may be repeated, but this process no longer performs such effects. Or a
+   * drain has moved the effect.
    */
-  #isGivenBack({ name }: Effect, { status }: EffectOutcome, rules?: EffectRules): boolean {
-    return rules === undefined || (status === 'lost' && rules.whenLost === 'retry' && !this.#work.has(name))
+  #isGivenBack(effect: Effect, { status }: EffectOutcome, rules?: EffectRules): boolean {
+    if (rules === undefined) return true
+    const isWithdrawn = rules.whenLost === 'retry' && !this.#work.has(effect.name)
+    return status === 'lost' && (isWithdrawn || this.#mustMove(effect))
   }
 
   #isAssigned({ key, token }: Effect): boolean {

@@ -12,7 +12,14 @@ export interface LockClientOptions extends NodesOptions {
    * that node stops answering, and then the next.
    */
   readonly urls: readonly string[]
+  /**
+   * Receives the warning that a session is too short to outlast a dead host. The same text does not come twice in a
+   * row. Default: a process warning with the code `QUORATE_SHORT_SESSION`.
+   */
+  readonly warn?: (message: string) => void
 }
+
+const warnProcess = (message: string): void => process.emitWarning(message, { code: 'QUORATE_SHORT_SESSION' })
 
 /**
  * A client of the lock service. All its methods can throw a `ServiceError`. In addition to the codes that all services
@@ -40,10 +47,16 @@ export interface LockClientOptions extends NodesOptions {
 export class LockClient implements AsyncDisposable {
   readonly #nodes: Nodes
   readonly #sessions = new Set<Session>()
+  readonly #warn: (message: string) => void
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
-  constructor({ urls, ...options }: LockClientOptions) {
+  constructor({ urls, warn = warnProcess, ...options }: LockClientOptions) {
     this.#nodes = new Nodes(urls, options)
+    let last = ''
+    this.#warn = (message) => {
+      if (message !== last) warn(message)
+      last = message
+    }
   }
 
   /**
@@ -52,9 +65,7 @@ export class LockClient implements AsyncDisposable {
    * @throws {ServiceError} `too-many-sessions`; `bad-request`: `graceMs` is too long
    */
   async openSession(options: SessionOptions = {}): Promise<Session> {
-    const session = await Session.open(this.#nodes, options)
-    // The getter `session.signal` fires the signal if the session's time is up. So read it only once: a second read
-    // could fire the signal before the listener is added.
+    const session = await Session.open(this.#nodes, options, this.#warn)
     const { signal } = session
     // The session may have expired before the answer arrived.
     if (signal.aborted) return session

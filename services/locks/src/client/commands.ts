@@ -4,6 +4,7 @@
 // late commands with a lower generation.
 
 import { setMaxListeners } from 'node:events'
+import type { RenewableLease } from '@quorate/core/lease'
 import {
   errorOf,
   failureOf,
@@ -13,7 +14,6 @@ import {
   type Request,
   resultOf,
 } from '@quorate/server/client'
-import type { Lease } from './lease.ts'
 
 /** How long a node may delay its answer while nothing changes. The client then asks again. */
 export const holdMs = 15_000
@@ -23,13 +23,13 @@ const retryMs = 1_000
 
 export class Commands {
   readonly nodes: Nodes
-  readonly lease: Lease
+  readonly lease: RenewableLease
   readonly session: string
   /** Path of the session. */
   readonly path: string
   #generation = 0
 
-  constructor(nodes: Nodes, lease: Lease, session: string) {
+  constructor(nodes: Nodes, lease: RenewableLease, session: string) {
     this.nodes = nodes
     this.lease = lease
     this.session = session

@@ -1,5 +1,6 @@
 // Requests for locks, and the lock that a session holds once its request is granted.
 
+import { type HeldLease, Lease } from '@quorate/core/lease'
 import { ServiceError } from '@quorate/server/client'
 import { type Commands, Either, holdMs } from './commands.ts'
 
@@ -107,16 +108,15 @@ export async function acquire(
 }
 
 /** A lock that a session holds, or several locks that it acquired with one request. */
-export class Lock implements AsyncDisposable, Disposable {
+export class Lock implements HeldLease, AsyncDisposable, Disposable {
   /** The fencing token of each lock, by name. */
   readonly tokens: Readonly<Record<string, number>>
   readonly #commands: Commands
   readonly #id: string
   readonly #first: string
   readonly #onRelease: () => void
-  /** Created when `signal` is first read. Most callers never read it. */
-  #controller: AbortController | undefined
-  #loss: Error | undefined
+  /** Created when it is first needed. Most callers never read `signal`. */
+  #lease: Lease | undefined
   #releasing: Promise<void> | undefined
 
   /**
@@ -144,11 +144,12 @@ export class Lock implements AsyncDisposable, Disposable {
    * you do under the lock. The reason is a `ServiceError`. Releasing the lock does not fire it.
    */
   get signal(): AbortSignal {
-    const { signal } = this.#commands.lease
-    if (signal.aborted) this.lose(signal.reason)
-    this.#controller ??= new AbortController()
-    if (this.#loss !== undefined) this.#controller.abort(this.#loss)
-    return this.#controller.signal
+    return this.#ownLease.signal
+  }
+
+  get #ownLease(): Lease {
+    this.#lease ??= new Lease({ within: this.#releasing === undefined ? [this.#commands.lease] : [] })
+    return this.#lease
   }
 
   /**
@@ -190,6 +191,7 @@ export class Lock implements AsyncDisposable, Disposable {
   release(): Promise<void> {
     if (this.#releasing === undefined) {
       this.#onRelease()
+      this.#lease?.[Symbol.dispose]()
       this.#releasing = this.#commands.takeBack(requestPath(this.#commands, this.#id)).catch((error) => {
         this.#releasing = undefined
         throw error
@@ -213,8 +215,6 @@ export class Lock implements AsyncDisposable, Disposable {
 
   /** Records why the lock was lost. Called by the session. */
   lose(reason: Error): void {
-    if (this.#releasing !== undefined) return
-    this.#loss ??= reason
-    this.#controller?.abort(this.#loss)
+    if (this.#releasing === undefined) this.#ownLease.end(reason)
   }
 }

@@ -1,6 +1,5 @@
-// Notifies a session's locks of their loss: when the session ends, or when an operator takes a lock away. An event
-// stream reports what operators do. It may miss events, so all locks are checked whenever a stream begins, and every
-// few seconds while there is no stream.
+// Notices when an operator ends a session, or takes one of its locks away. An event stream reports what operators do.
+// It may miss events, so all locks are checked whenever a stream begins, and every few seconds while there is no stream.
 
 import { follow, pause, ServiceError } from '@quorate/server/client'
 import type { Commands } from './commands.ts'
@@ -17,10 +16,6 @@ export class Losses {
 
   constructor(commands: Commands) {
     this.#commands = commands
-    const { signal } = commands.lease
-    signal.addEventListener('abort', () => {
-      for (const lock of this.#locks.values()) lock.lose(signal.reason)
-    })
   }
 
   add(id: string, lock: Lock): void {

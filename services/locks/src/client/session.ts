@@ -1,21 +1,26 @@
 // A session holds locks, and waits for others. The client keeps the session alive until it is closed.
 
 import { randomUUID } from 'node:crypto'
+import { RenewableLease } from '@quorate/core/lease'
 import { type Nodes, resultOf, ServiceError } from '@quorate/server/client'
+import { defaultGraceMs, type Outage, shortSessionWarning } from '../lifetimes.ts'
 import { type ArriveOptions, arrive } from './barriers.ts'
 import { Commands } from './commands.ts'
-import { keepAlive, Lease } from './lease.ts'
+import { KeepAlive, type Opening } from './keep-alive.ts'
 import { type AcquireOptions, acquire, Lock, type Want, wantsOf } from './lock.ts'
 import { Losses } from './losses.ts'
 
 export interface SessionOptions {
-  /** The group ends the session if the client cannot renew it for this long, in milliseconds. Default: 10,000. */
-  readonly ttlMs?: number
+  /**
+   * The group ends the session if the client cannot renew it for this long, in milliseconds. The default follows the
+   * timeouts of Corosync, so that the session outlasts the death of another host. A shorter time causes a warning.
+   */
+  readonly ttlMs?: number | undefined
   /**
    * The signals of the session and its locks fire this long before the group may end the session, in
-   * milliseconds. Holders need this time to stop. Default: `ttlMs / 10`.
+   * milliseconds. Holders need this time to stop. Default: 5,000, or a third of `ttlMs` if that is less.
    */
-  readonly graceMs?: number
+  readonly graceMs?: number | undefined
   /** How long the locks stay blocked if the session expires or an operator ends it, in milliseconds. Default: 0. */
   readonly lockDelayMs?: number
   /**
@@ -36,10 +41,10 @@ const pausedHint =
  * return a session that is about to expire, so the id is replaced in time. The service may reduce a long `ttlMs`, so
  * the same id is used for at most 10 s.
  */
-const sameIdMs = ({ ttlMs = 10_000, graceMs = 0 }: SessionOptions): number =>
+const sameIdMs = ({ ttlMs = 15_000, graceMs = defaultGraceMs(ttlMs) }: SessionOptions): number =>
   Math.min((ttlMs - graceMs) / 3, 10_000)
 
-interface Opened {
+interface Opened extends Outage {
   readonly session: string
   readonly ttlMs: number
 }
@@ -47,8 +52,9 @@ interface Opened {
 export class Session implements AsyncDisposable {
   /** The session's name at the service. */
   readonly id: string
-  /** The `ttlMs` of the options, or the nearest value that the service permits. */
-  readonly ttlMs: number
+  /** The `graceMs` of the options, or its default. */
+  readonly graceMs: number
+  readonly #keepAlive: KeepAlive
   readonly #commands: Commands
   readonly #losses: Losses
   #lastId = 0
@@ -56,8 +62,12 @@ export class Session implements AsyncDisposable {
   #closed = Promise.resolve()
 
   /** @throws {ServiceError} see `LockClient.openSession` */
-  static async open(nodes: Nodes, options: SessionOptions = {}): Promise<Session> {
-    const { graceMs, signal, ...body } = options
+  static async open(
+    nodes: Nodes,
+    options: SessionOptions,
+    warn: (message: string) => void,
+  ): Promise<Session> {
+    const { graceMs: _, signal, ...body } = options
     let id = ''
     let openedAtMs = Number.NEGATIVE_INFINITY
     const answer = await nodes.ask(
@@ -69,28 +79,35 @@ export class Session implements AsyncDisposable {
       { signal },
     )
     const opened = resultOf<Opened>(answer)
-    const safeMs = opened.ttlMs - (graceMs ?? opened.ttlMs / 10)
-    if (safeMs > 0) return new Session(nodes, opened, openedAtMs, safeMs)
-    throw new ServiceError(
-      'bad-request',
-      `The service lets a session live for ${opened.ttlMs} ms, so a grace of ${graceMs} ms is too long: give a shorter one`,
-    )
+    const { session, ttlMs } = opened
+    const { graceMs = defaultGraceMs(ttlMs) } = options
+    if (!(graceMs < ttlMs))
+      throw new ServiceError(
+        'bad-request',
+        `The service lets a session live for ${ttlMs} ms, so a grace of ${graceMs} ms is too long: give a shorter one`,
+      )
+    const warning = shortSessionWarning(opened, ttlMs, graceMs)
+    if (warning !== null) warn(warning)
+    return new Session(nodes, session, { sentAtMs: openedAtMs, ttlMs, graceMs })
   }
 
-  private constructor(nodes: Nodes, { session, ttlMs }: Opened, openedAtMs: number, safeMs: number) {
-    const lapseError = (lateMs: number): ServiceError => {
-      const silence = `No node has confirmed the session for ${Math.round(safeMs + lateMs)} ms`
-      return new ServiceError(
-        'session-ended',
-        `${silence}, so others may get its locks. ${nodes.problems || pausedHint}`,
-      )
-    }
-    this.id = session
-    this.ttlMs = ttlMs
-    const lease = new Lease(openedAtMs + safeMs, lapseError, ttlMs - safeMs)
-    this.#commands = new Commands(nodes, lease, session)
+  private constructor(nodes: Nodes, id: string, opening: Opening) {
+    const { sentAtMs, ttlMs, graceMs } = opening
+    const message = 'No node has confirmed the session in time, so others may get its locks'
+    const reason = () => new ServiceError('session-ended', `${message}. ${nodes.problems || pausedHint}`)
+    this.id = id
+    this.graceMs = graceMs
+    this.#commands = new Commands(nodes, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)
     this.#losses = new Losses(this.#commands)
-    void keepAlive(this.#commands, openedAtMs, safeMs)
+    this.#keepAlive = new KeepAlive(this.#commands, opening)
+  }
+
+  /**
+   * The `ttlMs` of the options, or the nearest value that the service permits. The default can change with each
+   * renewal.
+   */
+  get ttlMs(): number {
+    return this.#keepAlive.ttlMs
   }
 
   /** Fires when the session and its locks are lost, or may be lost soon. The reason is a `ServiceError`. */
@@ -103,7 +120,7 @@ export class Session implements AsyncDisposable {
    * group may end the session `graceMs` later.
    */
   get safeUntilMs(): number {
-    return this.#commands.lease.endsAtMs
+    return this.#commands.lease.expiresAtMs - this.graceMs
   }
 
   /**

@@ -23,8 +23,8 @@ export const timersPerEntryMax = 1_000
 export const config = z
   .object({
     /**
-     * Limits of a session's `ttlMs`, which its client chooses. A client that dies keeps its locks until `ttlMs` has
-     * passed.
+     * Limits of a session's `ttlMs`, whether its client chooses it or takes the default. A client that dies keeps its
+     * locks until `ttlMs` has passed.
      */
     ttlMinMs: milliseconds(2_000),
     ttlMaxMs: milliseconds(300_000),

@@ -6,7 +6,7 @@ import { type LockState, type Request, requestKey, separator } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
 /** The part of the state that the invariants concern. */
-type Seen = Omit<LockState, 'audit' | 'audited' | 'config' | 'draining'>
+type Seen = Omit<LockState, 'audit' | 'audited' | 'config'>
 
 const sessionOf = ({ sessions, ended }: Seen, id: string) => sessions.get(id) ?? ended.get(id)
 

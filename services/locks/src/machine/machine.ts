@@ -7,7 +7,7 @@ import { arrive, beginCountdown, countDown, leave, openCountdown } from './barri
 import { timersMax, timersPerEntryMax } from './config.ts'
 import { notify } from './events.ts'
 import { grantNext } from './grant.ts'
-import { configure, drain, endSession, forceRelease, grantWaiting, pause, takeAway } from './operators.ts'
+import { configure, endSession, forceRelease, grantWaiting, pause, takeAway } from './operators.ts'
 import { checkLease, clearSession, closeSession, keepAlive, openSession } from './sessions.ts'
 import { initialState } from './state.ts'
 import { forgetDelay } from './tables.ts'
@@ -48,7 +48,6 @@ export const locks = defineMachine({
     forceRelease,
     endSession,
     pause,
-    drain,
     configure,
   },
 })

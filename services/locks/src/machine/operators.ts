@@ -10,9 +10,6 @@ import { revoke, terminate } from './sessions.ts'
 import { type AuditRecord, afterLock, lockPrefix, ordinal, type Request, separator } from './state.ts'
 import { type Draft, forgetDelay, lockOf } from './tables.ts'
 
-/** Highest number of drained nodes. No cluster has that many. */
-const drainingMax = 1_000
-
 interface Signed {
   /** Name of the operator, for the audit record. */
   readonly by: string
@@ -97,20 +94,6 @@ export function grantWaiting(state: Draft, from: string, ctx: Context): void {
     }
     grantNext(state, ctx, [lock])
   }
-}
-
-/** Drains a node, or stops draining it. A drained node accepts no new sessions. */
-export function drain(
-  state: Draft,
-  { nodeid, draining, by }: Signed & { readonly nodeid: number; readonly draining: boolean },
-  ctx: Context,
-): void {
-  if (!Number.isSafeInteger(nodeid)) reject('bad-request', `nodeid must be a whole number (got ${nodeid})`)
-  const others = state.draining.filter((each) => each !== nodeid)
-  if (draining && others.length >= drainingMax)
-    reject('bad-request', `${drainingMax} nodes are drained already: undrain some of them first`)
-  record(state, ctx, by, draining ? 'drain' : 'undrain', { nodeid })
-  state.draining = draining ? [...others, nodeid] : others
 }
 
 export function configure(state: Draft, config: Config): void {

@@ -15,7 +15,6 @@ export type RejectionCode =
   | 'upgrade-refused'
   | 'permits-differ'
   | 'parties-differ'
-  | 'draining'
   | 'too-many-sessions'
   | 'too-many-requests'
   | 'too-many-waiters'

@@ -15,7 +15,8 @@ export interface OpenSessionInput {
   /** Chosen by the sender, so that a command that is sent again opens the same session. */
   readonly id: string
   readonly client: string
-  readonly ttlMs: number
+  /** `null` stands for the group's default, which each renewal reads again. */
+  readonly ttlMs: number | null
   readonly lockDelayMs: number
 }
 
@@ -55,7 +56,7 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: Context)
   if (before?.client === client) return leaseOf(before)
   if (before !== undefined)
     reject('session-exists', `Another client has a session '${id}': choose another id`)
-  checkRoom(state, input, ctx)
+  checkRoom(state, input)
   const session = makeSession(state, input, ctx)
   state.sessions.set(id, session)
   charge(state, client, bytesOfName(id, client), 1)
@@ -70,7 +71,9 @@ export function keepAlive(state: Draft, ids: readonly string[], ctx: Context): (
   return ids.map((id) => {
     const session = state.sessions.get(id)
     if (session === undefined || isExpired(state, id, ctx.now)) return null
-    const kept = { ...session, expiresAtMs: leaseEnd(ctx, session.ttlMs) }
+    const ttlMs = session.hasDefaultTtl ? permittedTtlMs(state, ctx.leaseMs) : session.ttlMs
+    // The client relies on the time that it was granted, even if the default has become shorter since.
+    const kept = { ...session, ttlMs, expiresAtMs: Math.max(session.expiresAtMs, leaseEnd(ctx, ttlMs)) }
     state.sessions.set(id, kept)
     return leaseOf(kept)
   })
@@ -148,29 +151,30 @@ export function revoke(
   for (const lock of locksOf(request)) notify(ctx, { type: 'changed', lock })
 }
 
-function makeSession({ config }: Draft, input: OpenSessionInput, ctx: Context): Session {
-  const { client, ttlMs, lockDelayMs } = input
+const permittedTtlMs = ({ config }: Draft, ttlMs: number): number =>
+  Math.round(Math.min(Math.max(ttlMs, config.ttlMinMs), config.ttlMaxMs))
+
+function makeSession(state: Draft, input: OpenSessionInput, ctx: Context): Session {
+  const { client, lockDelayMs } = input
+  const ttlMs = input.ttlMs === null ? ctx.leaseMs : input.ttlMs
   for (const each of [ttlMs, lockDelayMs])
     if (!Number.isFinite(each) || each < 0)
       reject('bad-request', `ttlMs and lockDelayMs must be numbers of at least 0 (got ${each})`)
-  const lease = Math.round(Math.min(Math.max(ttlMs, config.ttlMinMs), config.ttlMaxMs))
+  const lease = permittedTtlMs(state, ttlMs)
   return {
     client,
     ttlMs: lease,
+    hasDefaultTtl: input.ttlMs === null,
     expiresAtMs: leaseEnd(ctx, lease),
     requests: 0,
     generation: 0,
-    lockDelayMs: Math.round(Math.min(lockDelayMs, config.lockDelayMaxMs)),
+    lockDelayMs: Math.round(Math.min(lockDelayMs, state.config.lockDelayMaxMs)),
   }
 }
 
-function checkRoom(state: Draft, { id, client }: OpenSessionInput, { origin }: Context): void {
-  const { sessions, config, draining } = state
+function checkRoom(state: Draft, { id, client }: OpenSessionInput): void {
+  const { sessions, config } = state
   const { sessionsMax, sessionsPerClientMax } = config
-  // A drained node can still open sessions for its own jobs, which need locks to begin.
-  const isForJob = origin !== null && client === clientOfNode(origin.nodeid)
-  if (origin !== null && !isForJob && draining.includes(origin.nodeid))
-    reject('draining', `Node ${origin.nodeid} takes no new sessions: open one on another node`)
   if (sessions.size >= sessionsMax)
     reject('too-many-sessions', `There are already ${sessionsMax} sessions (sessionsMax): try again later`)
   if (clientOf(state, client).sessions >= sessionsPerClientMax)

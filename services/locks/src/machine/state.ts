@@ -6,7 +6,10 @@ import { type Config, defaultConfig } from './config.ts'
 /** A client's lease on everything that it holds and waits for. */
 export interface Session {
   readonly client: string
+  /** Lifetime that the last grant or renewal named. */
   readonly ttlMs: number
+  /** Whether each renewal takes the group's default lifetime, because the client has named none. */
+  readonly hasDefaultTtl: boolean
   /** Cluster time in milliseconds since 1970. */
   readonly expiresAtMs: number
   /** How long its locks stay blocked if it expires or is ended by an operator; 0 frees them at once. */
@@ -135,8 +138,6 @@ export interface LockState {
   readonly work: Work
   /** True while an operator has paused all grants. An owner can still reenter a lock that it holds. */
   paused: boolean
-  /** Nodes that take no new sessions. */
-  draining: readonly number[]
   /** Highest fencing token of all locks so far. Tokens keep growing even if the record of a lock is deleted. */
   lastToken: number
   lastSequence: number
@@ -173,7 +174,6 @@ export const initialState = (): LockState => ({
   config: defaultConfig,
   work: { index: 0, served: 0, searched: 0 },
   paused: false,
-  draining: [],
   lastToken: 0,
   lastSequence: 0,
   waiting: 0,

@@ -2,22 +2,21 @@
 
 import { randomUUID } from 'node:crypto'
 import { Rejection } from '@quorate/core'
+import { type HeldLease, RenewableLease } from '@quorate/core/lease'
 import { pause } from '@quorate/server/client'
-import { Lease } from '../client/lease.ts'
+import { defaultGraceMs, renewalPart } from '../lifetimes.ts'
 import type { LockReplica } from '../machine/machine.ts'
-import { clientOfNode } from '../machine/sessions.ts'
+import { clientOfNode, type SessionLease } from '../machine/sessions.ts'
 import { type LockState, type Request, requestKey } from '../machine/state.ts'
 import { Renewals } from './renewals.ts'
 import type { LockNode } from './waits.ts'
 
 /** A lock that this node holds. Child processes can use it as their lease: see `@quorate/leased-process`. */
-export interface HeldLock {
+export interface HeldLock extends HeldLease {
   /** Fires when the lock is released or lost, or may be lost soon. */
   readonly signal: AbortSignal
   /** Fencing token. */
   readonly token: number
-  /** Returns the time from which others may get the lock, on the clock of `process.hrtime.bigint()`. */
-  expiresAtNs(): bigint
   release(): void
 }
 
@@ -39,10 +38,10 @@ export type HoldLock = (
 /**
  * Returns a function that acquires locks for this node.
  *
- * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires after two thirds
- * of this time
+ * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires up to 5 s
+ * earlier. Default: the group's default, which outlasts the death of another host
  */
-export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number = 15_000): HoldLock {
+export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number | null = null): HoldLock {
   const client = clientOfNode(nodeid)
   const renewals = new Renewals(300, async (sessions) => replica.submit.keepAlive(sessions))
   return async (lock, holder, signal, { wait } = { wait: true }) => {
@@ -50,17 +49,17 @@ export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number = 15_000
     const session = `${client}:${randomUUID()}`
     const openedAtMs = performance.now()
     const opened = await replica.submit.openSession({ id: session, client, ttlMs, lockDelayMs: 0 })
-    const safeMs = (opened.ttlMs * 2) / 3
-    const lapseError = (): Error =>
+    const graceMs = defaultGraceMs(opened.ttlMs)
+    const reason = (): Error =>
       new Error(`This node was cut off from the group, so others may get the lock '${lock}'`)
-    const lease = new Lease(openedAtMs + safeMs, lapseError, opened.ttlMs - safeMs)
+    const lease = new RenewableLease(openedAtMs + opened.ttlMs, { graceMs, reason })
     const release = (): void => {
       lease.end(new Error(`The lock '${lock}' was released`))
       // If this fails, the session expires by itself.
       replica.submit.closeSession(session).catch(() => {})
     }
     try {
-      void keepAlive(lease, safeMs, () => renewals.renew(session))
+      void keepAlive(lease, opened.ttlMs, () => renewals.renew(session))
       const token = await acquire(replica, { session, lock, holder, wait }, lease, signal)
       return { token, signal: lease.signal, expiresAtNs: () => lease.expiresAtNs(), release }
     } catch (error) {
@@ -73,14 +72,19 @@ export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number = 15_000
 }
 
 /** Renews a lease until it ends. */
-async function keepAlive(lease: Lease, safeMs: number, renew: () => Promise<unknown>): Promise<void> {
-  for (;;) {
-    await pause(safeMs / 3, lease.signal)
+async function keepAlive(
+  lease: RenewableLease,
+  firstTtlMs: number,
+  renew: () => Promise<SessionLease>,
+): Promise<void> {
+  const graceMs = defaultGraceMs(firstTtlMs)
+  for (let ttlMs = firstTtlMs; ; ) {
+    await pause((ttlMs - graceMs) * renewalPart, lease.signal)
     if (lease.signal.aborted) return
     const sentAtMs = performance.now()
     try {
-      await renew()
-      lease.extend(sentAtMs + safeMs)
+      ttlMs = (await renew()).ttlMs
+      lease.extend(sentAtMs + ttlMs)
     } catch (error) {
       // A rejection is final. Other errors may be temporary: try again until the lease ends by itself.
       if (error instanceof Rejection) lease.end(error)
@@ -99,7 +103,7 @@ interface Wanted {
 async function acquire(
   replica: LockReplica,
   { session, lock, holder: value, wait }: Wanted,
-  lease: Lease,
+  lease: RenewableLease,
   signal: AbortSignal,
 ): Promise<number> {
   const request = { session, id: 'lock', owner: '' }
@@ -112,8 +116,7 @@ async function acquire(
     value,
   })
   if (!wait && answer.status === 'none') throw new Rejection('busy', `The lock '${lock}' is not free`)
-  // The listeners below miss a signal that has already fired, so check both signals first. Do not read `lease.signal`
-  // after these checks, because reading it fires the signal if the lease has run out.
+  // The listeners below miss a signal that has already fired, so check both signals first.
   const { signal: lost } = lease
   signal.throwIfAborted()
   lost.throwIfAborted()

@@ -1,4 +1,4 @@
-// Metrics of the locks. `waits`, `draining` and the number of grants differ between nodes. All other metrics are the
+// Metrics of the locks. `waits` and the number of grants differ between nodes. All other metrics are the
 // same on all nodes that are up to date.
 
 import { addGauges } from '@quorate/server'
@@ -18,10 +18,6 @@ export function measure(node: LockNode, waits: Waits): void {
     bytes: ['Estimated memory for the data of clients; bytesMax limits it', () => node.state.bytes],
     paused: ['1 while an operator has paused all grants', () => Number(node.state.paused)],
     waits: ['HTTP requests that wait, counted once for each awaited event', () => waits.count],
-    draining: [
-      '1 if this node accepts no new sessions',
-      () => Number(node.state.draining.includes(node.nodeid)),
-    ],
   })
   const grants = new Counter({
     name: 'lock_service_grants_total',

@@ -1,6 +1,6 @@
 // The HTTP interface of the lock service, on one node.
 
-import { answerRejections, RequestError, type Routes } from '@quorate/server'
+import { answerRejections, type Routes } from '@quorate/server'
 import { config } from '../machine/config.ts'
 import type { RejectionCode } from '../machine/rejections.ts'
 import { measure } from './metrics.ts'
@@ -24,7 +24,6 @@ const statuses: Readonly<Record<RejectionCode, number>> = {
   'upgrade-refused': 409,
   'permits-differ': 409,
   'parties-differ': 409,
-  draining: 503,
   'too-many-sessions': 429,
   'too-many-requests': 429,
   'too-many-waiters': 429,
@@ -47,10 +46,6 @@ export async function lockRoutes(app: Routes, node: LockNode): Promise<void> {
   eventRoutes(app, node, waits)
   operatorRoutes(app, node)
   measure(node, waits)
-  node.readyChecks.push(() => {
-    if (node.state.draining.includes(node.nodeid))
-      throw new RequestError(503, 'draining', 'This node is being drained')
-  })
   await node.shareConfig({
     schema: config,
     select: (state) => state.config,

@@ -74,8 +74,10 @@ export const sessionBody = z.preprocess(
   strict({
     id: text(60).optional().describe('A repeated id returns the existing session. Default: a random id'),
     ttlMs: milliseconds
-      .default(10_000)
-      .describe('Time after which the session expires unless it is renewed, in milliseconds'),
+      .optional()
+      .describe(
+        'Time after which the session expires unless it is renewed, in milliseconds. The default follows the timeouts of Corosync, and each renewal names it',
+      ),
     lockDelayMs: milliseconds
       .default(0)
       .describe(
@@ -115,7 +117,6 @@ export const countdownQuery = hold.extend({
 })
 export const forceReleaseBody = strict({ lock: lockName })
 export const pausedBody = strict({ paused: z.boolean() })
-export const drainingBody = strict({ draining: z.boolean() })
 
 export const eventsQuery = strict({
   lock: z
@@ -135,7 +136,14 @@ const atMs = z.number()
 const tokens = z.record(z.string(), z.number())
 
 export const lease = z.object({ ttlMs: z.number(), expiresAtMs: atMs })
-export const openedSession = lease.extend({ session: z.string() })
+export const openedSession = lease.extend({
+  session: z.string(),
+  defaultTtlMs: z.number().describe('Lifetime that outlasts the death of another host'),
+  failureDetectionMs: z
+    .number()
+    .describe('How long nobody can renew a session when a host dies; 0 if unknown'),
+  warning: z.string().optional().describe('Present if `ttlMs` is too short to outlast a dead host'),
+})
 
 export const grantedStatus = z.object({ status: z.literal('granted'), tokens })
 export const waitingStatus = z.object({
@@ -250,4 +258,4 @@ export const audit = z.object({
 })
 
 /** Settings that all nodes share. */
-export const groupConfig = z.object({ config, paused: z.boolean(), draining: z.array(z.number()) })
+export const groupConfig = z.object({ config, paused: z.boolean() })

@@ -23,14 +23,15 @@ releases the lock as soon as COMMAND has ended, and lets these programs continue
 If no node answers after a signal such as Ctrl-C, quorate exits after 2 s, or at once after another
 Ctrl-C. Others then get the lock after the time of --ttl.
 
+When any host dies, nobody can renew a lock until Corosync has excluded that host. The default of --ttl
+follows Corosync's timeouts, and outlasts this: it is 27 s for three nodes with Corosync's defaults.
+
 Exit codes: the code of COMMAND (128 + N if signal N killed it), or
   123  the lock was lost
   124  the lock was not free in time
   125  no node answered, or the service refused the request
   126  COMMAND cannot be executed
   127  COMMAND was not found`
-
-const ttlDefaultMs = 15_000
 
 export function lockCommands(program: Command, io: Io): void {
   const group = program.command('lock').description('use locks, and see who holds them')
@@ -58,15 +59,19 @@ export function lockCommands(program: Command, io: Io): void {
     .option(...timeout)
     .option(
       '--ttl <s>',
-      'seconds until others get the lock if the service cannot be reached; default: 15',
+      'seconds until others get the lock if the service cannot be reached; default: enough to outlast a dead host',
       seconds,
     )
-    .option('--grace <s>', 'seconds for COMMAND to clean up when its lock is lost; default: ttl / 3', seconds)
+    .option(
+      '--grace <s>',
+      'seconds for COMMAND to clean up when its lock is lost; default: 5, at most ttl / 3',
+      seconds,
+    )
     .addHelpText('after', runNotes)
     .action(async (name, words, options, self) => {
       if ((words[0] ?? '') === '') throw new UsageError('COMMAND is empty. Is a shell variable unset?')
-      const { ttl: ttlMs = ttlDefaultMs, grace: graceMs = ttlMs / 3 } = options
-      if (graceMs >= ttlMs)
+      const { ttl: ttlMs, grace: graceMs } = options
+      if (ttlMs !== undefined && graceMs !== undefined && graceMs >= ttlMs)
         throw new UsageError(
           `--grace must be shorter than --ttl (got ${graceMs / 1_000} s and ${ttlMs / 1_000} s).`,
         )
@@ -120,15 +125,13 @@ export function lockCommands(program: Command, io: Io): void {
     .option(...timeout)
     .option(
       '--ttl <s>',
-      'seconds until others may lead if the service cannot be reached; default: 15',
+      'seconds until others may lead if the service cannot be reached; default: enough to outlast a dead host',
       seconds,
     )
     .action((name, value, { json = false, timeout: waitMs, ttl }, self) =>
       withClient(LockClient, self, io, async (client) => {
-        if (value !== undefined) {
-          const ttlMs = ttl ?? ttlDefaultMs
-          return campaign(client, { name, value, want: name, waitMs, ttlMs, graceMs: ttlMs / 3 }, json, io)
-        }
+        if (value !== undefined)
+          return campaign(client, { name, value, want: name, waitMs, ttlMs: ttl }, json, io)
         if (waitMs !== undefined || ttl !== undefined)
           throw new UsageError('elect takes --timeout and --ttl only with a VALUE.')
         for await (const leader of client.observe(name, io.signal))
@@ -142,7 +145,7 @@ export function lockCommands(program: Command, io: Io): void {
 /** Stands for election, and leads until the lock is lost. Ctrl-C ends the client, and with it the leadership. */
 async function campaign(client: LockClient, candidacy: AcquireOptions, json: boolean, io: Io): Promise<void> {
   const { name, value } = candidacy
-  const { token, signal } = await waitForLock(client, candidacy, io)
+  const { token, signal } = (await waitForLock(client, candidacy, io)).lock
   await io.out(json ? JSON.stringify({ election: name, token, value }) : `elected (token ${token})`)
   if (!signal.aborted) await once(signal, 'abort')
   signal.throwIfAborted()

@@ -34,13 +34,13 @@ export async function runCommand(
   const io = { ...others, signal, isStdinTerminal, problem: (line: string) => problem(`quorate: ${line}`) }
   let code: number
   try {
-    const client = new LockClient({ ...connection, deadlineMs })
+    const client = new LockClient({ ...connection, deadlineMs, warn: io.problem })
     await using _ = closing(client, io)
     const acquire = { ...options, value: holderOf(command) }
-    const lock = await unlessAborted(signal, () => waitForLock(client, acquire, io))
+    const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
     // A signal that has arrived by now ends this program. Later ones go to the command.
     signal.throwIfAborted()
-    code = await runUnder(lock, command, options, io)
+    code = await runUnder(lock, command, { name: options.name, graceMs: session.graceMs }, io)
   } catch (error) {
     if (signal.aborted && error === signal.reason) throw error
     const [exitCode, message] = describe(error)
@@ -57,7 +57,7 @@ const holderOf = ([file = '']: readonly string[]): string =>
 async function runUnder(
   lock: Lock,
   [file = '', ...args]: readonly string[],
-  { name, graceMs }: AcquireOptions,
+  { name, graceMs }: { readonly name: string; readonly graceMs: number },
   io: Io,
 ): Promise<number> {
   const { signal } = lock
@@ -68,9 +68,7 @@ async function runUnder(
   const detached = !io.isStdinTerminal
   let ended: Promise<unknown> | undefined
   const lease: Lease = {
-    get signal() {
-      return lock.signal
-    },
+    signal,
     expiresAtNs: () => lock.expiresAtNs(),
     waitUntil(promise) {
       ended = promise

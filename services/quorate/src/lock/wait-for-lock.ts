@@ -14,8 +14,9 @@ export interface AcquireOptions {
   readonly value?: string
   /** `undefined` waits without limit. */
   readonly waitMs: number | undefined
-  readonly ttlMs: number
-  readonly graceMs: number
+  /** `undefined` stands for the default, as in `graceMs`. */
+  readonly ttlMs: number | undefined
+  readonly graceMs?: number | undefined
 }
 
 /**
@@ -28,7 +29,7 @@ export async function waitForLock(
   client: LockClient,
   { name, value, want, ttlMs, graceMs, waitMs = Number.POSITIVE_INFINITY }: AcquireOptions,
   io: Io,
-): Promise<Lock> {
+): Promise<{ readonly lock: Lock; readonly session: Session }> {
   const { signal, problem } = io
   const open = (): Promise<Session> => client.openSession({ ttlMs, graceMs, signal })
   let session = await open()
@@ -40,7 +41,7 @@ export async function waitForLock(
   }
   for (;;) {
     try {
-      return await outlast(acquire, endMs, io)
+      return { lock: await outlast(acquire, endMs, io), session }
     } catch (error) {
       signal.throwIfAborted()
       if (error instanceof ServiceError && error.code === 'timeout')

@@ -2,22 +2,13 @@
 
 import { allow, failures, nothing, type Routes, stale } from '@quorate/server'
 import { ordinal } from '../../machine/state.ts'
-import {
-  audit,
-  drainingBody,
-  forced,
-  forceReleaseBody,
-  groupConfig,
-  nodePath,
-  pausedBody,
-  sessionPath,
-} from '../schemas.ts'
+import { audit, forced, forceReleaseBody, groupConfig, pausedBody, sessionPath } from '../schemas.ts'
 import type { LockNode } from '../waits.ts'
 import { auditQuery } from './pagination.ts'
 
 export function operatorRoutes(app: Routes, node: LockNode): void {
   endRoutes(app, node)
-  pauseAndDrainRoutes(app, node)
+  pauseRoute(app, node)
   readRoutes(app, node)
 }
 
@@ -52,7 +43,7 @@ function endRoutes(app: Routes, node: LockNode): void {
   )
 }
 
-function pauseAndDrainRoutes(app: Routes, node: LockNode): void {
+function pauseRoute(app: Routes, node: LockNode): void {
   app.put(
     '/operator/paused',
     {
@@ -65,24 +56,6 @@ function pauseAndDrainRoutes(app: Routes, node: LockNode): void {
     },
     async ({ body, identity }, reply) => {
       await node.submit.pause({ ...body, by: identity.name })
-      return reply.code(204).send()
-    },
-  )
-
-  app.put(
-    '/operator/draining/:nodeid',
-    {
-      schema: {
-        summary:
-          'Drains a node, or stops draining it. A drained node accepts no new sessions, and is not ready',
-        params: nodePath,
-        body: drainingBody,
-        response: { 204: nothing, ...failures },
-      },
-      ...allow('operator'),
-    },
-    async ({ params, body, identity }, reply) => {
-      await node.submit.drain({ ...params, ...body, by: identity.name })
       return reply.code(204).send()
     },
   )
@@ -114,17 +87,12 @@ function readRoutes(app: Routes, node: LockNode): void {
     '/operator/config',
     {
       schema: {
-        summary: 'Shows what all nodes share: limits, whether grants are paused, drained nodes',
+        summary: 'Shows what all nodes share: limits, and whether grants are paused',
         querystring: stale,
         response: { 200: groupConfig, ...failures },
       },
       ...allow('operator'),
     },
-    ({ query }) =>
-      node.look(query.stale, ({ config, paused, draining }) => ({
-        config,
-        paused,
-        draining: [...draining],
-      })),
+    ({ query }) => node.look(query.stale, ({ config, paused }) => ({ config, paused })),
   )
 }

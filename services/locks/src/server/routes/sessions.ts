@@ -1,7 +1,8 @@
 // Routes that open, renew, close and show sessions.
 
 import { randomUUID } from 'node:crypto'
-import { allow, failures, nothing, type Routes, stale } from '@quorate/server'
+import { allow, failures, nothing, RequestError, type Routes, stale } from '@quorate/server'
+import { shortSessionWarning } from '../../lifetimes.ts'
 import { Renewals } from '../renewals.ts'
 import { lease, openedSession, sessionBody, sessionDetails, sessionList, sessionPath } from '../schemas.ts'
 import { sessionName } from '../session-names.ts'
@@ -32,11 +33,22 @@ function changeRoutes(app: Routes, node: LockNode): void {
       ...allow('client'),
     },
     async ({ identity, body }, reply) => {
-      const { id = randomUUID(), ttlMs, lockDelayMs } = body
+      const { id = randomUUID(), ttlMs = null, lockDelayMs } = body
+      const { drains } = node.replica.status
+      // A node that drains for a restart still opens sessions, because programs on its host may know no other node.
+      if (drains.some(({ nodeid, until }) => nodeid === node.nodeid && until === 'resume'))
+        throw new RequestError(
+          503,
+          'draining',
+          `Node ${node.nodeid} is drained, and takes no new sessions. Ask another node, or run: quorate node resume ${node.nodeid}`,
+        )
       const session = sessionName(identity, id)
       const client = identity.name
       const opened = await node.submit.openSession({ id: session, client, ttlMs, lockDelayMs })
-      return reply.code(201).send({ session, ...opened })
+      const { failureDetectionMs, leaseMs: defaultTtlMs } = node.replica.status
+      const outage = { failureDetectionMs, defaultTtlMs }
+      const warning = shortSessionWarning(outage, opened.ttlMs) ?? undefined
+      return reply.code(201).send({ session, ...opened, ...outage, warning })
     },
   )
 

@@ -1,0 +1,78 @@
+// Keeps a session alive. Each confirmed renewal extends the client's lease, and names the lifetime by which it does.
+
+import { errorOf, NoAnswer, type Node, pause } from '@quorate/server/client'
+import { renewalPart } from '../lifetimes.ts'
+import type { Commands } from './commands.ts'
+
+/** A session that the service has just opened. */
+export interface Opening {
+  /** When the message that opened the session was sent, on the clock of `performance.now()`. */
+  readonly sentAtMs: number
+  readonly ttlMs: number
+  readonly graceMs: number
+}
+
+/** Longest wait for an answer, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
+const answerPart = 1 / 5
+/** Pause before a retry, as a part of the usable time, and its maximum in milliseconds. */
+const retry = { part: 1 / 20, msMax: 500 }
+
+export class KeepAlive {
+  /** The lifetime that the service named last. */
+  ttlMs: number
+  readonly #commands: Commands
+  readonly #graceMs: number
+
+  /**
+   * Keeps a session alive until it ends. If a node does not answer soon, the client continues with the next one. A late
+   * answer still counts: a session must not end because all nodes are slow.
+   */
+  constructor(commands: Commands, { sentAtMs, ttlMs, graceMs }: Opening) {
+    this.ttlMs = ttlMs
+    this.#commands = commands
+    this.#graceMs = graceMs
+    void this.#run(sentAtMs)
+  }
+
+  /** How long the holder may use the session, counted from when the client sent a message that was confirmed. */
+  get #safeMs(): number {
+    return Math.max(1, this.ttlMs - this.#graceMs)
+  }
+
+  async #run(openedAtMs: number): Promise<void> {
+    const { nodes, lease } = this.#commands
+    const { signal } = lease
+    await pause(openedAtMs + this.#safeMs * renewalPart - performance.now(), signal)
+    // If this loop renewed an ended lease, the locks would stay blocked for longer, although nobody uses them.
+    while (!signal.aborted) {
+      const { current: node } = nodes
+      const answerMs = Math.min(nodes.answerMs, this.#safeMs * answerPart)
+      const isConfirmed = await Promise.race([this.#confirm(node), pause(answerMs, signal)])
+      if (isConfirmed === undefined && !signal.aborted)
+        nodes.leave(node, `no answer in ${Math.round(answerMs)} ms`)
+      const retryMs = Math.min(this.#safeMs * retry.part, retry.msMax)
+      await pause(isConfirmed === true ? this.#safeMs * renewalPart : retryMs, signal)
+    }
+  }
+
+  /** Asks a node to keep the session alive. Returns whether the group has confirmed it. */
+  async #confirm(node: Node): Promise<boolean> {
+    const { nodes, lease, path } = this.#commands
+    const sentAtMs = performance.now()
+    const request = { method: 'PUT', path: `${path}/alive`, answerMs: this.#safeMs, stays: true } as const
+    const answer = await nodes.attempt(node, request, lease.signal)
+    const body = answer instanceof NoAnswer || answer.status !== 200 ? null : answer.body
+    const { ttlMs } = (body ?? {}) as { readonly ttlMs?: unknown }
+    if (typeof ttlMs === 'number') {
+      this.ttlMs = ttlMs
+      lease.extend(sentAtMs + ttlMs)
+      return true
+    }
+    if (lease.signal.aborted) return false
+    const error = answer instanceof NoAnswer ? answer : errorOf(answer)
+    if ('code' in error && error.code === 'session-ended') lease.end(error)
+    // Another node may accept an access token that this node refuses, because each node has its own token file.
+    else nodes.leave(node, error.message)
+    return false
+  }
+}

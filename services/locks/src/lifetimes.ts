@@ -1,0 +1,32 @@
+// How the holders of sessions divide their lifetime: the client library, the shell, and a node for its own jobs.
+
+/** Returns how long before the end of a session its holder stops, unless the holder has asked for another time. */
+export const defaultGraceMs = (ttlMs: number): number => Math.min(ttlMs / 3, 5_000)
+
+/** Holders renew a session after this part of the time for which they may use it. */
+export const renewalPart = 1 / 3
+
+/** What a dead host costs. The group knows it from the timeouts of Corosync. */
+export interface Outage {
+  /** How long nobody can renew a session when a host dies; 0 if that is unknown. */
+  readonly failureDetectionMs: number
+  /** Lifetime of a session whose client names none. It outlasts a dead host. */
+  readonly defaultTtlMs: number
+}
+
+/** Returns a warning if a session leaves its holder less time than the defaults do; otherwise `null`. */
+export function shortSessionWarning(
+  { failureDetectionMs, defaultTtlMs }: Outage,
+  ttlMs: number,
+  graceMs: number = defaultGraceMs(ttlMs),
+): string | null {
+  const defaultSafeMs = defaultTtlMs - defaultGraceMs(defaultTtlMs)
+  if (failureDetectionMs === 0 || ttlMs - graceMs >= defaultSafeMs) return null
+  const grace = graceMs === defaultGraceMs(ttlMs) ? '' : ` and a grace of ${seconds(graceMs)}`
+  return (
+    `With a ttl of ${seconds(ttlMs)}${grace}, the death of any host can end this session and its locks: nobody can ` +
+    `renew a session for about ${seconds(failureDetectionMs)} then. The default ttl of ${seconds(defaultTtlMs)} outlasts that`
+  )
+}
+
+const seconds = (ms: number): string => `${Math.ceil(ms / 100) / 10} s`
