@@ -16,6 +16,7 @@ const statusEvents: readonly ReplicaEventName[] = [
   'primary',
   'no-quorum',
   'leader',
+  'drain',
   'catching-up',
   'current',
   'diverged',
@@ -109,10 +110,20 @@ class Notifier implements SystemdNotifier {
 }
 
 /** Describes a replica in one line for `systemctl status`. */
-function statusText({ ended, members, primary, obstacle, catchingUp, leader }: ReplicaStatus): string {
+function statusText({
+  ended,
+  members,
+  primary,
+  obstacle,
+  catchingUp,
+  leader,
+  self,
+  drains,
+}: ReplicaStatus): string {
   if (ended !== null) return `ended: ${ended.message}`
   if (members.length === 0) return 'the local corosync is down, or the group cannot be joined; trying again'
-  const membership = `members: ${members.length}`
+  const isDraining = drains.some(({ nodeid }) => nodeid === self.nodeid)
+  const membership = `${isDraining ? 'draining, ' : ''}members: ${members.length}`
   if (catchingUp !== null) return `catching up, ${membership}`
   if (primary) return `primary, ${membership}${leader === null ? '' : `, led by node ${leader.nodeid}`}`
   if (obstacle === null) return `not primary, ${membership}`

@@ -87,6 +87,11 @@ function Row({
             {name}
           </span>
           {isLeader && <span class="tag">leader</span>}
+          {node.drain !== null && (
+            <span class="tag" title="The node takes no new work">
+              {node.drain.effects.length > 0 ? `draining: ${node.drain.effects.length} left` : 'drained'}
+            </span>
+          )}
           {role === 'learner' && (
             <span class="tag" title="Learners have no vote">
               learner

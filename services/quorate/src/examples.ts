@@ -12,6 +12,9 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   'quorate status': ['quorate status', 'watch quorate status', 'quorate status --json | jq .standing'],
   'quorate members': ['quorate members', 'quorate members --json | jq -r ".nodes[].url"'],
+  'quorate node': ['quorate node drain 2', 'quorate node resume 2'],
+  'quorate node drain': ['quorate node drain', 'quorate node drain 2 --timeout 3600'],
+  'quorate node resume': ['quorate node resume', 'quorate node resume 2'],
   'quorate force': ['quorate force --missing 2,3 --voters 1', 'quorate force --voters 1,2,3'],
   'quorate lock': ['quorate lock run backup -- pg_dump -f /backup/db.sql', 'quorate lock ls'],
   'quorate lock run': [

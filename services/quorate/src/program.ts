@@ -8,6 +8,7 @@ import { forceCommand } from './force.ts'
 import type { Io } from './io.ts'
 import { kvCommands } from './kv/commands.ts'
 import { lockCommands } from './lock/commands.ts'
+import { nodeCommands } from './node.ts'
 import { statusCommands } from './status.ts'
 import { backupCommand, storageCommands } from './storage/commands.ts'
 import { version } from './version.ts'
@@ -30,6 +31,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
   if (args.includes('serve')) program.addCommand((await import('./serve.ts')).serve)
   else program.command('serve').description('run a node of the service')
   statusCommands(program, io)
+  nodeCommands(program, io)
   lockCommands(program, io)
   kvCommands(program, io)
   if (args.includes('job')) (await import('./job/commands.ts')).jobCommands(program, io)

@@ -1,7 +1,7 @@
 // `quorate status` and `quorate members`: the group as one of its nodes sees it.
 
 import { type Command, ProgramError } from '@quorate/command-line'
-import { type NodeReport, Nodes, resultOf, type Status } from '@quorate/server/client'
+import { type DrainAnswer, type NodeReport, Nodes, resultOf, type Status } from '@quorate/server/client'
 import { addConnectionOptions, type ClientOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { plain, table } from './text.ts'
@@ -14,7 +14,7 @@ export function statusCommands(program: Command, io: Io): void {
         .description(description)
         .option('--json', 'print the answer of GET /status')
         .action(({ json }, self) =>
-          withClient(StatusClient, self, io, async (client) => {
+          withClient(GroupClient, self, io, async (client) => {
             const status = await client.status()
             await io.out(json ? JSON.stringify(status) : textOf(status))
             if (!status.standing.ok) throw new ProgramError(1)
@@ -25,7 +25,8 @@ export function statusCommands(program: Command, io: Io): void {
   command('members', 'list the nodes of the group', membersText)
 }
 
-class StatusClient {
+/** Asks about the group itself, and not about one of its services. */
+export class GroupClient {
   readonly #nodes: Nodes
 
   constructor({ urls, ...options }: ClientOptions) {
@@ -34,6 +35,11 @@ class StatusClient {
 
   async status(): Promise<Status> {
     return resultOf(await this.#nodes.ask(() => ({ method: 'GET', path: '/status' })))
+  }
+
+  /** `PUT` drains a node, `DELETE` resumes it, and `GET` changes nothing. */
+  async drain(method: 'GET' | 'PUT' | 'DELETE', nodeid: string): Promise<DrainAnswer> {
+    return resultOf(await this.#nodes.ask(() => ({ method, path: `/drains/${nodeid}` })))
   }
 
   async close(): Promise<void> {
@@ -77,5 +83,8 @@ function membersText(status: Status): string {
 const standingText = ({ standing, group, node }: Status): string =>
   plain(`${standing.message}. (Group ${group}, as node ${node} sees it)`)
 
-const stateText = ({ state, heardMs }: NodeReport): string =>
-  state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state
+function stateText({ state, heardMs, drain }: NodeReport): string {
+  const text = state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state
+  if (drain === null) return text
+  return `${text}, ${drain.effects.length > 0 || drain.isLeading ? 'draining' : 'drained'}`
+}

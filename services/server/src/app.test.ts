@@ -24,6 +24,7 @@ test.after(({ group }) => group.close())
 const routes = [
   '/broken',
   '/changes',
+  '/drains/{nodeid}',
   '/healthz',
   '/identity',
   '/log',
@@ -42,7 +43,7 @@ const routes = [
 
 test('the OpenAPI document describes every route', async ({ group }) => {
   const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
-  const { '/force': force, ...read } = paths
+  const { '/force': force, '/backup': _, ...read } = paths
   is(force.post.summary.length > 0, true)
   equal(Object.keys(read).sort(), routes)
   for (const [path, { get }] of Object.entries<{ get: { security?: object[] } }>(read)) {
@@ -63,7 +64,7 @@ test('the OpenAPI document is made only once', async ({ group }) => {
 test('every GET route answers HEAD without a body', async ({ group }) => {
   const { app } = group.node(1)
   for (const route of routes.slice(1)) {
-    const url = route.replace('{index}', '1')
+    const url = route.replace(/\{\w+\}/, '1')
     const { statusCode, payload } = await app.inject({ method: 'HEAD', url })
     equal([statusCode, payload], [200, ''], url)
   }

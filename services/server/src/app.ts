@@ -25,6 +25,7 @@ import {
 } from 'fastify-type-provider-zod'
 import { allow, authenticate, noTokens, type TokenSource } from './access.ts'
 import { backupRoute } from './backup.ts'
+import { drainRoutes } from './drains.ts'
 import { answerFailures, answerUnparsable, endLines, jsonLine, RequestError } from './failures.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
 import { measure, monitoringRoutes } from './health-and-metrics.ts'
@@ -106,6 +107,7 @@ export async function openApp<M extends Machine>(
   forceRoute(app, node.replica)
   backupRoute(app, node)
   statusRoutes(app, node, status)
+  drainRoutes(app, node)
   logRoutes(app, node)
   pageRoutes(app)
   await app.register(routes, node)

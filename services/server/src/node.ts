@@ -158,7 +158,6 @@ async function open<M extends Machine>(
     polls,
     streams,
     metrics: new Registry(),
-    readyChecks: [],
     map,
     inTurn: oneByOne(),
     keep,
@@ -185,12 +184,17 @@ async function open<M extends Machine>(
   }
 }
 
-/** Logs the warnings of a replica. Until the returned function is called, also logs whether the replica can commit. */
+/** Logs the warnings and drains of a replica. Until the returned function is called, also logs whether the replica can commit. */
 function report(replica: Replica, log: FastifyBaseLogger): () => void {
   replica.on('warning', (warning) => {
     // pino writes the stack of an error only if the field is named `err`.
     const { error: err, ...facts } = { error: undefined, ...warning }
     log.warn({ ...facts, err }, describeWarning(warning))
+  })
+  replica.on('drain', ({ until }) => {
+    if (until === 'resume')
+      log.info('This node is drained, and takes no new work until "quorate node resume"')
+    else if (until === null) log.info('This node is resumed, and takes work again')
   })
   return logQuorum(replica, (line, isGood) => log[isGood ? 'info' : 'warn'](line))
 }

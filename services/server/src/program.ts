@@ -10,6 +10,7 @@ import {
   createProgram,
   Option,
   readEnvironment,
+  seconds,
   UsageError,
   wholeNumber,
 } from '@quorate/command-line'
@@ -21,6 +22,7 @@ import { type Logger, pino } from 'pino'
 import { noTokens, optionalToken, TokenFile } from './access.ts'
 import type { AccessOptions, ServiceRoutes } from './app.ts'
 import { DevGroup } from './dev-group.ts'
+import { drainBeforeStop } from './drains.ts'
 import { openNode, type Service } from './node.ts'
 import { openOperatorSocket } from './operator-socket.ts'
 import { Tls } from './tls.ts'
@@ -69,6 +71,8 @@ interface Options extends DevOption {
   readonly tlsKey?: string | undefined
   readonly operator?: string | undefined
   readonly configPrefix?: string | undefined
+  /** In milliseconds. */
+  readonly drainTimeout: number
 }
 
 /** Creates the program of a service, with all its options. Run it with `main`, or add it to another program. */
@@ -113,6 +117,15 @@ export function createService<M extends Machine, Own = object>(service: ServiceP
       service.configPrefix,
     )
     .addOption(
+      program
+        .createOption(
+          '--drain-timeout <s>',
+          'after SIGTERM, let running work finish for up to S seconds; a second signal ends the wait',
+        )
+        .argParser(seconds)
+        .default(60_000, '60'),
+    )
+    .addOption(
       new Option(
         '--dev',
         'run three nodes in this process, without Corosync, at --port and the next two ports. They lose their data when they end',
@@ -142,7 +155,7 @@ type Access = AccessOptions & { readonly group: string }
 
 async function runOne<M extends Machine>(
   service: Service<M>,
-  { host, port, advertise, operator, storage: path, configPrefix: prefix }: Options,
+  { host, port, advertise, operator, storage: path, configPrefix: prefix, drainTimeout }: Options,
   access: Access,
   log: Logger,
 ): Promise<void> {
@@ -171,6 +184,7 @@ async function runOne<M extends Machine>(
     log.info(`Node ${node.service.nodeid} answers at ${url}${socket}`)
     const systemd = notifySystemd(node.replica)
     await untilEnd(node.replica, interrupted)
+    await drainBeforeStop(node.replica, { timeoutMs: drainTimeout, hurry: interruption(sameSignalMs) }, log)
     systemd.stopping()
   } finally {
     await node.close()
@@ -249,13 +263,22 @@ function reload({ tokens, tls }: Files, log: Logger): void {
 const keepOld = ({ message }: Error, log: Logger): void =>
   log.warn(`${message}. The old content stays in use`)
 
+/** A signal that follows another one within this time, in milliseconds, counts as a copy of it. */
+const sameSignalMs = 500
+
 /**
  * Returns an `AbortSignal` that fires at the first SIGTERM or SIGINT. Later signals have no effect: npm, timeout(1) and
  * a terminal may each send the same signal, and the second must not kill a program that is shutting down.
+ *
+ * @param afterMs signals within this time from now are ignored
  */
-export function interruption(): AbortSignal {
+export function interruption(afterMs: number = 0): AbortSignal {
   const controller = new AbortController()
-  for (const name of ['SIGTERM', 'SIGINT'] as const) process.on(name, () => controller.abort())
+  const fromMs = performance.now() + afterMs
+  for (const name of ['SIGTERM', 'SIGINT'] as const)
+    process.on(name, () => {
+      if (performance.now() >= fromMs) controller.abort()
+    })
   return controller.signal
 }
 

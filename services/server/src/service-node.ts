@@ -30,7 +30,6 @@ export interface NodeHost {
   readonly polls: Polls
   readonly streams: EventStreams
   readonly metrics: Registry
-  readonly readyChecks: (() => void)[]
   /** Configuration of this node; `null` if all settings have their default values. */
   readonly map: Pick<ConfigMap, 'track'> | null
   /** Runs long tasks one at a time, and lets the process do other work between two of them. */
@@ -62,20 +61,17 @@ export class ServiceNode<M extends Machine = Machine> {
   readonly streams: EventStreams
   /** Metrics of this node: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry
-  /** Checks of /readyz. Each throws a `RequestError` while load balancers should send no clients here. */
-  readonly readyChecks: (() => void)[]
   readonly #host: NodeHost
   /** Prefix of the service's keys in the configuration. It ends with a dot. */
   readonly #prefix: string
 
   constructor(replica: Replica<M>, host: NodeHost, prefix: string) {
-    const { polls, streams, metrics, readyChecks } = host
+    const { polls, streams, metrics } = host
     this.replica = replica
     this.nodeid = replica.status.self.nodeid
     this.polls = polls
     this.streams = streams
     this.metrics = metrics
-    this.readyChecks = readyChecks
     this.#host = host
     this.#prefix = prefix
   }

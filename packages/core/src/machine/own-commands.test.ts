@@ -96,6 +96,26 @@ test('a malformed report about an effect changes nothing', () => {
   ])
 })
 
+test('a malformed report about a process, or order to drain, changes nothing', () => {
+  const report = { failureDetectionMs: 8_000, isStopping: false }
+  const times = nonsense.filter((value) => value !== 1e15)
+  assertIgnored('$report', [
+    ...withEach(report, 'failureDetectionMs', times),
+    ...withEach(report, 'isStopping', nonsense),
+  ])
+  const order = { nodeid: 1, isDraining: true }
+  assertIgnored('$drain', [
+    ...withEach(order, 'nodeid', nonsense),
+    ...withEach(order, 'isDraining', nonsense),
+  ])
+})
+
+test('no report makes a lease last longer than an hour', () => {
+  const group = new Group()
+  group.submit('$report', { failureDetectionMs: 1e15, isStopping: false })
+  assert.is(group.replicated.effects.nodes.leaseMs, 3_600_000)
+})
+
 test('malformed times of a cron expression change nothing', () => {
   const [timer] = new Group().replicated.cronSearches(1)
   const found = { key: 'alarm', sequence: timer?.sequence, searchedMs: timer?.cron?.searchedMs, times: [] }

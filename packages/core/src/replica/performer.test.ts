@@ -84,14 +84,19 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
   const work = new Map([['run', { handler: () => new Promise(() => {}), rules, concurrency: 1 }]])
   for (let beginMs = 0; beginMs < 200; beginMs++) {
     let [nowMs, timers, offers] = [beginMs, 0, 0]
+    // The lease of the attempt has a timer of its own, which is set before the performer decides about a renewal.
+    const setTimer = () => {
+      timers++
+      return () => timers--
+    }
     const performer = performerOf(effects, {
       // Each reading of the clock takes 1 ms.
       clusterTimeMs: () => nowMs++,
-      clock: { ...systemClock, setTimer: () => void timers++ },
+      clock: { ...systemClock, setTimer },
       submit: () => new Promise(() => offers++),
     })
     performer.add(work)
-    ok(timers + offers > 0, `nothing follows a check at ${beginMs} ms`)
+    ok(offers > 0 || timers > 1, `nothing follows a check at ${beginMs} ms`)
   }
 })
 

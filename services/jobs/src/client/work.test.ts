@@ -58,6 +58,24 @@ test('output is sent only once, even if the handler ends while its lease is bein
   equal(outputs, ['', 'Hello\n', ''])
 })
 
+test('the signal of a handler that was blocked beyond its lease has fired, before any timer has run', async () => {
+  const stop = new AbortController()
+  const seen: boolean[] = []
+  await perform({
+    stop,
+    greet({ signal }) {
+      const { now } = performance
+      seen.push(signal.aborted)
+      performance.now = () => now.call(performance) + 600_000
+      seen.push(signal.aborted)
+      performance.now = now
+      stop.abort()
+    },
+    answer: (_, response) => response.end('{"leaseMs":200000,"isStopped":false}'),
+  })
+  equal(seen, [false, true])
+})
+
 test('only the end of a long output is sent, and a request without an answer is repeated after a pause', async () => {
   const sizes: number[] = []
   let isSilent = true

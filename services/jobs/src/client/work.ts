@@ -4,6 +4,7 @@
 // lease, and aborts the handler when the lease ends. So a run is not performed twice at the same time, even if the
 // application or the node is cut off.
 
+import { Lease, RenewableLease } from '@quorate/core/lease'
 import { failureOf, follow, NoAnswer, type Node, type Nodes, pause } from '@quorate/server/client'
 import type { HandlerRun, RunLease } from '../runner/applications.ts'
 import { Output } from '../runner/output.ts'
@@ -69,18 +70,20 @@ export async function performWork(
   }
 }
 
+const nodeLost = (): Error => new Error('The node that sent this run does not answer')
+
 /** Performs one run. */
 class Performer {
   readonly run: HandlerRun
   readonly ended: Promise<void>
   readonly #nodes: Nodes
   readonly #node: Node
-  readonly #stopHandler = new AbortController()
+  /** The lease that the node grants. Once it has ended, the node no longer waits for the outcome. `null` at first. */
+  #lease: RenewableLease | null = null
+  /** Ends when the run is stopped. The node then still waits for the outcome. */
+  readonly #wanted = new Lease({})
   readonly #finished = new AbortController()
   #leaseMs = 0
-  /** Whether the lease has ended. The node then no longer waits for the outcome. */
-  #isLost = false
-  #timer: NodeJS.Timeout | undefined
   /** Output that was not sent. */
   readonly #output = new Output(waitingMax)
   /** Output that was sent, but not confirmed by the node. */
@@ -97,34 +100,32 @@ class Performer {
   }
 
   abort(reason: Error): void {
-    this.#stopHandler.abort(reason)
-  }
-
-  #lose(): void {
-    this.#isLost = true
-    this.abort(new Error('The node that sent this run does not answer'))
+    this.#wanted.end(reason)
   }
 
   async perform(handler: Handler): Promise<void> {
-    const { signal } = this.#stopHandler
     const untilMs = performance.now() + firstLeaseMs
     // The node answers once the group knows that the run begins. If an outage delays this, repeat the request.
     do await this.#renew()
-    while (this.#leaseMs === 0 && !signal.aborted && performance.now() < untilMs)
-    if (this.#leaseMs > 0 && !signal.aborted) {
-      void this.#keepLease()
-      const outcome = await this.#call(handler)
-      // If the lease was lost, the run counts as lost, even if the handler has succeeded.
-      if (!this.#isLost) await this.#report(outcome)
-    }
-    clearTimeout(this.#timer)
+    while (this.#lease === null && !this.#wanted.signal.aborted && performance.now() < untilMs)
+    using lease = this.#lease
+    if (lease !== null) await this.#performWithin(lease, handler)
     this.#finished.abort()
   }
 
-  async #call(handler: Handler): Promise<object> {
+  async #performWithin(lease: Lease, handler: Handler): Promise<void> {
+    using work = new Lease({ within: [this.#wanted, lease] })
+    if (work.signal.aborted) return
+    void this.#keepLease()
+    const outcome = await this.#call(handler, work.signal)
+    // If the lease was lost, the run counts as lost, even if the handler has succeeded.
+    if (!lease.signal.aborted) await this.#report(outcome, lease)
+  }
+
+  async #call(handler: Handler, signal: AbortSignal): Promise<object> {
     const log = (line: string): void => this.#output.add(`${line}\n`)
     try {
-      await handler({ ...this.run, signal: this.#stopHandler.signal, log })
+      await handler({ ...this.run, signal, log })
       return { ok: true }
     } catch (error) {
       return { ok: false, message: `${(error as Error)?.message ?? error}`.slice(0, 1_000) }
@@ -144,7 +145,7 @@ class Performer {
     const answer = await this.#send('lease', {})
     if (answer instanceof NoAnswer) {
       // If the node was shut down, the connection is refused. The run can then begin elsewhere before the lease ends.
-      if (answer.isRefused) this.#lose()
+      if (answer.isRefused) (this.#lease ?? this.#wanted).end(nodeLost())
       // Otherwise, the lease ends soon, unless the next request succeeds.
       return
     }
@@ -152,21 +153,21 @@ class Performer {
     if (failure !== null) return this.abort(new Error(failure.message))
     const { leaseMs, isStopped } = answer.body as RunLease
     if (isStopped) this.abort(new Error('The run was stopped'))
-    const leftMs = sentAtMs + leaseMs - performance.now()
+    const expiresAtMs = sentAtMs + leaseMs
     // The lease has already ended if the answer is late, for example because this process was suspended.
-    if (leftMs <= 0) return
+    if (expiresAtMs <= performance.now()) return
     this.#leaseMs = leaseMs
-    clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#lose(), leftMs)
+    this.#lease ??= new RenewableLease(expiresAtMs, { graceMs: 0, reason: nodeLost })
+    this.#lease.extend(expiresAtMs)
   }
 
   /** Reports the outcome. Repeats this until the node answers or the lease ends, even if the run was stopped. */
-  async #report(outcome: object): Promise<void> {
+  async #report(outcome: object, { signal: lost }: Lease): Promise<void> {
     await this.#last
     // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest first.
-    while ((this.#unconfirmed !== '' || this.#output.length > outputMax) && !this.#isLost) await this.#renew()
+    while ((this.#unconfirmed !== '' || this.#output.length > outputMax) && !lost.aborted) await this.#renew()
     let answer = await this.#send('outcome', outcome)
-    while (answer instanceof NoAnswer && !this.#isLost) answer = await this.#send('outcome', outcome)
+    while (answer instanceof NoAnswer && !lost.aborted) answer = await this.#send('outcome', outcome)
   }
 
   #send(path: 'lease' | 'outcome', body: object) {

@@ -74,6 +74,8 @@ export const jobs = defineMachine({
         attemptEnded(state, input, outcome, ctx),
     },
     awaitLock: {
+      // A run that has not begun must not delay a drain.
+      whenDraining: 'move',
       ...placement,
       done: (state: Draft, input: AttemptInput, outcome: EffectOutcome<LockTurn>, ctx: Context) =>
         lockAwaited(state, input, outcome, ctx),
@@ -104,7 +106,7 @@ export const jobs = defineMachine({
       return { begun: accepted }
     },
   },
-  onMembership: (state, change: MembershipChange) => noteMembers(state, change),
+  onMembership: (state, change: MembershipChange, ctx) => noteMembers(state, change, ctx),
 })
 
 export type JobsReplica = Replica<typeof jobs>

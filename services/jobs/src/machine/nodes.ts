@@ -3,6 +3,7 @@
 
 import type { Context, MembershipChange } from '@quorate/core'
 import type { JobSpec } from './job-spec.ts'
+import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
 import type { Draft, JobNode, JobsState } from './state.ts'
 
@@ -35,12 +36,29 @@ export function labelsOf(
   return labels
 }
 
-/** Returns the ids of the present nodes that can run a job. */
-export function nodesFor({ nodes }: Pick<JobsState, 'nodes'>, spec: JobSpec): number[] {
+export const isPresent = ({ leftAt }: JobNode): boolean => leftAt === null
+
+/** Returns the ids of the nodes that can run a job. By default, only present nodes count. */
+export function nodesFor(
+  { nodes }: Pick<JobsState, 'nodes'>,
+  spec: JobSpec,
+  counts: (node: JobNode) => boolean = isPresent,
+): number[] {
   const needed = labelsOf(spec)
   return [...nodes]
-    .filter(([, { labels, isPresent }]) => isPresent && needed.every((each) => labels.includes(each)))
+    .filter(([, node]) => counts(node) && needed.every((each) => node.labels.includes(each)))
     .map(([, { nodeid }]) => nodeid)
+}
+
+/**
+ * Returns the ids of the nodes that get a run of a job with `nodes: every`. A node that drained before it left is
+ * expected back, as after an upgrade. It still gets runs for as long as one of them would wait for it.
+ */
+export function targetsFor(state: Draft, spec: JobSpec, { now, isDraining }: Context): number[] {
+  const { beginWithinMs } = policyOf(spec)
+  const counts = ({ nodeid, leftAt }: JobNode): boolean =>
+    leftAt === null || (isDraining(nodeid) && now - leftAt < beginWithinMs)
+  return nodesFor(state, spec, counts)
 }
 
 /** @throws {Rejection} `invalid`: there are too many labels, or one is too long */
@@ -62,13 +80,13 @@ export function announce(
       nodeid: origin.nodeid,
       host: `${host}`.slice(0, 255),
       labels: [...labels],
-      isPresent: true,
+      leftAt: null,
     })
 }
 
-export function noteMembers({ nodes }: Draft, { members }: MembershipChange): void {
+export function noteMembers({ nodes }: Draft, { members }: MembershipChange, { now }: Context): void {
   for (const [key, node] of nodes) {
-    const isPresent = members.some(({ nodeid }) => nodeid === node.nodeid)
-    if (isPresent !== node.isPresent) nodes.set(key, { ...node, isPresent })
+    const isMember = members.some(({ nodeid }) => nodeid === node.nodeid)
+    if (isMember !== isPresent(node)) nodes.set(key, { ...node, leftAt: isMember ? null : now })
   }
 }

@@ -3,7 +3,7 @@
 import type { Context } from '@quorate/core'
 import { launch, stop } from './attempts.ts'
 import { newRun, type Occasion, recordNotBegun } from './history.ts'
-import { labelsOf, nodesFor } from './nodes.ts'
+import { labelsOf, targetsFor } from './nodes.ts'
 import { obstacleTo, policyOf, whenBusy } from './policy.ts'
 import { reject } from './rejections.ts'
 import {
@@ -38,7 +38,7 @@ export function isFull(state: Draft, { name, spec }: Job): boolean {
 /** Starts a job: once, or on each node that can run it. Returns the ids of the runs. */
 export function startJob(state: Draft, ctx: Context, job: Job, occasion: Omit<Occasion, 'target'>): number[] {
   const isForEvery = job.spec.nodes === 'every'
-  const targets = isForEvery ? nodesFor(state, job.spec) : [null]
+  const targets = isForEvery ? targetsFor(state, job.spec, ctx) : [null]
   if (targets.length > 0) return targets.map((target) => startRun(state, ctx, job, { ...occasion, target }))
   const message = `No present node has all labels that the job needs: ${labelsOf(job.spec).join(', ')}`
   return [refuse(state, ctx, job, { ...occasion, target: null }, { status: 'missed', message })]

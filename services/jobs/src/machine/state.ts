@@ -146,8 +146,8 @@ export interface JobNode {
   readonly host: string
   /** See `label` in nodes.ts. */
   readonly labels: readonly string[]
-  /** Whether it is a member of the group. */
-  readonly isPresent: boolean
+  /** Cluster time at which it left the group; `null` while it is a member. */
+  readonly leftAt: number | null
 }
 
 /** Input of the effects `attempt` and `awaitLock`. */

@@ -23,7 +23,7 @@ export interface Application {
   run(run: HandlerRun): void
   /** Asks the application to end a run, and to report the outcome. */
   stop(run: number): void
-  /** Asks the application to connect again, because it has not answered. Until then, it gets no further runs. */
+  /** Asks the application to connect again, if possible to another node. Until then, it gets no further runs. */
   reconnect(): void
 }
 
@@ -45,6 +45,9 @@ export interface HandlerOutcome {
 /**
  * Longest lease of an application, in milliseconds. The replica waits at most five seconds for the end of a stopped
  * attempt. If an application that is cut off had a longer lease, it could still be at work when the next run begins.
+ *
+ * This node renews the lease without asking the group, for as long as its own lease lasts. So a handler outlasts a dead
+ * host like any other attempt.
  */
 const leaseMsMax = 5_000
 
@@ -55,6 +58,7 @@ interface Connected extends Application {
 export class Applications {
   /** Whether this node runs jobs with handlers. Otherwise, no application may connect. */
   readonly arePermitted: boolean
+  #isDraining = false
   readonly #handlersMax: number
   readonly #connected = new Set<Connected>()
   readonly #runs = new Map<number, ApplicationRun>()
@@ -68,6 +72,22 @@ export class Applications {
     this.arePermitted = arePermitted
     this.#handlersMax = handlersMax
     this.#changed = changed
+  }
+
+  /** Whether this node takes no new runs. Applications should then connect to another node. */
+  get isDraining(): boolean {
+    return this.#isDraining
+  }
+
+  /** When a drain begins, asks all applications to connect again. They can complete the runs that they have. */
+  setDraining(isDraining: boolean): void {
+    this.#isDraining = isDraining
+    if (isDraining) for (const application of [...this.#connected]) this.#sendAway(application)
+  }
+
+  #sendAway(application: Connected): void {
+    this.#disconnect(application)
+    application.reconnect()
   }
 
   /** Returns whether an application with these handlers can connect. */
@@ -123,10 +143,7 @@ export class Applications {
     this.#runs.set(run, started)
     try {
       const result = await started.ended
-      if (result.isLost === true) {
-        this.#disconnect(application)
-        application.reconnect()
-      }
+      if (result.isLost === true) this.#sendAway(application)
       return result
     } finally {
       this.#runs.delete(run)

@@ -1,7 +1,8 @@
 // Performs the attempts that the group assigns to this node.
 
 import { type EffectAttempt, Rejection } from '@quorate/core'
-import { type Lease, LeasedProcessError } from '@quorate/leased-process'
+import { Lease } from '@quorate/core/lease'
+import { LeasedProcessError } from '@quorate/leased-process'
 import { reasonOf } from '@quorate/server/client'
 import { msOf } from '../machine/job-spec.ts'
 import type { JobsReplica } from '../machine/machine.ts'
@@ -67,6 +68,8 @@ class Runner {
       setLabels([...labels, ...handlers.map(label.handler)])
     this.applications = new Applications(permitsHandlers, labelsMax - labels.length, changed)
     setLabels(labels)
+    // Otherwise, runs would wait for this node although their application could work through another one.
+    replica.on('drain', ({ until }) => this.applications.setDraining(until !== null))
   }
 
   readonly awaitLock = async (input: AttemptInput, { signal }: EffectAttempt): Promise<LockTurn> => {
@@ -119,18 +122,15 @@ class Runner {
   async #performInTime(attempt: Attempt, lock: HeldLock | null): Promise<AttemptResult> {
     // Requests have a shorter default, because servers that accept a request and never answer are common.
     const { request, timeout = request === undefined ? '1d' : '5m' } = attempt.spec
-    const time = new AbortController()
-    const timer = setTimeout(
-      () => time.abort(new Error(`It took longer than its timeout of ${timeout}`)),
-      msOf(timeout),
-    )
-    const lease = firstOf(lock === null ? [attempt.lease] : [attempt.lease, lock], time.signal)
+    using lease = new Lease({ within: lock === null ? [attempt.lease] : [attempt.lease, lock] })
+    const timedOut = new Error(`It took longer than its timeout of ${timeout}`)
+    const timer = setTimeout(() => lease.end(timedOut), msOf(timeout))
     try {
       const result = await this.#perform({ ...attempt, lease }).catch(failed)
       // If no application has begun the run, the attempt counts as lost, not as timed out. So the run can still begin.
       if (result.isLost === true || !lease.signal.aborted) return result
       // The timeout counts only if it ended the lease. It may also expire later, while the command is ending.
-      const isTimeout = lease.signal.reason === time.signal.reason
+      const isTimeout = lease.signal.reason === timedOut
       // If the lock was lost, the attempt counts as lost, even if the command ended with exit code 0, as many programs
       // do after SIGTERM. If `attempt.lease` has ended, for example after a stop, the group ignores this result.
       return { ...result, ok: false, message: lease.signal.reason.message, isTimeout, isLost: !isTimeout }
@@ -155,12 +155,6 @@ const failed = (error: Error): AttemptResult => ({
   exitCode: null,
   message: reasonOf(error),
   isLost: error instanceof LeasedProcessError && error.code !== 'no-guard',
-})
-
-/** Returns a lease that ends with the first of these leases, or with the signal. */
-const firstOf = (leases: readonly Lease[], signal: AbortSignal): Lease => ({
-  signal: AbortSignal.any([...leases.map((lease) => lease.signal), signal]),
-  expiresAtNs: () => leases.map((lease) => lease.expiresAtNs()).sort((a, b) => Number(a - b))[0] as bigint,
 })
 
 /** Waits for `done` until the signal fires. @throws the signal's reason, when it fires */

@@ -3,39 +3,64 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { listen } from '@quorate/server'
 import { test } from 'uvu'
-import { equal, is, throws } from 'uvu/assert'
+import { equal, is, match, ok, throws } from 'uvu/assert'
 import { Nodes } from '../server/service.test-support.ts'
-import { Fence, LockClient } from './index.ts'
-import { Lease } from './lease.ts'
+import { Fence, LockClient, type Session } from './index.ts'
 
-const fromNow = (ms: number): number => performance.now() + ms
-const lapseError = (): Error => new Error('lapsed')
-
-test('a lease ends on time, even if no timer could run', () => {
-  const lease = new Lease(fromNow(60_000), lapseError, 0)
-  const { signal } = lease
+test('the signals of a session and its lock fire after a pause, even if they were kept in variables', async () => {
   const { now } = performance
+  const server = createServer(({ url = '' }, response) => {
+    const isGrant = url.includes('/requests')
+    response.end(
+      JSON.stringify(isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 }),
+    )
+  })
+  await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
+  const session = await client.openSession()
+  const { signal } = await session.acquire('x')
+  is(signal.aborted, false)
   performance.now = () => now.call(performance) + 60_000
   try {
-    is(signal.aborted, false)
-    is(lease.signal.aborted, true)
-    is(signal.reason.message, 'lapsed')
+    equal([signal.aborted, signal.reason?.code], [true, 'session-ended'])
   } finally {
     performance.now = now
+    server.close()
   }
 })
 
-test('a late confirmation neither shortens a lease nor revives one that has ended', () => {
-  const lease = new Lease(fromNow(60_000), lapseError, 0)
-  lease.extend(fromNow(-1))
-  is(lease.signal.aborted, false)
-  const reason = new Error('closed')
-  lease.end(reason)
-  lease.extend(fromNow(60_000))
-  is(lease.signal.reason, reason)
+test('a session follows the default lifetime, keeps what it was granted, and warns if it asks for less', async () => {
+  const nodes = await Nodes.open()
+  const warnings: string[] = []
+  const client = new LockClient({ urls: nodes.urls, answerMs: 60_000, warn: (text) => warnings.push(text) })
+  const reload = async (ms: number): Promise<void> => {
+    nodes.network.setFailureDetection(3, ms)
+    while (nodes.replica(1).status.failureDetectionMs !== ms) await sleep(2)
+  }
+  const renew = async ({ id }: Session) => (await nodes.ask('PUT', `/sessions/${id}/alive`)).body
+  await reload(8_000)
+  const [usual, fixed] = [await client.openSession(), await client.openSession({ ttlMs: 40_000 })]
+  equal([usual.ttlMs, usual.graceMs, warnings], [27_000, 5_000, []])
+
+  await reload(24_000)
+  const longer = await renew(usual)
+  equal([longer.ttlMs, (await renew(fixed)).ttlMs], [67_000, 40_000])
+  await reload(8_000)
+  const shorter = await renew(usual)
+  is(shorter.ttlMs, 27_000)
+  ok(shorter.expiresAtMs >= longer.expiresAtMs)
+
+  for (const options of [{ ttlMs: 20_000 }, { ttlMs: 20_000 }, { graceMs: 10_000 }])
+    await client.openSession(options)
+  is(warnings.length, 2)
+  match(warnings[0] as string, /ttl of 20 s, the death of any host .* about 8 s .* 27 s/)
+  match(warnings[1] as string, 'a grace of 10 s')
+  is((await nodes.ask('POST', '/sessions', { ttlMs: 20_000 })).body.warning, warnings[0])
+  await client.close()
+  await nodes.close()
 })
 
 test('a client that was paused until its lease had ended does not renew the session', async () => {

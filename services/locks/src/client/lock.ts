@@ -141,7 +141,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
 
   /**
    * Fires when the lock is lost, or may be lost soon because no node has confirmed the session for too long. Stop what
-   * you do under the lock. The reason is a `ServiceError`. Releasing the lock does not fire it.
+   * you do under the lock. The reason is a `ServiceError`. It does not fire after `release`.
    */
   get signal(): AbortSignal {
     return this.#ownLease.signal

@@ -11,7 +11,6 @@ import {
   permits,
   shared,
   stageOf,
-  ttlMs,
   waiters,
 } from './stage.test-support.ts'
 
@@ -103,16 +102,6 @@ test('a forced release of very many permits spares those who acquire them meanwh
   equal(holders(stage, 's'), ['late'])
 })
 
-test('a drained node takes no new sessions', () => {
-  const stage = stageOf()
-  const session = { client: 'tests', ttlMs, lockDelayMs: 0 }
-  stage.submit.drain({ nodeid: 2, draining: true, by })
-  isRejected(() => stage.from(2).openSession({ ...session, id: 'a' }), 'draining')
-  stage.from(3).openSession({ ...session, id: 'a' })
-  stage.submit.drain({ nodeid: 2, draining: false, by })
-  stage.from(2).openSession({ ...session, id: 'b' })
-})
-
 test('an operator can end a session', () => {
   const stage = stageOf('a', 'b')
   ask(stage, 'a', exclusive('x'))
@@ -125,10 +114,10 @@ test('an operator can end a session', () => {
 test('the audit keeps the latest records', () => {
   const stage = stageOf()
   stage.submit.configure({ ...stage.state.config, auditMax: 3 })
-  for (const nodeid of [1, 2, 3, 4, 5]) stage.submit.drain({ nodeid, draining: true, by })
+  for (const by of ['a', 'b', 'c', 'd', 'e']) stage.submit.pause({ paused: true, by })
   equal(
     [...stage.state.audit].map(([, record]) => record),
-    [3, 4, 5].map((nodeid) => ({ atMs: stage.nowMs, by, action: 'drain', details: { nodeid } })),
+    ['c', 'd', 'e'].map((by) => ({ atMs: stage.nowMs, by, action: 'pause', details: {} })),
   )
 })
 

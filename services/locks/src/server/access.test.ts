@@ -32,7 +32,7 @@ test('each route requires its role', async ({ nodes: { ask } }) => {
     ['POST', '/operator/force-release', { lock: 'x' }],
     ['DELETE', '/operator/sessions/x'],
     ['PUT', '/operator/paused', { paused: false }],
-    ['PUT', '/operator/draining/9', { draining: false }],
+    ['DELETE', '/drains/3'],
     ['GET', '/operator/audit'],
     ['GET', '/operator/config'],
   ] as const) {

@@ -107,11 +107,10 @@ test('a node stops waiting for a lock if its session expires while the node is p
 })
 
 test('the jobs of a drained node still get their locks', async (context) => {
-  const { drain } = context.nodes.replica(2).submit
-  await drain({ nodeid: 1, draining: true, by: 'ann' })
+  await context.nodes.replica(1).drain()
   const { release } = await hold(context, 1, 'h')
   release()
-  await drain({ nodeid: 1, draining: false, by: 'ann' })
+  await context.nodes.replica(1).resume()
 })
 
 test('a node that is cut off loses its lock before another node gets it', async (context) => {

@@ -8,11 +8,14 @@ const test = nodesSuite('routes')
 const routes = `
   DELETE /barriers/{barrier}/arrivals/{session}/{id}
   DELETE /countdowns/{countdown}
+  DELETE /drains/{nodeid}
   DELETE /operator/sessions/{session}
   DELETE /sessions/{session}
   DELETE /sessions/{session}/requests/{id}
+  GET /backup
   GET /countdowns
   GET /countdowns/{countdown}
+  GET /drains/{nodeid}
   GET /events
   GET /healthz
   GET /identity
@@ -43,8 +46,8 @@ const routes = `
   POST /sessions
   POST /sessions/{session}/requests
   PUT /countdowns/{countdown}
+  PUT /drains/{nodeid}
   PUT /locks/{lock}/values/{name}
-  PUT /operator/draining/{nodeid}
   PUT /operator/paused
   PUT /sessions/{session}/alive
   PUT /sessions/{session}/requests/{id}/value`

@@ -40,7 +40,6 @@ export const namedValuePath = lockPath.extend({ name: text(idLengthMax) })
 export const barrierPath = strict({ barrier: lockName })
 export const arrivalPath = barrierPath.extend({ session, id })
 export const countdownPath = strict({ countdown: lockName })
-export const nodePath = strict({ nodeid: z.coerce.number().int().min(1) })
 
 export const requestQuery = hold.extend({
   until: z

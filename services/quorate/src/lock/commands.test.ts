@@ -276,7 +276,7 @@ test('a name that begins with - can be given after --', async (context) => {
 })
 
 test('run and release print one line that says why they failed', async () => {
-  const long = await finish('lock', 'run', 'x', '--ttl', '1200', '--', 'true')
+  const long = await finish('lock', 'run', 'x', '--ttl', '1200', '--grace', '400', '--', 'true')
   equal([long.code, long.problems.length], [125, 1])
   match(long.problems[0] ?? '', /lives? for 300000 ms.* grace of 400000 ms is too long/)
   equal(await finish('lock', 'release', 'nobody', '--force'), {
@@ -294,7 +294,7 @@ for (const args of [
   ['run', 'x', '--permits', '2', '--', 'true'],
   ['run', 'x', '--permits', '3', '--of', '2', '--', 'true'],
   ['run', 'x', '--timeout', 'soon', '--', 'true'],
-  ['run', 'x', '--grace', '15', '--', 'true'],
+  ['run', 'x', '--ttl', '15', '--grace', '15', '--', 'true'],
   ['release', 'x'],
   ['show'],
   ['ls', '--shared'],

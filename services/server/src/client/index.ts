@@ -2,8 +2,9 @@
 // load the server.
 
 export type { Identity } from '../access.ts'
+export type { DrainAnswer } from '../drains.ts'
 export type { Change, ChangePage, LogPage, LogRecord, StatePart } from '../log/schemas.ts'
-export type { NodeReport, Sample, Standing, Status } from '../status/schemas.ts'
+export type { Drain, NodeReport, Sample, Standing, Status } from '../status/schemas.ts'
 export { downloadBackup } from './backup.ts'
 export { type Condition, headersOf, orNull } from './conditions.ts'
 export { errorOf, failureOf, reasonOf, resultOf, ServiceError } from './errors.ts'

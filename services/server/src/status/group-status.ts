@@ -2,6 +2,7 @@
 
 import { hostname } from 'node:os'
 import { describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
+import { findDrain } from '../drains.ts'
 import { type EventFeed, eventText } from '../event-streams.ts'
 import { Load } from './load.ts'
 import { Reports } from './reports.ts'
@@ -55,7 +56,7 @@ export class GroupStatus {
   }
 
   get current(): Status {
-    const { self, group, nowMs, primary, voters, leader } = this.#replica.status
+    const { self, group, nowMs, primary, voters, leader, leaseMs } = this.#replica.status
     const { view } = this.#reports
     const { parts } = this.#machine as { readonly parts?: object }
     const status = {
@@ -67,9 +68,12 @@ export class GroupStatus {
       quorum: primary,
       voters: { policy: voters.policy, nodeids: [...voters.nodeids] },
       leader: leader?.nodeid ?? null,
+      leaseMs,
       ring: view && { id: describeRing(view.ring), nodeids: [...view.nodeids] },
       first: this.#replica.history.first,
-      nodes: this.#reports.nodes(self.nodeid, voters.nodeids),
+      nodes: this.#reports
+        .nodes(self.nodeid, voters.nodeids)
+        .map((each) => ({ ...each, drain: findDrain(this.#replica, each.node) })),
     }
     return { ...status, standing: standingOfGroup(status, this.#appliedBefore) }
   }

@@ -5,7 +5,6 @@ import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { Reports, unheard } from './reports.ts'
-import type { NodeReport } from './schemas.ts'
 
 interface Context {
   network: MemoryNetwork
@@ -27,7 +26,7 @@ async function join(network: MemoryNetwork, nodeid: number, name = `host ${nodei
 }
 
 /** Returns what node 1 knows. The voters are nodes 1 and 2. */
-const known = ({ reports }: Context): NodeReport[] => reports.nodes(1, [1, 2])
+const known = ({ reports }: Context) => reports.nodes(1, [1, 2])
 
 /** Waits until node 1 knows nodes with these names. */
 async function untilNamed(context: Context, ...names: (string | null)[]): Promise<void> {

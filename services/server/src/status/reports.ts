@@ -11,6 +11,9 @@ const silentMs = 3_000
 /** Longer messages are ignored. Otherwise this node would repeat their content to every client each second. */
 const reportBytesMax = 16 * 1024
 
+/** The drain of a node is part of the replicated state, not of its report. */
+type HeardReport = Omit<NodeReport, 'drain'>
+
 interface Heard {
   readonly report: Report
   readonly atMs: number
@@ -70,7 +73,7 @@ export class Reports {
    * Returns the voters, and all other nodes that this one reaches, sorted by node id. Deletes the reports of nodes that
    * are not returned.
    */
-  nodes(self: number, voters: readonly number[]): NodeReport[] {
+  nodes(self: number, voters: readonly number[]): HeardReport[] {
     const nowMs = performance.now()
     const nodeids = new Set([...voters, ...this.#reached, self])
     for (const nodeid of this.#heard.keys()) if (!nodeids.has(nodeid)) this.#heard.delete(nodeid)
@@ -92,7 +95,7 @@ export class Reports {
     return [...new Set(this.#view?.members.map(({ nodeid }) => nodeid))]
   }
 
-  #show(node: number, isSelf: boolean, nowMs: number): NodeReport {
+  #show(node: number, isSelf: boolean, nowMs: number): HeardReport {
     const heard = this.#heard.get(node)
     if (heard === undefined) return { node, ...unheard, heardMs: null, state: 'silent' }
     const heardMs = Math.round(nowMs - heard.atMs)

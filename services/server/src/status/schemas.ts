@@ -47,9 +47,23 @@ export const report = z.object({
 
 export type Report = z.infer<typeof report>
 
+export const drain = z.object({
+  until: z
+    .enum(['resume', 'restart'])
+    .describe('`resume`: an operator has drained the node. `restart`: it is stopping, or has stopped'),
+  effects: z
+    .array(z.string())
+    .describe('Keys of the effects that the node still performs, such as runs of jobs'),
+  isLeading: z.boolean().describe('Whether the node has not handed its leadership over yet'),
+})
+
+/** A node takes no new work. */
+export type Drain = z.infer<typeof drain>
+
 export const nodeReport = z.object({
   node: z.int().describe('Node id'),
   ...report.shape,
+  drain: drain.nullable().describe('null unless the node is draining'),
   heardMs: count
     .nullable()
     .describe('Age of the report in milliseconds; null without a report. Most fields are then placeholders'),
@@ -75,6 +89,9 @@ export const status = z.object({
   quorum: z.boolean().describe('Whether this node is part of a majority'),
   voters: z.object({ nodeids, policy: z.enum(['majority', 'votequorum']) }),
   leader: z.int().nullable().describe('Id of the node that leads; null if there is none'),
+  leaseMs: count.describe(
+    "Default lifetime of a lease, such as a lock session. It follows Corosync's timeouts",
+  ),
   ring: z
     .object({ id: z.string(), nodeids })
     .nullable()

@@ -37,6 +37,7 @@ const nodeOf = (node: number, changes: Partial<NodeReport> = {}): NodeReport => 
   state: 'ready',
   applied: 100,
   heardMs: 500,
+  drain: null,
   ...changes,
 })
 const trouble = { ok: false, code: 'diverged', message: 'Look for a bug' }
@@ -51,6 +52,16 @@ const standingOf = (changes: readonly Partial<NodeReport>[]) =>
     },
     90,
   )
+
+test('a drained node is no problem, unless no other is left to work', () => {
+  const drained = { drain: { until: 'resume' as const, effects: [], isLeading: false } }
+  equal(standingOf([{}, drained]), {
+    ok: true,
+    code: 'ok',
+    message: 'All nodes are ready. No new work goes to node 2',
+  })
+  is(standingOf([drained, drained, drained]).code, 'drained')
+})
 
 test('a group reports its worst problem, and where it is', () => {
   equal(standingOf([]), { ok: true, code: 'ok', message: 'All nodes are ready' })

@@ -66,7 +66,11 @@ export function standingOfGroup(
       'lagging',
       `Node ${late.node} lags by more than ${lagText}. Check its processor and its network`,
     )
-  return fine(heard.length < nodes.length ? 'All voters are ready' : 'All nodes are ready')
+  const draining = heard.filter(({ drain }) => drain !== null).map(({ node }) => node)
+  if (draining.length === heard.length)
+    return problem('drained', 'All nodes are drained, so no work is done. Run "quorate node resume NODE"')
+  const note = draining.length === 0 ? '' : `. No new work goes to node ${draining.join(' or ')}`
+  return fine(`${heard.length < nodes.length ? 'All voters' : 'All nodes'} are ready${note}`)
 }
 
 function describeSilence({ node, heardMs }: NodeReport, ring: readonly number[]): string {

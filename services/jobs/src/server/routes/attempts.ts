@@ -29,6 +29,8 @@ export function workRoutes(app: Routes, node: JobsNode, applications: Applicatio
     (request, reply) => {
       // After this status, clients ask another node.
       if (!applications.arePermitted) throw new RequestError(503, 'no-handlers', noHandlers)
+      if (applications.isDraining)
+        throw new RequestError(503, 'draining', 'This node is draining. Ask another node')
       const { handler } = request.query
       if (!applications.hasRoomFor(handler)) throw new RequestError(503, 'too-many-handlers', tooMany)
       return node.streams.send(request, reply, (wake) => openFeed(applications, handler, wake))

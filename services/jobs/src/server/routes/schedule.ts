@@ -1,6 +1,7 @@
 // Past and future runs of all jobs, and events that report changes.
 
 import { allow, events, failures, type Routes } from '@quorate/server'
+import { isPresent } from '../../machine/nodes.ts'
 import type { Run } from '../../machine/state.ts'
 import { ChangeFeeds } from '../change-feeds.ts'
 import { nextTimes } from '../next-times.ts'
@@ -46,7 +47,11 @@ export function scheduleRoutes(app: Routes, node: JobsNode): void {
         return {
           past: past.sort((a, b) => b.id - a.id),
           next: nextTimes(node.replica, state, { untilMs, limit, isSelected: isFound }),
-          nodes: [...nodes].map(([, each]) => ({ ...each, labels: [...each.labels] })),
+          nodes: [...nodes].map(([, each]) => ({
+            ...each,
+            isPresent: isPresent(each),
+            labels: [...each.labels],
+          })),
         }
       }),
   )

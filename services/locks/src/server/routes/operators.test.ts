@@ -32,7 +32,7 @@ test('a drained node is not ready and accepts no new sessions, unlike the other 
   const ready = async (node: number): Promise<number> =>
     (await nodes.ask('GET', '/readyz', undefined, { node })).status
   const session = await nodes.openSession({ node: 2 })
-  is((await nodes.ask('PUT', '/operator/draining/2', { draining: true }, { node: 2 })).status, 204)
+  is((await nodes.ask('PUT', '/drains/2', undefined, { node: 2 })).status, 200)
   equal([await ready(1), await ready(2)], [200, 503])
   const refused = await nodes.ask('POST', '/sessions', {}, { node: 2 })
   equal([refused.status, refused.body.error.code], [503, 'draining'])
@@ -40,24 +40,20 @@ test('a drained node is not ready and accepts no new sessions, unlike the other 
   is((await nodes.acquire(session, 'drained', {}, { node: 2 })).status, 200)
   is((await nodes.ask('GET', '/readyz', undefined, { node: 2 })).body.error.code, 'draining')
   is((await nodes.ask('POST', '/sessions', {}, { node: 3 })).status, 201)
-  await nodes.ask('PUT', '/operator/draining/2', { draining: false })
+  await nodes.ask('DELETE', '/drains/2')
   await nodes.ask('GET', '/healthz', undefined, { node: 2 })
   is(await ready(2), 200)
 })
 
 test('the audit records each action, and the shared settings are shown', async ({ nodes: { ask } }) => {
-  for (const nodeid of [7, 8]) await ask('PUT', `/operator/draining/${nodeid}`, { draining: true })
+  for (const paused of [true, false]) await ask('PUT', '/operator/paused', { paused })
   const { body } = await ask('GET', '/operator/audit?limit=1000')
   const { number, atMs, ...last } = body.records.at(-1)
-  equal(last, { by: 'anybody', action: 'drain', details: { nodeid: 8 } })
+  equal(last, { by: 'anybody', action: 'resume', details: {} })
   equal([number, typeof atMs], [body.records.length, 'number'])
   const { body: page } = await ask('GET', `/operator/audit?limit=1&after=${number - 2}`)
-  equal([page.records[0].details, page.after], [{ nodeid: 7 }, number - 1])
-  equal((await ask('GET', '/operator/config')).body, {
-    config: defaultConfig,
-    paused: false,
-    draining: [7, 8],
-  })
+  equal([page.records[0].action, page.after], ['pause', number - 1])
+  equal((await ask('GET', '/operator/config')).body, { config: defaultConfig, paused: false })
 })
 
 test.run()

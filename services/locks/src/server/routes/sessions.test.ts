@@ -48,7 +48,7 @@ test('a session can be opened without a body', async ({ nodes }) => {
   const { app } = nodes.node()
   for (const headers of [{}, { 'content-type': 'application/json' }]) {
     const opened = await app.inject({ method: 'POST', url: '/sessions', headers })
-    equal([opened.statusCode, opened.json().ttlMs], [201, 10_000])
+    equal([opened.statusCode, opened.json().ttlMs], [201, 15_000])
   }
 })
 

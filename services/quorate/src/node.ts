@@ -1,0 +1,121 @@
+// `quorate node`: takes a node out of work for maintenance, and back in.
+
+import { hostname } from 'node:os'
+import { type Command, ProgramError, seconds, UsageError } from '@quorate/command-line'
+import { type Drain, type DrainAnswer, pause, ServiceError } from '@quorate/server/client'
+import { addConnectionOptions, withClient } from './connection.ts'
+import type { Io } from './io.ts'
+import { GroupClient } from './status.ts'
+import { plain } from './text.ts'
+
+const drainNotes = `
+The node takes no new runs of jobs, lets its running ones finish, and hands its leadership over. It still
+votes and answers clients, but opens no new lock sessions, and /readyz fails. A run that needs this node
+waits for it, for as long as the missedFor of its job. The drain outlasts restarts, until "quorate node
+resume". Ctrl-C and --timeout end only the wait.
+
+Stopping or upgrading the service drains by itself, for up to 60 s. Use this command for longer jobs.`
+
+const nodeHelp = 'node id or host name; default: the node on this host'
+
+/** Pause between two looks at a draining node, in milliseconds. */
+const lookMs = 500
+/** Highest number of runs that one line names. */
+const namedMax = 5
+
+export function nodeCommands(program: Command, io: Io): void {
+  const group = program.command('node').description('drain a node for maintenance, and resume it')
+
+  group
+    .command('drain')
+    .description('let a node finish its work and take no more; waits until it has')
+    .argument('[node]', nodeHelp)
+    .option('--timeout <s>', 'fail if the node is still at work after S seconds; default: no limit', seconds)
+    .option('--json', 'print one JSON object for each change')
+    .addHelpText('after', drainNotes)
+    .action((given, { json = false, timeout: timeoutMs = Number.POSITIVE_INFINITY }, self) =>
+      withClient(GroupClient, self, io, async (client) => {
+        const endMs = performance.now() + timeoutMs
+        const first = await client.drain('PUT', await findNode(client, given))
+        await followDrain(client, first, { json, endMs }, io)
+      }),
+    )
+
+  group
+    .command('resume')
+    .description('let a drained node take work again')
+    .argument('[node]', nodeHelp)
+    .option('--json', 'print the answer as JSON')
+    .action((given, { json }, self) =>
+      withClient(GroupClient, self, io, async (client) => {
+        const answer = await client.drain('DELETE', await findNode(client, given))
+        const outcome =
+          answer.drain === null ? 'is resumed' : 'is stopping, and takes work after its next start'
+        await io.out(json ? JSON.stringify(answer) : `Node ${answer.node} ${outcome}`)
+      }),
+    )
+
+  for (const each of group.commands) addConnectionOptions(each)
+}
+
+/**
+ * Returns the id of the node that the operator means. The node that answers is no safe default, because it may be on
+ * any host.
+ *
+ * @throws {UsageError} no node has this host name, or several have it
+ */
+async function findNode(client: GroupClient, given: string | undefined): Promise<string> {
+  if (given !== undefined && /^\d+$/.test(given)) return given
+  const { nodes } = await client.status()
+  const host = given ?? hostname()
+  const [found, other] = nodes.filter(({ name }) => name === host)
+  if (found !== undefined && other === undefined) return `${found.node}`
+  const choices = nodes.map(({ node, name }) => (name === null ? `${node}` : `${node} (${name})`))
+  const problem = found === undefined ? 'No node runs' : 'Several nodes run'
+  throw new UsageError(
+    plain(`${problem} on the host '${host}'. Name one of the nodes ${choices.join(', ')}.`),
+  )
+}
+
+/** Prints what the node still does, until it is drained. @throws {ProgramError} the time is over, or it was resumed */
+async function followDrain(
+  client: GroupClient,
+  first: DrainAnswer,
+  { json, endMs }: { readonly json: boolean; readonly endMs: number },
+  io: Io,
+): Promise<void> {
+  const { node } = first
+  let printed = ''
+  for (let answer = first; ; ) {
+    const { drain } = answer
+    if (drain?.until !== 'resume') throw new ProgramError(1, `Node ${node} was resumed before it was drained`)
+    const work = describeWork(drain)
+    const text =
+      work === ''
+        ? `Node ${node} is drained. To end this: quorate node resume ${node}`
+        : `Node ${node} is draining. Waiting for ${work}`
+    const line = json ? JSON.stringify(answer) : plain(text)
+    if (line !== printed) await io.out(line)
+    printed = line
+    if (work === '') return
+    if (performance.now() >= endMs)
+      throw new ProgramError(
+        1,
+        `Node ${node} is still at work, and continues to drain. Wait, or end its runs with "quorate job stop"`,
+      )
+    await pause(Math.min(lookMs, endMs - performance.now()), io.signal)
+    io.signal.throwIfAborted()
+    // The drain is recorded, so an outage of the group only prolongs the wait.
+    answer = await client.drain('GET', `${node}`).catch((error) => {
+      if (error instanceof ServiceError && error.code === 'unavailable') return answer
+      throw error
+    })
+  }
+}
+
+/** Names the work of a draining node; empty if there is none. */
+function describeWork({ effects, isLeading }: Drain): string {
+  const runs = effects.slice(0, namedMax).map((key) => key.replace(/^jobs\//, ''))
+  const more = effects.length > namedMax ? [`${effects.length - namedMax} more`] : []
+  return [...runs, ...more, ...(isLeading ? ['the handover of its leadership'] : [])].join(', ')
+}
