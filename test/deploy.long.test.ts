@@ -151,6 +151,28 @@ async function nextVersion(deb: string): Promise<string> {
   return next
 }
 
+test('an upgrade lets a running job finish, and the time for that can be raised', async () => {
+  await host(1).run('quorate job add slow --nodes every --when-lost fail -- sleep 15')
+  await host(1).run('quorate job run slow')
+  const runs = async (): Promise<string[]> =>
+    (await host(1).run('quorate job history slow --json'))
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line).status)
+  await until('three runs', async () => `${await runs()}` === 'running,running,running')
+  await Promise.all([
+    host(3).run('apt install --reinstall ./quorate_0.2.0_amd64.deb'),
+    runCase('drain-timeout'),
+  ])
+  await until('ended runs', async () => !(await runs()).includes('running'))
+  equal(await runs(), ['succeeded', 'succeeded', 'succeeded'])
+  match(await host(2).run('systemctl show quorate'), /^TimeoutStopUSec=10min 20s$/m)
+  await until('nodes that take work', async () =>
+    /^All nodes are ready\. \(/.test((await host(1).exec('quorate status')).stdout),
+  )
+  await host(1).run('quorate job rm slow')
+})
+
 test('the service runs without root', async () => {
   const status = await host(1).run(`cat /proc/${await pidOf(1)}/status`)
   match(status, /^Uid:\t(?!0)/m)

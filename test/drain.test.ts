@@ -232,23 +232,4 @@ for (const detectionMs of [8_030, 23_430])
     }),
   )
 
-test(
-  'a shorter default does not shorten the lease of a performer',
-  onGroup(async (group) => {
-    group.cluster.network.setFailureDetection(3, 24_000)
-    group.perform(2)
-    await group.pass()
-    await group.submit('run', 'a')
-    group.cluster.network.setFailureDetection(3, 0)
-    await group.pass()
-    group.cluster.network.partition([[1, 3], [2]])
-    await group.pass(50_000)
-    equal([group.places, group.replica(1).state.outcomes], [['a@2'], {}])
-    await group.pass(10_000)
-    equal([group.places, group.replica(1).state.outcomes], [[], {}])
-    await group.pass(10_000)
-    equal(group.replica(1).state.outcomes, { a: 'lost' })
-  }),
-)
-
 test.run()

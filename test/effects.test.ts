@@ -311,4 +311,25 @@ test(
   }),
 )
 
+testRule(
+  'a shorter default does not shorten the lease of a performer',
+  'renewal-shortens-lease',
+  async (group) => {
+    const { network, clock } = group.cluster
+    network.setFailureDetection(3, 24_000)
+    group.performUntilAborted(2)
+    await clock.advance(1_000)
+    await group.submit('run', 'a')
+    network.setFailureDetection(3, 0)
+    await clock.advance(100)
+    group.performUntilAborted(1)
+    network.partition([[1, 3], [2]])
+    // Node 2 may have missed the renewal. It then relies on the 67 s that it was granted before.
+    await clock.advance(50_000)
+    equal([...group.running.keys()], ['a@2'])
+    await clock.advance(20_000)
+    equal([...group.running.keys()], ['a@1'])
+  },
+)
+
 test.run()

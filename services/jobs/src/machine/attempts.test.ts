@@ -34,7 +34,7 @@ test('a failed run has no retries by default', () => {
   const jobs = started()
   jobs.fail(1)
   equal([jobs.get(1).status, jobs.get(1).exitCode, jobs.get(1).message], ['failed', 1, 'Exit code 1'])
-  equal(jobs.stage.effects, [])
+  equal(jobs.attempted, [])
 })
 
 test('the time before a retry doubles, up to an hour', () => {
@@ -72,7 +72,7 @@ test('if its node is lost, a run begins again at once, and still has all its ret
   const jobs = started({ retries: 1 })
   jobs.begin(1)
   jobs.lose(1)
-  equal(jobs.stage.effects, ['1'])
+  equal(jobs.attempted, ['1'])
   jobs.fail(1)
   jobs.pass('10s')
   jobs.fail(1)
@@ -83,7 +83,7 @@ test('with `whenLost: fail`, a run is lost with its node, even if it has retries
   const jobs = started({ whenLost: 'fail', retries: 5 })
   jobs.lose(1)
   jobs.pass('1s')
-  equal(jobs.stage.effects, ['1'], 'The node had not begun it')
+  equal(jobs.attempted, ['1'], 'The node had not begun it')
   jobs.begin(1)
   jobs.lose(1)
   is(jobs.get(1).status, 'lost')
@@ -127,7 +127,7 @@ test('if a job is changed, a run that waits for a node uses the new definition',
   jobs.put('a', {})
   jobs.stop(1)
   jobs.pass('0s')
-  equal([jobs.get(1).status, jobs.stage.effects], ['stopped', []])
+  equal([jobs.get(1).status, jobs.attempted], ['stopped', []])
 })
 
 test('a run waits for a busy lock until its first deadline, however often it tries', () => {
@@ -136,7 +136,7 @@ test('a run waits for a busy lock until its first deadline, however often it tri
     jobs.end(1, { ok: false, awaitsLockOn: 2 })
     is(jobs.get(1).message, "Waits for the lock 'a'")
     jobs.pass('25m')
-    jobs.stage.endEffect('1', outcome)
+    jobs.stage.endEffect(jobs.effect(1), outcome)
   }
   jobs.end(1, { ok: false, awaitsLockOn: 2 })
   jobs.pass('10m')
@@ -146,7 +146,7 @@ test('a run waits for a busy lock until its first deadline, however often it tri
 
 test('if a job is changed while its run waits for a lock, the run starts over', () => {
   const jobs = started({ lock: 'a' })
-  jobs.stage.beginEffect('1')
+  jobs.stage.beginEffect(jobs.effect(1))
   jobs.put('a', { lock: 'b' })
   is(jobs.begin(1), false)
   jobs.fail(1)
@@ -158,7 +158,7 @@ test('if a job is changed while its run waits for a lock, the run starts over', 
 
 test('a new schedule or description of a job does not restart a run that waits for a node', () => {
   const jobs = started()
-  jobs.stage.beginEffect('1')
+  jobs.stage.beginEffect(jobs.effect(1))
   jobs.put('a', { description: 'Backup', every: '1h', retries: 3, keepRuns: 5 })
   equal([jobs.get(1).stopAs, jobs.begin(1)], [null, true])
 })
@@ -195,7 +195,7 @@ test('a run that no node can begin in time is missed, and does not begin later',
   const jobs = started({ missedFor: '1h' })
   jobs.pass('1h')
   is(jobs.get(1).status, 'missed')
-  equal(jobs.stage.effects, [])
+  equal(jobs.attempted, [])
 })
 
 test('`missedFor` does not limit a run that has begun', () => {
@@ -224,7 +224,7 @@ test('a run that waits for a retry is stopped at once', () => {
   jobs.stop(1)
   equal([jobs.get(1).status, jobs.get(1).message], ['stopped', 'Stopped by ann'])
   jobs.pass('1h')
-  equal(jobs.stage.effects, [])
+  equal(jobs.attempted, [])
 })
 
 test('a run that has begun counts as stopped only after its node has ended it, and is not retried', () => {
@@ -256,7 +256,7 @@ test('a node must not begin an attempt that was stopped or lost, or that has an 
   equal(ask(2), [1])
   equal(ask(2), [1], 'The answer may have been lost')
   jobs.lose(1)
-  jobs.stage.beginEffect('1')
+  jobs.stage.beginEffect(jobs.effect(1))
   jobs.stop(1)
   equal(ask(3), [])
   equal(submit.report({ begun: [{ run: 7, attempt: 1, token: 5 }], output: [] }).begun, [])
@@ -302,12 +302,12 @@ test('a run of a deleted job does not count for a new job with the same name', (
   jobs.run('a')
   jobs.end(1)
   equal([jobs.history('a'), jobs.history('next')], [['00:00 waiting'], []])
-  equal([jobs.job('a').lastSuccessMs, jobs.stage.effects], [null, ['2']])
+  equal([jobs.job('a').lastSuccessMs, jobs.attempted], [null, ['2']])
 })
 
 test('a run whose result is invalid has failed', () => {
   const jobs = started()
-  jobs.stage.endEffect('1', { status: 'done', result: null })
+  jobs.stage.endEffect(jobs.effect(1), { status: 'done', result: null })
   equal([jobs.get(1).status, jobs.get(1).exitCode], ['failed', null])
 })
 

@@ -32,7 +32,9 @@ import {
 const messageLengthMax = 1_000
 
 const timerOf = ({ id }: Run): string => `run ${id}`
-const effectOf = ({ id }: Run): string => `${id}`
+
+/** Returns the key of a run's effect. Operators read it when they drain a node. */
+export const effectOf = ({ id, job }: Run): string => `run ${id} of ${job}`
 
 /**
  * Begins the first attempt of a run, after a random time up to the `delay` of its job. If a person has started the run,

@@ -115,7 +115,7 @@ test('jobs that run after every job (`*`) do not start each other, not even thro
     jobs.runs().map(({ job }) => job),
     ['a', 'count', 'log', 'compress'],
   )
-  equal(jobs.stage.effects, [])
+  equal(jobs.attempted, [])
 })
 
 test('an alert is sent for each of several jobs that fail at the same time', () => {

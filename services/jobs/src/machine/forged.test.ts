@@ -124,7 +124,7 @@ test('a run ends, whatever its outcome contains', () => {
     { status: 'done', result: { ok: odd, message: odd, output: odd, exitCode: odd } },
   ]) {
     const [run] = jobs.run('a') as [number]
-    jobs.stage.endEffect(`${run}`, outcome as never)
+    jobs.stage.endEffect(jobs.effect(run), outcome as never)
     is(jobs.get(run).status, 'failed')
   }
 })

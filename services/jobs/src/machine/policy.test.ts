@@ -59,14 +59,14 @@ test('after a short outage, a job of every second has no run with `skip`, and on
 
 test('missed `all`: each time gets its run, one after the other', () => {
   const jobs = afterOutage({ missed: 'all' })
-  equal(jobs.stage.effects, ['1'])
+  equal(jobs.attempted, ['1'])
   for (const run of [1, 2, 3, 4]) jobs.end(run)
   equal(jobs.history('a'), ['02:00 succeeded', '03:00 succeeded', '04:00 succeeded', '05:00 succeeded'])
 })
 
 test('missed `all`: runs that may overlap begin at the same time', () => {
   const jobs = afterOutage({ missed: 'all', overlap: 'allow' })
-  equal(jobs.stage.effects, ['1', '2', '3', '4'])
+  equal(jobs.attempted, ['1', '2', '3', '4'])
 })
 
 test('times that were missed longer ago than `missedFor` get no run', () => {
@@ -112,8 +112,8 @@ test('overlap `allow`: runs beyond the limit wait, and none is skipped', () => {
   jobs.put('alert', { after: 'failing', on: 'failure' })
   for (let run = 0; run < 3 * concurrencyMax; run++) jobs.fail(jobs.run('failing')[0] as number)
   is(jobs.stage.state.openRuns, 3 * concurrencyMax)
-  is(jobs.stage.effects.length, concurrencyMax)
-  for (let run = 0; run < 3 * concurrencyMax; run++) jobs.end(Number(jobs.stage.effects[0]))
+  is(jobs.attempted.length, concurrencyMax)
+  for (let run = 0; run < 3 * concurrencyMax; run++) jobs.end(Number(jobs.attempted[0]))
   is(jobs.stage.state.openRuns, 0)
 })
 
@@ -125,15 +125,15 @@ test('overlap `allow`: runs that hang on one node do not delay those on others',
     jobs.end(two)
     jobs.end(three)
   }
-  equal([jobs.stage.state.openRuns, jobs.stage.effects.length], [concurrencyMax + 1, concurrencyMax])
+  equal([jobs.stage.state.openRuns, jobs.attempted.length], [concurrencyMax + 1, concurrencyMax])
 })
 
 test('overlap `queue`: one run waits for the end of the present one', () => {
   const jobs = busy({ overlap: 'queue' })
   equal(jobs.history('a'), ['01:00 running', '02:00 waiting', '03:00 skipped'])
-  equal(jobs.stage.effects, ['1'])
+  equal(jobs.attempted, ['1'])
   jobs.end(1)
-  equal(jobs.stage.effects, ['2'])
+  equal(jobs.attempted, ['2'])
 })
 
 test('a waiting run begins when the job is changed so that its runs may overlap', () => {
@@ -149,11 +149,11 @@ test('a waiting run begins when the job is changed so that its runs may overlap'
 
 test('overlap `replace`: the next run begins once the present one has been ended', () => {
   const jobs = busy({ overlap: 'replace' })
-  equal(jobs.stage.effects, ['1'])
+  equal(jobs.attempted, ['1'])
   is(jobs.get(1).message, 'Replaced by run 2')
   jobs.end(1, { ok: false, exitCode: 143 })
   equal(jobs.history('a'), ['01:00 stopped', '02:00 stopped', '03:00 waiting'])
-  equal(jobs.stage.effects, ['3'])
+  equal(jobs.attempted, ['3'])
 })
 
 test('a run that makes up for an outage waits for the end of the present run, and is not skipped', () => {
@@ -164,7 +164,7 @@ test('a run that makes up for an outage waits for the end of the present run, an
   jobs.outage('3h')
   jobs.lose(1)
   equal(jobs.history('a'), ['01:00 lost', '02:00-04:30 waiting'])
-  equal(jobs.stage.effects, ['2'])
+  equal(jobs.attempted, ['2'])
 })
 
 test('missed `all`: times at which no node could run the job get their runs later', () => {

@@ -4,6 +4,7 @@ import { nextCronTimes, Rejection } from '@quorate/core'
 import { Random } from '@quorate/testkit'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
+import { effectOf } from './attempts.ts'
 import { type JobSpec, jobEvent } from './job-spec.ts'
 import { policyOf } from './policy.ts'
 import { Jobs } from './stage.test-support.ts'
@@ -55,7 +56,7 @@ const acts: readonly ((jobs: Jobs, random: Random) => unknown)[] = [
 ]
 
 const pickRun = (jobs: Jobs, random: Random): number =>
-  Number(random.pick(jobs.stage.effects.length > 0 ? jobs.stage.effects : ['0']))
+  Number(random.pick(jobs.attempted.length > 0 ? jobs.attempted : ['0']))
 
 function advanceRun(jobs: Jobs, random: Random): void {
   const run = pickRun(jobs, random)
@@ -91,7 +92,7 @@ function assertOrderly(played: Jobs, when: string): void {
   equal(openRuns, open.length, when)
   equal(specSize, sum([...jobs].map(([, { spec }]) => JSON.stringify(spec).length)), when)
   const attempted = open.filter(({ attempt, nextAttemptMs }) => attempt > 0 && nextAttemptMs === null)
-  equal(new Set(stage.effects), new Set(attempted.map(({ id }) => `${id}`)), when)
+  equal(new Set(stage.effects), new Set(attempted.map(effectOf)), when)
   for (const [name, job] of jobs) {
     const own = open.filter((run) => run.job === name)
     const begun = own.filter((run) => !isQueued(run))

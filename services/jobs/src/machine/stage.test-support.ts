@@ -2,6 +2,7 @@
 
 import { Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
+import { effectOf } from './attempts.ts'
 import { type JobSpec, msOf } from './job-spec.ts'
 import { jobs } from './machine.ts'
 import { label } from './nodes.ts'
@@ -52,13 +53,13 @@ export class Jobs {
 
   /** Lets a node begin the present attempt of a run. Returns false if the group refuses this. */
   begin(run: number, nodeid = 1): boolean {
-    const begun = [{ run, attempt: this.get(run).attempt, token: this.stage.beginEffect(`${run}`) }]
+    const begun = [{ run, attempt: this.get(run).attempt, token: this.stage.beginEffect(this.effect(run)) }]
     return this.stage.from(nodeid).report({ begun, output: [] }).begun.length === 1
   }
 
   /** Ends the present attempt of a run. Without a result, it has succeeded. */
   end(run: number, result: Partial<AttemptResult> = {}): void {
-    this.stage.endEffect(`${run}`, { status: 'done', result: { ...succeeded, ...result } })
+    this.stage.endEffect(this.effect(run), { status: 'done', result: { ...succeeded, ...result } })
     this.stage.advance(0)
   }
 
@@ -68,8 +69,16 @@ export class Jobs {
 
   /** Simulates the loss of the node that performs the present attempt. */
   lose(run: number): void {
-    this.stage.endEffect(`${run}`, { status: 'lost' })
+    this.stage.endEffect(this.effect(run), { status: 'lost' })
     this.stage.advance(0)
+  }
+
+  /** Returns the key of a run's effect. */
+  effect = (run: number): string => effectOf(this.get(run))
+
+  /** Ids of the runs that have an effect, as strings. */
+  get attempted(): string[] {
+    return this.stage.effects.map((key) => `${key.split(' ')[1]}`)
   }
 
   get(run: number): Run {
