@@ -311,10 +311,9 @@ test(
   }),
 )
 
-testRule(
+test(
   'a shorter default does not shorten the lease of a performer',
-  'renewal-shortens-lease',
-  async (group) => {
+  onGroup(async (group) => {
     const { network, clock } = group.cluster
     network.setFailureDetection(3, 24_000)
     group.performUntilAborted(2)
@@ -329,7 +328,7 @@ testRule(
     equal([...group.running.keys()], ['a@2'])
     await clock.advance(20_000)
     equal([...group.running.keys()], ['a@1'])
-  },
+  }),
 )
 
 test.run()

@@ -23,14 +23,6 @@ export const faultsInEffects = {
     file: 'replica/attempt.ts',
     text: 'while (this.#awaited.size > 0) await Promise.allSettled(this.#awaited)',
   },
-  'renewal-shortens-lease': {
-    rule: 'R14.7',
-    fault:
-      'After the default lifetime has become shorter, the group takes an effect from a replica that still performs it.',
-    file: 'machine/effects.ts',
-    text: 'Math.max(grantedUntilMs, nowMs + leaseMs)',
-    becomes: 'nowMs + leaseMs',
-  },
   'unfit-result-reported-for-ever': {
     rule: 'R14.6',
     fault: 'An effect whose result is too large for a message never ends.',

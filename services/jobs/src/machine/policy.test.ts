@@ -103,7 +103,7 @@ test('overlap `skip`: no run begins while another one has not ended', () => {
 })
 
 test('overlap `allow`: runs begin in time, even if others have not ended', () => {
-  equal(busy({ overlap: 'allow' }).stage.effects, ['1', '2', '3'])
+  equal(busy({ overlap: 'allow' }).attempted, ['1', '2', '3'])
 })
 
 test('overlap `allow`: runs beyond the limit wait, and none is skipped', () => {

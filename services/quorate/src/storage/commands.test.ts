@@ -44,7 +44,7 @@ test('inspect prints the owner, the promises and the contents of a storage', asy
     /^promised +\d+\.1$/m,
     /^epoch +\d+\.1, of 1:\d+, 2:\d+, 3:\d+$/m,
     /^blank +no$/m,
-    /^snapshot +after entry \d+, \d+ bytes$/m,
+    /^snapshot +after entry \d+, [\d,]+ bytes$/m,
     /^log +\d+ to \d+: \d entr/m,
     /^on disk +[\d,]+ bytes$/m,
   ])
