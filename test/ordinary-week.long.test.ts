@@ -226,11 +226,10 @@ test('a node stops at the end of its drain time, or at a second signal', async (
   await until('the run has begun', () => began('long').length === 1)
   const stopped = stop(1)
   await untilStatus(2, 'node 1 drains', ({ nodes }) => nodes[0]?.drain?.until === 'restart')
-  const repeat = setInterval(() => services.get(1)?.child.kill('SIGTERM'), 200)
-  match(
-    await stopped.finally(() => clearInterval(repeat)),
-    /a second signal has arrived\. It aborts: .* of long/,
-  )
+  // An earlier signal would count as a copy of the first.
+  await sleep(600)
+  services.get(1)?.child.kill('SIGTERM')
+  match(await stopped, /a second signal has arrived\. It aborts: .* of long/)
   start(1, '--drain-timeout', '1')
   await until('the run has begun again', () => began('long').length === 2)
   match(await stop(1), /--drain-timeout is 1 s\. It aborts: .* of long/)
