@@ -141,10 +141,15 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     await until(`${lock} and ${job} have begun`, () => began('work-').length === 2 * (place + 1))
   }
 
-  const sessions = async () => (await get<{ sessions: SessionInfo[] }>(2, '/sessions')).sessions
+  const sessions = async () =>
+    (await get<{ sessions: SessionInfo[] }>(2, '/sessions')).sessions.filter(({ requests }) => requests > 0)
   const loseHost = async (): Promise<void> => {
     await cluster.partition([[2, 3]])
+    // A command that begins now, as from cron, waits for the group.
+    const late = cluster.node(3).exec(process.execPath, [...quorate, 'lock', 'run', 'late', '--', 'true'])
     await cluster.waitForRing([2, 3])
+    const { code, stderr } = await late
+    equal([code, stderr], [0, ''])
     const { clusterTimeMs } = await get<Status>(2, '/status')
     await until('each session was renewed, or has ended', async () =>
       (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),

@@ -164,7 +164,7 @@ export class JobClient implements AsyncDisposable {
 
   /**
    * Yields the output so far, then each new part, and finally the end of the run. If the node fails, the client
-   * continues on another one.
+   * continues on another one, or waits until a node answers again.
    *
    * @throws {ServiceError} `not-found`
    * @throws the signal's reason, when the signal fires

@@ -1,20 +1,27 @@
 // Shows who holds locks and who waits for them, now and after each change.
 
-import { follow, type Nodes, readAhead, resultOf, type ServiceEvent } from '@quorate/server/client'
+import {
+  follow,
+  type Nodes,
+  type Patience,
+  readAhead,
+  resultOf,
+  type ServiceEvent,
+} from '@quorate/server/client'
 import type { LockInfo } from '../server/schemas.ts'
 import { holdMs } from './commands.ts'
 
 /** Returns the state of a lock, even if nobody uses it. */
-export async function look(nodes: Nodes, lock: string): Promise<LockInfo> {
-  return resultOf(await nodes.ask(() => ({ method: 'GET', path: pathOf(lock) })))
+export async function look(nodes: Nodes, lock: string, patience?: Patience): Promise<LockInfo> {
+  return resultOf(await nodes.ask(() => ({ method: 'GET', path: pathOf(lock) }), patience))
 }
 
 /** Lists the locks in use whose names begin with `prefix`, sorted by name. */
-export async function* list(nodes: Nodes, prefix: string): AsyncGenerator<LockInfo> {
+export async function* list(nodes: Nodes, prefix: string, patience?: Patience): AsyncGenerator<LockInfo> {
   for (let after: string | null = ''; after !== null; ) {
     const query: Record<string, string> = { prefix, ...(after !== '' && { after }) }
     const path = `/locks?${new URLSearchParams(query)}`
-    const answer = await nodes.ask(() => ({ method: 'GET', path }))
+    const answer = await nodes.ask(() => ({ method: 'GET', path }), patience)
     const page: { locks: LockInfo[]; after: string | null } = resultOf(answer)
     yield* page.locks
     after = page.after
@@ -39,15 +46,17 @@ export async function* changes(nodes: Nodes, lock: string, signal?: AbortSignal)
 export async function* watch(nodes: Nodes, prefix: string, signal: AbortSignal): AsyncGenerator<LockInfo> {
   const path = `/events?lock=${encodeURIComponent(prefix)}`
   const seen = new Set<string>()
+  // A watch that has begun outlasts a dead host.
+  const patience = { signal, untilMs: Number.POSITIVE_INFINITY }
   const lockOf = ({ event, data }: ServiceEvent): string | null =>
     event === 'changed' ? `${data['lock']}` : null
   for await (const event of readAhead((end) => follow(nodes, path, end), lockOf, signal)) {
     const changed = lockOf(event)
-    if (changed === null) for await (const { lock } of list(nodes, prefix)) seen.add(lock)
+    if (changed === null) for await (const { lock } of list(nodes, prefix, patience)) seen.add(lock)
     else seen.add(changed)
     // If events were missed, also yield the locks that were in use before: they may be free now.
     for (const lock of changed === null ? [...seen] : [changed]) {
-      const view = await look(nodes, lock)
+      const view = await look(nodes, lock, patience)
       if (isUnused(view)) seen.delete(lock)
       yield view
     }

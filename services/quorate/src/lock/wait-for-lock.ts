@@ -17,6 +17,8 @@ export interface AcquireOptions {
   /** `undefined` stands for the default, as in `graceMs`. */
   readonly ttlMs: number | undefined
   readonly graceMs?: number | undefined
+  /** Returns for how much longer to try if no node can open the first session. Default: not at all. */
+  readonly patienceMs?: () => Promise<number>
 }
 
 /**
@@ -27,12 +29,16 @@ export interface AcquireOptions {
  */
 export async function waitForLock(
   client: LockClient,
-  { name, value, want, ttlMs, graceMs, waitMs = Number.POSITIVE_INFINITY }: AcquireOptions,
+  { name, value, want, ttlMs, graceMs, patienceMs, waitMs = Number.POSITIVE_INFINITY }: AcquireOptions,
   io: Io,
 ): Promise<{ readonly lock: Lock; readonly session: Session }> {
   const { signal, problem } = io
   const open = (): Promise<Session> => client.openSession({ ttlMs, graceMs, signal })
-  let session = await open()
+  let session = await open().catch(async (error) => {
+    const moreMs = error instanceof ServiceError && error.code === 'unavailable' ? await patienceMs?.() : 0
+    if (!moreMs) throw error
+    return outlast(open, performance.now() + moreMs, io)
+  })
   const endMs = performance.now() + waitMs
   const acquire = (): Promise<Lock> => {
     const leftMs = Math.max(0, Math.ceil(endMs - performance.now()))

@@ -37,6 +37,23 @@ test("if the signal fires after the stream has ended, the client throws the sign
   server.close()
 })
 
+test('a client that has had a stream waits for its node, however long it is away', async () => {
+  let requests = 0
+  const server = createServer((_, response) => {
+    requests += 1
+    if (requests === 2 || requests === 3) response.destroy()
+    else response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText(`${requests}`, {}))
+  })
+  const nodes = new Nodes([`http://127.0.0.1:${await listen(server, 0)}`], {
+    answerMs: 60_000,
+    deadlineMs: 1,
+  })
+  const events = follow(nodes, '/', new AbortController().signal)
+  equal([(await events.next()).value?.event, (await events.next()).value?.event], ['1', '4'])
+  nodes.close()
+  server.close()
+})
+
 test('a refused stream is opened on another node, but other requests stay with the first node', async () => {
   const refusal = { error: { code: 'too-many-streams', message: '' } }
   const full = createServer((_, response) => void response.writeHead(429).end(JSON.stringify(refusal)))

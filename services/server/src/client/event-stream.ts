@@ -24,8 +24,9 @@ const retryMs = 200
  * Yields events until the signal fires.
  *
  * @param path path of the stream. If it is a function, it is called for each new stream
- * @param patience when to give up if no node answers. Default: after `nodes.deadlineMs`, counted anew for each stream
- * @throws {ServiceError} the service refuses the stream, no node answers in time, or the client was closed
+ * @param patience when to give up if no node answers at the start. Default: after `nodes.deadlineMs`. Once there was a
+ *   stream, there is no limit: a caller must not fail because a node restarts, or because a host has died
+ * @throws {ServiceError} the service refuses the stream, no node answers at the start, or the client was closed
  * @throws the signal's reason
  */
 export async function* follow(
@@ -36,7 +37,8 @@ export async function* follow(
 ): AsyncGenerator<ServiceEvent> {
   for (let last: Node | undefined; ; ) {
     const streamPath = typeof path === 'string' ? path : path()
-    const answer = await nodes.openStream(streamPath, { signal, ...patience }, last)
+    const limit = last === undefined ? patience : { untilMs: Number.POSITIVE_INFINITY }
+    const answer = await nodes.openStream(streamPath, { signal, ...limit }, last)
     const { node } = answer
     last = node
     let [isSilent, isFirst] = [true, true]
