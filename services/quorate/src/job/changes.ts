@@ -2,11 +2,11 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { ProgramError } from '@quorate/command-line'
-import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quorate/jobs'
+import { type JobClient, type JobInfo, type JobSpec, previewTimes, ServiceError } from '@quorate/jobs'
 import { structuredPatch } from 'diff'
 import type { Io } from '../io.ts'
 import { plain } from '../text.ts'
-import { nextTimesLines } from './output.ts'
+import { nextTimesText } from './output.ts'
 import { type Jobs, yamlOf } from './yaml.ts'
 
 export interface Change {
@@ -54,7 +54,8 @@ export function differenceOf({ job, before, spec }: Change): string {
   const { hunks } = structuredPatch('', '', old ?? '', now ?? '', '', '', {
     context: Number.POSITIVE_INFINITY,
   })
-  const comments = spec === undefined ? [] : nextTimesLines(spec, before).map((line) => `   # ${line}`)
+  const times = spec && previewTimes(spec, { max: 3, before })
+  const comments = times ? [`   # ${nextTimesText(times)}`] : []
   return [...hunks.flatMap(({ lines }) => lines.map(plain)), ...comments].join('\n')
 }
 

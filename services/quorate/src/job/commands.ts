@@ -14,7 +14,7 @@ import type { Io } from '../io.ts'
 import { plain } from '../text.ts'
 import { exportAndApply, importCommand } from './files.ts'
 import { follow } from './follow.ts'
-import { detailsText, jobsText, nextTimesLines, runsText, warnAbout } from './output.ts'
+import { detailsText, jobsText, nextTimesText, runsText, warnAbout } from './output.ts'
 import { quote } from './shell-words.ts'
 import { problemsOf } from './yaml.ts'
 
@@ -97,7 +97,8 @@ export function jobCommands(program: Command, io: Io): void {
           throw new ProgramError(4, `The job '${name}' exists. To replace it, add --replace`)
         await client.put(name, spec, { condition: replace ? 'any' : 'absent' })
         const job = (await client.get(name)) ?? missing(name)
-        await io.out(json ? JSON.stringify(job) : [jobsText([job]), ...nextTimesLines(spec, job)].join('\n'))
+        await io.out(json ? JSON.stringify(job) : jobsText([job]))
+        if (!json && job.next.length > 0) await io.out(nextTimesText(job.next))
         await warnAbout([job], client, io)
       })
     })

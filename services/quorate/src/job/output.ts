@@ -1,13 +1,6 @@
 // Jobs and their runs as text.
 
-import {
-  type JobClient,
-  type JobDetails,
-  type JobInfo,
-  type JobSpec,
-  previewTimes,
-  type RunInfo,
-} from '@quorate/jobs'
+import type { JobClient, JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/jobs'
 import type { Io } from '../io.ts'
 import { brief, plain, table } from '../text.ts'
 import { yamlOf } from './yaml.ts'
@@ -24,11 +17,9 @@ export function jobsText(jobs: readonly JobInfo[]): string {
   return table([head, ...rows])
 }
 
-/** Returns a line with the next three times of a job, which show a misread schedule. No line if it has no schedule. */
-export function nextTimesLines(spec: JobSpec, before: JobInfo | undefined): string[] {
-  const times = previewTimes(spec, { max: 3, before })
-  return times === null ? [] : [`Next times: ${times.map(timeText).join(', ') || 'none'}`]
-}
+/** Names the next three times of a job, so that its author notices a schedule that was misread. */
+export const nextTimesText = (times: readonly number[]): string =>
+  `Next times: ${times.slice(0, 3).map(timeText).join(', ') || 'none'}`
 
 /** Warns about each job that will not run as its author may expect. */
 export async function warnAbout(jobs: readonly JobInfo[], client: JobClient, io: Io): Promise<void> {
