@@ -2,8 +2,9 @@ import { inspect } from 'node:util'
 import type { Draft, Immutable } from 'immer'
 import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
-import { ApplicationState, type MachineFunctions } from './application-state.ts'
+import { ApplicationState, type MachineFunctions, type ReducerFunction } from './application-state.ts'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './context.ts'
+import { refuseReturnedState } from './determinism/returned-state.ts'
 import {
   type EffectDefinition,
   type EffectRules,
@@ -350,14 +351,17 @@ function checkFunctions(definition: { readonly [Option in keyof AnyDefinition]: 
   return {
     machine: name,
     hasParts: false,
-    reducers: new Map(Object.entries(reducers)),
-    timers: new Map(Object.entries(timers)),
+    reducers: reducerMap(reducers),
+    timers: reducerMap(timers),
     ...effectFunctions(effects),
     initial,
     onMembership: () => (onMembership === undefined ? [] : [onMembership]),
     migrate,
   } as unknown as MachineFunctions
 }
+
+const reducerMap = (reducers: object): ReadonlyMap<string, ReducerFunction> =>
+  new Map(Object.entries(reducers).map(([name, reducer]) => [name, refuseReturnedState(name, reducer)]))
 
 function checkReducer(what: string, reducer: unknown): void {
   if (typeof reducer !== 'function') badOption(`the ${what} must be a function (got ${inspect(reducer)})`)
