@@ -42,6 +42,7 @@ export type { ControlledProcess } from './nemesis/steered.ts'
 export type {
   ClientOptions,
   Rejected,
+  SimulatedAnswer,
   SimulatedClient,
   SimulatedEvent,
   SimulatedInput,

@@ -1,6 +1,7 @@
 // The clients of a user's machine. The user's function `client` decides what they submit and read. Their requests and
 // answers are recorded and checked.
 
+import type { Rejection } from '@quorate/core'
 import {
   type EntryBody,
   type Incarnation,
@@ -32,6 +33,23 @@ export type SimulatedModel = Model<any, SimulatedInput, unknown>
 
 type Input<Command> = Command extends (...input: infer Inputs) => unknown ? Inputs : never
 
+type Result<Command> = Command extends (...input: never) => infer Returned ? Returned : never
+
+/** The answer to a command or read. It never arrives if the replica crashes first, or loses its session. */
+export interface SimulatedAnswer<Value, State, Commands> {
+  /**
+   * Continues with the result, when the clients of the same node act next. Use the `client` that the functions receive.
+   *
+   * ```ts
+   * submit('allocate', 'ann').andThen((lease, { submit }) => submit('renew', lease.token))
+   * ```
+   */
+  andThen(
+    onResult: (result: Value, client: SimulatedClient<State, Commands>) => void,
+    onRejection?: (rejection: Rejection, client: SimulatedClient<State, Commands>) => void,
+  ): void
+}
+
 /** Submits and reads at one replica. Valid during one call of `client`. */
 export interface SimulatedClient<State, Commands> {
   readonly nodeid: number
@@ -40,9 +58,12 @@ export interface SimulatedClient<State, Commands> {
   /** Number of commands and reads at this replica that have no answer yet. */
   readonly waiting: number
   /** Submits a command, as `replica.submit` does. Its answer becomes part of the history. */
-  submit<Name extends keyof Commands & string>(name: Name, ...input: Input<Commands[Name]>): void
+  submit<Name extends keyof Commands & string>(
+    name: Name,
+    ...input: Input<Commands[Name]>
+  ): SimulatedAnswer<Result<Commands[Name]>, State, Commands>
   /** Reads linearizably. `name` tells the model what was read. */
-  read(name: string, select: (state: State) => unknown): void
+  read<Value>(name: string, select: (state: State) => Value): SimulatedAnswer<Value, State, Commands>
 }
 
 export interface SimulatedReplica<State> {
@@ -75,6 +96,8 @@ export interface ClientOptions<State, Commands> {
 
 type Invoked = Pick<Operation<SimulatedInput, unknown>, 'client' | 'input' | 'invokedAt'>
 
+type Answered = (answer: { readonly result: unknown } | { readonly rejection: Rejection }) => void
+
 interface Command {
   readonly origin: Incarnation
   readonly submitted: Submitted
@@ -104,6 +127,8 @@ export class ClientsWorkload<State, Commands> implements Workload {
   /** Answered reads, in the order of their answers. */
   readonly #reads: Placed[] = []
   #events = new Map<number, SimulatedEvent[]>()
+  /** For each node, the functions given to `andThen` whose answers have arrived. */
+  readonly #continuations = new Map<number, ((client: SimulatedClient<State, Commands>) => void)[]>()
   /** Sum of the replicas' indexes when the invariant was called last. */
   #applied = 0
   /** The highest index that any replica has applied. */
@@ -124,7 +149,7 @@ export class ClientsWorkload<State, Commands> implements Workload {
   act(replica: Replica, random: Random): void {
     if (!replica.isStarted) return
     const { nodeid, waiting, loop } = replica
-    this.#options.client({
+    const client: SimulatedClient<State, Commands> = {
       nodeid,
       random,
       waiting,
@@ -133,10 +158,32 @@ export class ClientsWorkload<State, Commands> implements Workload {
           bad(
             `the machine has no command '${name}': define a reducer of that name, or let the client submit another`,
           )
-        this.#submit(replica, name, input)
+        return this.#await(nodeid, (answered) => this.#submit(replica, name, input, answered))
       },
-      read: (name, select) => this.#read(replica, name, select as (state: unknown) => unknown),
+      read: (name, select) =>
+        this.#await(nodeid, (answered) =>
+          this.#read(replica, name, select as (state: unknown) => unknown, answered),
+        ),
+    }
+    const continuations = this.#continuations.get(nodeid) ?? []
+    this.#continuations.delete(nodeid)
+    for (const goOn of continuations) goOn(client)
+    this.#options.client(client)
+  }
+
+  /** An answer arrives while a replica is in the middle of a step. So the client continues at its next turn. */
+  #await<Value>(nodeid: number, ask: (answered: Answered) => void): SimulatedAnswer<Value, State, Commands> {
+    const listeners: Parameters<SimulatedAnswer<Value, State, Commands>['andThen']>[] = []
+    ask((answer) => {
+      const continuations = this.#continuations.get(nodeid) ?? []
+      this.#continuations.set(nodeid, continuations)
+      continuations.push((client) => {
+        for (const [onResult, onRejection] of listeners)
+          if ('result' in answer) onResult(answer.result as Value, client)
+          else onRejection?.(answer.rejection, client)
+      })
     })
+    return { andThen: (...functions) => void listeners.push(functions) }
   }
 
   ask(replica: Replica): void {
@@ -198,21 +245,25 @@ export class ClientsWorkload<State, Commands> implements Workload {
     this.#lastCommands.splice(0, this.#lastCommands.length - lastCommandsMax)
   }
 
-  #submit(replica: Replica, name: string, input: unknown): void {
+  #submit(replica: Replica, name: string, input: unknown, answered: Answered): void {
     const invoked = this.#invoke(replica, { command: name, input })
     const { incarnation: origin } = replica.state.self
-    const submitted = replica.submit(name, input, (outcome) => this.#answer(replica, command, outcome))
+    const submitted = replica.submit(name, input, (outcome) => {
+      this.#answer(replica, command, outcome)
+      if (isAnswer(outcome)) answered(outcome)
+    })
     const command: Command = { origin, submitted, operation: { ...invoked, output: unknownOutput } }
     this.#commands.push(command)
   }
 
-  #read(replica: Replica, name: string, select: (state: unknown) => unknown): void {
+  #read(replica: Replica, name: string, select: (state: unknown) => unknown, answered: Answered): void {
     const invoked = this.#invoke(replica, { read: name })
     replica.read(() => {
       const { index, state } = replica.loop.replicated
       const returnedAt = this.#group.confirm(replica, 'read', index, invoked.invokedAt)
       const operation = { ...invoked, output: select(state), returnedAt }
       this.#reads.push({ index, number: afterCommands, operation })
+      answered({ result: operation.output })
     })
   }
 

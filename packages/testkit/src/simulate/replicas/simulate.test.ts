@@ -1,7 +1,7 @@
 // Tests `simulate` with machines as users write them. Correct machines must pass. Failures of wrong machines must be
 // found and shrunk, and the shrunk plan must fail again.
 
-import { QuorateError } from '@quorate/core'
+import { QuorateError, Rejection } from '@quorate/core'
 import { defineMachine } from '@quorate/core/simulation'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -217,6 +217,42 @@ test('the seed decides what the caller leaves open', () => {
   const drawn = seeds.map((seed) => drawSetting(seed))
   assert.ok(drawn.some(({ disks }) => !disks))
   assert.ok(drawn.some(({ voters }) => voters.policy === 'votequorum'))
+})
+
+test('a client continues with the results of its commands and reads, and with rejections', () => {
+  const tickets = defineMachine({
+    name: 'tickets',
+    version: 1,
+    initial: () => ({ open: new Set<number>() }),
+    reducers: {
+      draw(state, _, { revision }) {
+        state.open.add(revision)
+        return { token: revision }
+      },
+      use(state, token: number) {
+        if (!state.open.delete(token)) throw new Rejection('used')
+      },
+    },
+  })
+  const seen = new Set<string>()
+  simulate(tickets, {
+    seeds: 2,
+    client({ submit, waiting }) {
+      if (waiting > 1) return
+      submit('draw').andThen(({ token }, { submit }) => {
+        submit('use', token).andThen(
+          (_, { read }) =>
+            read('open', ({ open }) => open.has(token)).andThen((has) => seen.add(`open: ${has}`)),
+          () => seen.add('the first use was rejected'),
+        )
+        submit('use', token).andThen(
+          () => seen.add('used twice'),
+          ({ code }) => seen.add(code),
+        )
+      })
+    },
+  })
+  assert.equal([...seen].sort(), ['open: false', 'used'])
 })
 
 test.run()
