@@ -110,18 +110,32 @@ export function givenUp(reason: GiveUpReason, cause: unknown, when: string, outc
   return new QuorateError(reason, `${why} ${when}`, { cause, outcome })
 }
 
+/** Returns the first line of a stack trace, or all lines of a message that has several. */
+const headOf = ({ stack = '' }: { readonly stack?: string }): string =>
+  stack.split('\n    at ', 1)[0] as string
+
 /**
- * Makes the stack trace of an error show the call that failed, not the event loop. This delays each answer a little, so
- * the caller's next command can miss a batch. Therefore it is used only with the option `guard`.
+ * Names the command in the stack trace of its rejection, instead of the event loop. If nobody awaits the command, Node.js
+ * ends the process, and prints only this trace.
  */
-export async function withCallerStack<T>(answer: Promise<T>): Promise<T> {
-  try {
-    return await answer
-  } catch (error) {
+export function withCommandName(rejection: Rejection, command: string): Rejection {
+  rejection.stack = `${rejection.name}: ${rejection.message}\n    (the reducer '${command}' rejected the command)`
+  return rejection
+}
+
+/**
+ * Makes the stack trace of an error show the call that failed, even if nobody awaits the answer. This takes time in each
+ * call, and delays each answer a little, so the caller's next command can miss a batch. Therefore it is used only with
+ * the option `guard`.
+ */
+export function withCallerStack<T>(answer: Promise<T>): Promise<T> {
+  const call: { stack?: string } = {}
+  Error.captureStackTrace(call, withCallerStack)
+  return answer.catch((error) => {
     if (error instanceof QuorateError || error instanceof Rejection)
-      Error.captureStackTrace(error, withCallerStack)
+      error.stack = `${headOf(error)}${call.stack?.slice(headOf(call).length)}`
     throw error
-  }
+  })
 }
 
 /** Copies an error, so that each call gets an error with its own stack trace. */

@@ -232,6 +232,11 @@ test(
     }
     const error = (await registerTwice().catch((thrown: unknown) => thrown)) as Rejection
     assert.match(error.stack ?? '', /^Rejection: a is taken\n(.|\n)*registerTwice/)
+    const forgetToAwait = () => replica.submit.register('a').catch(({ stack }: Error) => `${stack}`)
+    const stacks: Promise<unknown>[] = []
+    stacks.push(forgetToAwait())
+    await until(() => replica.status.pending.commands === 0, 'the answer')
+    assert.match(`${await stacks[0]}`, /the reducer 'register' rejected the command(.|\n)*forgetToAwait/)
     await replica.close()
     const closed = await replica.read(() => 1).catch((thrown: Error) => thrown.stack)
     assert.match(String(closed), /failures\.test/)

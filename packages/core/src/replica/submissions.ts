@@ -8,7 +8,14 @@ import { encodeCommand } from '../machine/commands.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Input } from '../protocol/input.ts'
-import { commandFailed, givenUp, lostByDivergence, overloaded, sessionExpired } from './call-errors.ts'
+import {
+  commandFailed,
+  givenUp,
+  lostByDivergence,
+  overloaded,
+  sessionExpired,
+  withCommandName,
+} from './call-errors.ts'
 import { type CallOptions, type GiveUpReason, onGiveUp, throwIfAborted } from './call-options.ts'
 
 /** Behaviour of `submit` when too many commands are open: wait until some are answered, or reject with `Overloaded`. */
@@ -24,6 +31,7 @@ interface SubmissionsOptions {
 }
 
 interface Submission {
+  readonly name: string
   readonly command: Uint8Array
   readonly resolve: (result: unknown) => void
   readonly reject: (error: Error) => void
@@ -39,10 +47,11 @@ const nothing = (): void => {}
 
 /** Makes a submission without object spread (`...`), which would cost 60 % more processor time per command. */
 const submissionOf = (
+  name: string,
   command: Uint8Array,
   resolve: Submission['resolve'],
   reject: Submission['reject'],
-): Submission => ({ command, resolve, reject, disarm: nothing, request: 0, number: 0 })
+): Submission => ({ name, command, resolve, reject, disarm: nothing, request: 0, number: 0 })
 
 export class Submissions {
   readonly #options: SubmissionsOptions
@@ -73,7 +82,7 @@ export class Submissions {
     return new Promise((resolve, reject) => {
       throwIfAborted(call)
       const { parseInput, overload, clock } = this.#options
-      const submission = submissionOf(this.#encode(name, parseInput(name, input)), resolve, reject)
+      const submission = submissionOf(name, this.#encode(name, parseInput(name, input)), resolve, reject)
       if (this.#queue.size === 0 && this.#fits(submission)) this.#start(submission)
       else if (overload === 'wait') this.#queue.add(submission)
       else throw overloaded(this.#admitted, this.#bytes)
@@ -84,7 +93,7 @@ export class Submissions {
   /** Submits a command of Quorate itself, for which the limits do not apply. */
   submitOwn(name: string, input: unknown, call: CallOptions = {}): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const submission = submissionOf(this.#encode(name, input), resolve, reject)
+      const submission = submissionOf(name, this.#encode(name, input), resolve, reject)
       this.#start(submission)
       const { clock } = this.#options
       submission.disarm = onGiveUp(clock, call, (reason, cause) => this.#giveUp(submission, reason, cause))
@@ -107,7 +116,8 @@ export class Submissions {
     for (const outcome of outcomes) {
       const submission = this.#take(outcome.number)
       if (outcome.type === 'result') submission?.resolve(outcome.result)
-      else if (outcome.type === 'rejected') submission?.reject(outcome.rejection)
+      else if (outcome.type === 'rejected')
+        submission?.reject(withCommandName(outcome.rejection, submission.name))
       else if (outcome.type === 'failed') submission?.reject(commandFailed(outcome.failure))
       else if (submission !== undefined)
         throw new Error(`The open command ${outcome.number} is ${outcome.type}`)
