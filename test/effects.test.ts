@@ -9,6 +9,7 @@ import {
   type EffectOutcome,
   type openReplica,
   QuorateError,
+  Rejection,
 } from '@quorate/core'
 import { spawnLeased } from '@quorate/leased-process'
 import { suite } from 'uvu'
@@ -127,6 +128,22 @@ test(
     equal([attempts, group.outcomes], [1, {}])
     await group.cluster.clock.advance(200)
     equal([attempts, group.outcomes], [2, { a: 'failed' }])
+  }),
+)
+
+test(
+  'an attempt that throws a Rejection is the last',
+  onGroup(async (group) => {
+    let attempts = 0
+    group.replica(2).perform({
+      run: () => {
+        attempts += 1
+        throw new Rejection('gone')
+      },
+    })
+    await group.submit('run', 'a')
+    await group.cluster.clock.advance(10_000)
+    equal([attempts, group.outcomes], [1, { a: 'failed' }])
   }),
 )
 

@@ -95,7 +95,7 @@ export class QuorateError extends Error {
 
 /**
  * A reducer throws this to reject a command. The command then changes nothing, and the caller of `submit` receives an
- * equal `Rejection`.
+ * equal `Rejection`. The handler of an effect throws it to fail for good, without further attempts.
  *
  * Applications choose the codes. Two are reserved: `ctx.schedule` throws `too-many-timers`, and `ctx.start` throws
  * `too-many-effects`.

@@ -20,7 +20,7 @@ export const concurrencyMax = 1000
 /** The outcome of an effect. `Result` is what its performer returned. */
 export type EffectOutcome<Result = unknown> =
   | { readonly status: 'done'; readonly result: Result }
-  /** The last attempt threw an error with this message. */
+  /** The last attempt threw an error with this message. An attempt that throws a `Rejection` is the last. */
   | { readonly status: 'failed'; readonly error: string }
   /** The last attempt took longer than `timeoutMs`. */
   | { readonly status: 'timed-out' }

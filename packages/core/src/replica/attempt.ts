@@ -1,6 +1,6 @@
 // One attempt to perform an effect. It runs the handler and determines the outcome.
 
-import { messageOf, QuorateError } from '../errors.ts'
+import { messageOf, QuorateError, Rejection } from '../errors.ts'
 import { type HeldLease, Lease } from '../lease.ts'
 import { decode } from '../machine/data/decode.ts'
 import { frozenCopy } from '../machine/data/frozen-copy.ts'
@@ -61,6 +61,8 @@ export const endingMs = 2000
 
 export class Attempt {
   readonly outcome: Promise<EffectOutcome>
+  /** True if the handler has thrown a `Rejection`: another attempt would fail in the same way. */
+  isRejected = false
   readonly #options: AttemptOptions
   readonly #lease: Lease
   #end: (outcome: EffectOutcome) => void = () => {}
@@ -133,6 +135,7 @@ export class Attempt {
       const result = await handler(decode(effect.input), { signal, token, attempt, lease })
       return { status: 'done', result: frozenCopy(result, `The result of the effect '${name}'`) }
     } catch (error) {
+      this.isRejected = error instanceof Rejection && this.#abortedAs === null
       return { status: 'failed', error: messageOf(error) }
     }
   }

@@ -220,7 +220,11 @@ export class EffectPerformer {
             leaseLeftMs: () => (this.#isAssigned(effect) ? this.#leaseLeftMs() : 0),
           })
     const outcome = attempt?.outcome ?? Promise.resolve<EffectOutcome>({ status: 'lost' })
-    const over = outcome.then((outcome) => this.#report(effect, outcome, work?.rules))
+    const over = outcome.then((outcome) => {
+      // Leadership never ends, and needs its pause after every failure.
+      const isLast = attempt?.isRejected === true && !isReserved(effect.name)
+      return this.#report(effect, outcome, work && isLast ? { ...work.rules, attempts: 0 } : work?.rules)
+    })
     this.#assignments.set(effect.token, { effect, attempt, over })
   }
 

@@ -270,7 +270,8 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * ```
    *
    * The machine's function `done` receives the handler's result. If the handler throws, the effect's `retry` decides
-   * whether another attempt follows. When `signal` fires, end the work at once: another replica may soon begin it.
+   * whether another attempt follows. After a `Rejection`, none follows. When `signal` fires, end the work at once:
+   * another replica may soon begin it.
    */
   perform(handlers: EffectHandlers<M>, options: PerformOptions = {}): () => Promise<void> {
     this.#runtime.checkOpen()
