@@ -122,6 +122,7 @@ const innocent: readonly Probe[] = [
   ['packages/testkit/src/probe.test.ts', "import '@quorate/core'"],
   ['services/page/app/probe.ts', "import 'preact'"],
   ['services/page/app/probe.ts', "import '@quorate/core/cron'"],
+  ['services/page/app/probe.ts', "import '@quorate/server/names'"],
   ['services/page/app/probe.ts', "export type { LockInfo } from '@quorate/locks'"],
   ['services/server/src/probe.ts', "import '@quorate/cpg-transport'"],
   ['services/server/src/probe.ts', "import '@quorate/page'"],

@@ -1,6 +1,7 @@
 // Requests to the nodes. Any node can answer any request. If a node fails, requests and streams move to another.
 
 import { signal } from '@preact/signals'
+import { protectNames } from '@quorate/server/names'
 import { createParser } from 'eventsource-parser'
 
 export interface RequestOptions {
@@ -156,7 +157,7 @@ export class Nodes {
     wait()
     const signals = signal === undefined ? [late.signal] : [late.signal, signal]
     try {
-      const answer = await this.#options.fetch(new URL(path, url), {
+      const answer = await this.#options.fetch(new URL(protectNames(path), url), {
         ...options,
         ...(body !== undefined && { body: typeof body === 'string' ? body : JSON.stringify(body) }),
         headers,

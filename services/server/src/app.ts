@@ -17,12 +17,7 @@ import Fastify, {
   LogController,
   type RouteOptions,
 } from 'fastify'
-import {
-  jsonSchemaTransform,
-  serializerCompiler,
-  validatorCompiler,
-  type ZodTypeProvider,
-} from 'fastify-type-provider-zod'
+import { jsonSchemaTransform, serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
 import { allow, authenticate, noTokens, type TokenSource } from './access.ts'
 import { backupRoute } from './backup.ts'
 import { drainRoutes } from './drains.ts'
@@ -33,7 +28,8 @@ import { bodyBytesMax } from './limits.ts'
 import { logRoutes } from './log/routes.ts'
 import { forceRoute } from './operator-socket.ts'
 import { pageRoutes } from './page.ts'
-import { type Routes, strict } from './schemas.ts'
+import { namesParameter, readRequests } from './read-requests.ts'
+import type { Routes } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
 import type { GroupStatus } from './status/group-status.ts'
 import { statusRoutes } from './status/routes.ts'
@@ -83,7 +79,6 @@ export async function openApp<M extends Machine>(
   const app = serverOf(node.nodeid, tls, log).withTypeProvider<ZodTypeProvider>()
   app.server.maxConnections = connectionsMax()
   app.server.timeout = unreadMs
-  app.setValidatorCompiler(validatorCompiler)
   app.setSerializerCompiler(serializerCompiler)
   app.addHook('onRequest', async (_, reply) => {
     reply.header('quorate-node', node.nodeid)
@@ -95,10 +90,9 @@ export async function openApp<M extends Machine>(
   await allowOwnPages(app, names)
   authenticate(app, tokens, names)
   markStale(app)
-  acceptMissingBody(app)
+  readRequests(app)
   endLines(app)
   sendInParts(app)
-  refuseQueries(app)
   closeConnectionsAtEnd(app, node)
   measure(app, node)
   await describeRoutes(app, title)
@@ -224,21 +218,6 @@ function markStale(app: FastifyInstance): void {
   })
 }
 
-/** Accepts requests that announce JSON but have no body, as many clients send them. */
-function acceptMissingBody(app: FastifyInstance): void {
-  const parse = app.getDefaultJsonParser('error', 'error')
-  app.addContentTypeParser<string>('application/json', { parseAs: 'string' }, (request, body, done) =>
-    body === '' ? done(null) : parse(request, body, done),
-  )
-}
-
-/** Refuses query parameters on routes that declare none. Public routes accept them, because monitors may add some. */
-function refuseQueries(app: FastifyInstance): void {
-  app.addHook('onRoute', ({ schema, config }) => {
-    if (schema !== undefined && config?.role !== null) schema.querystring ??= strict({})
-  })
-}
-
 /**
  * Answers 405 if a path has no route for the method. Call this before adding the routes, and the returned function
  * after adding them.
@@ -323,7 +302,11 @@ async function describeRoutes(app: FastifyInstance, title: string): Promise<void
     },
     transform: (document) => {
       const { schema, url } = jsonSchemaTransform(document)
-      return { schema: isPublic(document.route) ? { ...schema, security: [] } : schema, url }
+      if (isPublic(document.route)) return { schema: { ...schema, security: [] }, url }
+      if (schema?.params === undefined) return { schema, url }
+      const { properties, ...query } = schema.querystring as { readonly properties?: object }
+      const querystring = { ...query, properties: { name: namesParameter, ...properties } }
+      return { schema: { ...schema, querystring }, url }
     },
   })
 }

@@ -21,8 +21,9 @@ export function conditionOf({
 
 function versionOf(tag: string): number {
   // A proxy that compresses answers, such as nginx, makes their tags weak. They still name the same version.
-  const version = /^(?:W\/)?"(\d{1,15})"$/.exec(tag)?.[1]
-  return Number(version ?? refuse(`If-Match must be * or one version in quotes, such as "7" (got ${tag})`))
+  const version = /^(?:W\/)?"(\d+)"$/.exec(tag)?.[1]
+  if (Number.isSafeInteger(Number(version))) return Number(version)
+  return refuse(`If-Match must be * or one version in quotes, such as "7" (got ${tag})`)
 }
 
 /** Returns the entity tag of a version. */

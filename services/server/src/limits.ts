@@ -13,7 +13,7 @@ const count = (value: number) => z.number().int().min(1).default(value)
 
 export const httpLimits = z.object({
   /** How long a command or read may take, in milliseconds. */
-  deadlineMs: z.number().int().min(50).default(2_000),
+  deadlineMs: z.number().int().min(50).max(86_400_000).default(2_000),
   /** Requests of one client that may wait for delayed answers (`holdMs`) at the same time. */
   pollsPerClientMax: count(10_000),
   /** Event streams that one client may read at the same time. A client of the lock service needs one per session. */

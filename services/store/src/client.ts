@@ -2,6 +2,9 @@
 
 import {
   type Condition,
+  checkText,
+  encodeName,
+  encodeQuery,
   follow,
   headersOf,
   Nodes,
@@ -69,7 +72,7 @@ export class StoreClient implements AsyncDisposable {
 
   /** Returns the keys that begin with `prefix`, sorted by name. */
   async list(prefix = ''): Promise<readonly KeyValue[]> {
-    const path = `/keys?${new URLSearchParams({ prefix })}`
+    const path = `/keys?${encodeQuery({ prefix })}`
     return resultOf<{ keys: KeyValue[] }>(await this.#nodes.ask(() => ({ method: 'GET', path }))).keys
   }
 
@@ -79,8 +82,8 @@ export class StoreClient implements AsyncDisposable {
    * @throws {ServiceError} `version-mismatch`: the condition does not hold. `full`: the store is full
    */
   async put(key: string, value: string, { condition, ttlMs }: PutOptions = {}): Promise<number> {
-    const path = `${pathOf(key)}${ttlMs === undefined ? '' : `?ttlMs=${ttlMs}`}`
-    return (await this.#change('PUT', path, condition, value)).version
+    const path = `${pathOf(key)}${ttlMs === undefined ? '' : `?${encodeQuery({ ttlMs })}`}`
+    return (await this.#change('PUT', path, condition, checkText('value', value))).version
   }
 
   /**
@@ -110,7 +113,7 @@ export class StoreClient implements AsyncDisposable {
     const known = new Set<string>()
     /** Known keys that the present stream has not reported yet. */
     let unseen = new Set<string>()
-    const path = `/watch?${new URLSearchParams({ prefix })}`
+    const path = `/watch?${encodeQuery({ prefix })}`
     // This request fails if no node answers. The watch itself would wait without a time limit.
     resultOf(await this.#nodes.ask(() => ({ method: 'GET', path: '/healthz' }), { signal }))
     const patience = { untilMs: Number.POSITIVE_INFINITY }
@@ -150,4 +153,4 @@ export class StoreClient implements AsyncDisposable {
   }
 }
 
-const pathOf = (key: string): string => `/keys/${encodeURIComponent(key)}`
+const pathOf = (key: string): string => `/keys/${encodeName('key', key)}`

@@ -2,6 +2,8 @@
 
 import {
   type Condition,
+  encodeName,
+  encodeQuery,
   follow,
   headersOf,
   Nodes,
@@ -226,8 +228,7 @@ export class JobClient implements AsyncDisposable {
   }
 
   async #get<T>(path: string, query: Readonly<Record<string, unknown>> = {}): Promise<T> {
-    const search = new URLSearchParams()
-    for (const [name, value] of Object.entries(query)) if (value !== undefined) search.set(name, `${value}`)
+    const search = encodeQuery(query)
     return resultOf(await this.#nodes.ask(() => ({ method: 'GET', path: `${path}?${search}` })))
   }
 
@@ -243,4 +244,4 @@ export class JobClient implements AsyncDisposable {
   }
 }
 
-const pathOf = (job: string): string => `/jobs/${encodeURIComponent(job)}`
+const pathOf = (job: string): string => `/jobs/${encodeName('job', job)}`

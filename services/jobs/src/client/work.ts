@@ -5,7 +5,15 @@
 // application or the node is cut off.
 
 import { Lease, RenewableLease } from '@quorate/core/lease'
-import { failureOf, follow, NoAnswer, type Node, type Nodes, pause } from '@quorate/server/client'
+import {
+  encodeQuery,
+  failureOf,
+  follow,
+  NoAnswer,
+  type Node,
+  type Nodes,
+  pause,
+} from '@quorate/server/client'
 import type { HandlerRun, RunLease } from '../runner/applications.ts'
 import { Output } from '../runner/output.ts'
 
@@ -47,9 +55,7 @@ export async function performWork(
   handlers: Readonly<Record<string, Handler>>,
   signal: AbortSignal,
 ): Promise<void> {
-  const query = Object.keys(handlers)
-    .map((name) => `handler=${encodeURIComponent(name)}`)
-    .join('&')
+  const query = encodeQuery({ handler: Object.keys(handlers) })
   const patience = { untilMs: Number.POSITIVE_INFINITY }
   const performers = new Set<Performer>()
   try {

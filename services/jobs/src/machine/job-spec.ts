@@ -20,6 +20,9 @@ export const msOf = (duration: string): number =>
 
 export const durationForm = /^\s*(\d+\s*(ms|s|m|h|d)\s*)+$/
 
+/** A hundred years. Times that are this far ahead are still exact numbers and valid dates. */
+const durationMsMax = 36_500 * 86_400_000
+
 const duration = z
   .string()
   .max(40)
@@ -27,6 +30,9 @@ const duration = z
     error: ({ input }) => `must be a duration such as 90s, 10m, 1h 30m or 7d (got '${input}')`,
     abort: true,
   })
+  .refine((given) => msOf(given) <= durationMsMax, { error: 'must be at most 36500d', abort: true })
+
+const aboveZero = duration.refine((given) => msOf(given) > 0, 'must be longer than 0s')
 
 const atLeast = (ms: number, least: string) =>
   duration.refine((given) => msOf(given) >= ms, `must be at least ${least}`)
@@ -47,13 +53,17 @@ const instant = z.iso.datetime({
 /** Name of a job, tag, user or handler. */
 const word = z.string().regex(/^[\w.@/-]{1,100}$/, 'must have 1 to 100 letters, digits, or any of _ . @ / -')
 
-export const jobName = word.regex(
-  /^(?!\.{1,2}$)/,
-  "must not be '.' or '..', because browsers remove these from URLs",
-)
+export const jobName = word
+  .regex(/^(?!\.{1,2}$)/, "must not be '.' or '..', because browsers remove these from URLs")
+  .regex(/^(?!__proto__$)/, 'must not be __proto__, because many programs lose this key of a file')
 
-/** Text that a command receives. The operating system would end it at a NUL. */
-const commandText = z.string().refine((text) => !text.includes('\0'), 'must not contain a NUL character')
+/** Text that a command receives as UTF-8. The operating system would end it at a NUL. */
+const commandText = z
+  .string()
+  .refine(
+    (text) => !/[\0\p{Cs}]/u.test(text),
+    'must not contain a NUL character, or half of a surrogate pair',
+  )
 
 /**
  * Highest number of nested levels in a spec. Must be below 500, the limit of `@quorate/core`, because an attempt has
@@ -67,13 +77,23 @@ export const isDeeper = (value: unknown, levels: number): boolean =>
   value !== null &&
   (levels === 0 || Object.values(value).some((each) => isDeeper(each, levels - 1)))
 
+/** Returns whether a value has a number that was probably rounded when it was parsed, such as a 64-bit id. */
+const hasHugeNumber = (value: unknown): boolean =>
+  typeof value === 'number'
+    ? !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)
+    : typeof value === 'object' && value !== null && Object.values(value).some(hasHugeNumber)
+
 /**
  * A value that was received as JSON. `z.json()` would check this again, which takes about 50 ms for a large value. A list
  * of jobs would then block the replica for seconds.
  */
 const json = z
   .unknown()
-  .refine((value) => !isDeeper(value, levelsMax - 1), `must have at most ${levelsMax - 1} nested levels`)
+  .refine((value) => !isDeeper(value, levelsMax - 1), {
+    error: `must have at most ${levelsMax - 1} nested levels`,
+    abort: true,
+  })
+  .refine((value) => !hasHugeNumber(value), 'must have only numbers below 2^53: write larger ones as strings')
 
 /** An HTTP request. It succeeds with a status from 200 to 299. */
 const request = z.strictObject({
@@ -86,10 +106,14 @@ const request = z.strictObject({
 
 /** Limits of each process of a command. */
 const limits = z.strictObject({
-  /** Processor time. */
-  cpu: duration.optional(),
+  /** Processor time. The operating system counts whole seconds. */
+  cpu: aboveZero.refine((given) => msOf(given) % 1_000 === 0, 'must be whole seconds').optional(),
   /** Address space of each process, in MiB. */
-  memoryMb: z.int().min(1).optional(),
+  memoryMb: z
+    .int()
+    .min(1)
+    .max(2 ** 30)
+    .optional(),
   /** Niceness, from 0 to 19. */
   nice: z.int().min(0).max(19).optional(),
 })
@@ -121,13 +145,13 @@ export const jobFields = z.strictObject({
   /** Runs once, at this time. */
   at: instant.optional(),
   /** Runs after this other job, or after any other job (`*`). */
-  after: z.union([word, z.literal('*')]).optional(),
+  after: z.union([jobName, z.literal('*')]).optional(),
   /** Event of the job in `after` that starts this one. Default: success. */
   on: jobEvent.optional(),
 
   // The work.
   /** Command line for `sh -c`. */
-  command: commandText.min(1).max(30_000).optional(),
+  command: commandText.max(30_000).regex(/\S/, 'must not be empty').optional(),
   /** User who runs the command. Default: the node's first permitted user. */
   user: word.optional(),
   /** Working directory of the command. Default: the user's home. */
@@ -144,7 +168,7 @@ export const jobFields = z.strictObject({
   limits: limits.optional(),
   request: request.optional(),
   /** Name of a function in an application that is connected to the service. */
-  handler: word.optional(),
+  handler: jobName.optional(),
   /** Argument of the handler. */
   input: json.optional(),
 
@@ -175,7 +199,7 @@ export const jobFields = z.strictObject({
   /** Time before the first retry. It doubles with each further retry, up to an hour. Default: 10s. */
   retryAfter: duration.optional(),
   /** Longest time of an attempt. Default: 1d, or 5m for a request. */
-  timeout: duration.refine((given) => msOf(given) <= timeoutMsMax, 'must be at most 24d').optional(),
+  timeout: aboveZero.refine((given) => msOf(given) <= timeoutMsMax, 'must be at most 24d').optional(),
   /**
    * Rule for a run whose node dies. `retry`: the run begins again, on another node if possible.
    * `fail`: the run ends as lost. After five lost nodes, the run ends as lost even with `retry`. Default: retry.
@@ -192,7 +216,7 @@ export const jobFields = z.strictObject({
   /** Number of ended runs to keep, for each node if the job runs on every node. Default: 20. */
   keepRuns: z.int().min(1).max(1_000).optional(),
   /** How long to keep ended runs. Default: 30d. */
-  keepFor: duration.optional(),
+  keepFor: aboveZero.optional(),
 })
 
 export const jobSpec = jobFields.superRefine((spec, context) => {

@@ -179,7 +179,7 @@ export const workQuery = strict({
 })
 
 export const renewal = strict({
-  token: z.number().describe('Fencing token of the run'),
+  token: z.int().min(0).describe('Fencing token of the run'),
   output: z.string().default('').describe('Next part of the output'),
 })
 

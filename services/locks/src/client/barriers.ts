@@ -1,7 +1,7 @@
 // Barriers and countdowns: clients that wait for each other.
 
 import { randomUUID } from 'node:crypto'
-import { type Nodes, resultOf } from '@quorate/server/client'
+import { encodeName, type Nodes, resultOf } from '@quorate/server/client'
 import { type Commands, Either, holdMs } from './commands.ts'
 
 export interface ArriveOptions {
@@ -17,7 +17,7 @@ export async function arrive(
   { signal }: ArriveOptions,
 ): Promise<void> {
   const { session } = commands
-  const path = `/barriers/${encodeURIComponent(barrier)}/arrivals`
+  const path = `/barriers/${encodeName('barrier', barrier)}/arrivals`
   using either = signal && new Either(commands.lease.signal, signal)
   const patience = commands.patience(either?.signal)
   try {
@@ -57,7 +57,7 @@ export class Countdown {
 
   constructor(nodes: Nodes, name: string) {
     this.#nodes = nodes
-    this.#path = `/countdowns/${encodeURIComponent(name)}`
+    this.#path = `/countdowns/${encodeName('countdown', name)}`
   }
 
   /**

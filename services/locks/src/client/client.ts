@@ -1,6 +1,6 @@
 // The client of the lock service. It opens sessions, and has the functions that need no session.
 
-import { Nodes, type NodesOptions, resultOf } from '@quorate/server/client'
+import { encodeName, encodeQuery, Nodes, type NodesOptions, resultOf } from '@quorate/server/client'
 import type { LockInfo, RequestInfo } from '../server/schemas.ts'
 import { Countdown } from './barriers.ts'
 import { changes, list, look, watch } from './lock-info.ts'
@@ -81,7 +81,7 @@ export class LockClient implements AsyncDisposable {
    * instead.
    */
   async validate(lock: string, token: number): Promise<boolean> {
-    const path = `/locks/${encodeURIComponent(lock)}/validate?token=${token}`
+    const path = `/locks/${encodeName('lock', lock)}/validate?${encodeQuery({ token })}`
     return resultOf<{ valid: boolean }>(await this.#nodes.ask(() => ({ method: 'GET', path }))).valid
   }
 

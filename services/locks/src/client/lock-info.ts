@@ -1,6 +1,8 @@
 // Shows who holds locks and who waits for them, now and after each change.
 
 import {
+  encodeName,
+  encodeQuery,
   follow,
   type Nodes,
   type Patience,
@@ -20,7 +22,7 @@ export async function look(nodes: Nodes, lock: string, patience?: Patience): Pro
 export async function* list(nodes: Nodes, prefix: string, patience?: Patience): AsyncGenerator<LockInfo> {
   for (let after: string | null = ''; after !== null; ) {
     const query: Record<string, string> = { prefix, ...(after !== '' && { after }) }
-    const path = `/locks?${new URLSearchParams(query)}`
+    const path = `/locks?${encodeQuery(query)}`
     const answer = await nodes.ask(() => ({ method: 'GET', path }), patience)
     const page: { locks: LockInfo[]; after: string | null } = resultOf(answer)
     yield* page.locks
@@ -44,7 +46,7 @@ export async function* changes(nodes: Nodes, lock: string, signal?: AbortSignal)
 
 /** Yields all locks whose names begin with `prefix`, and then each one again when it has changed. */
 export async function* watch(nodes: Nodes, prefix: string, signal: AbortSignal): AsyncGenerator<LockInfo> {
-  const path = `/events?lock=${encodeURIComponent(prefix)}`
+  const path = `/events?lock=${encodeName('prefix', prefix)}`
   const seen = new Set<string>()
   // A watch that has begun outlasts a dead host.
   const patience = { signal, untilMs: Number.POSITIVE_INFINITY }
@@ -67,4 +69,4 @@ export async function* watch(nodes: Nodes, prefix: string, signal: AbortSignal):
 const isUnused = ({ used, sharers, waiting, delayedUntilMs, values }: LockInfo): boolean =>
   used + sharers + waiting + delayedUntilMs + Object.keys(values).length === 0
 
-const pathOf = (lock: string): string => `/locks/${encodeURIComponent(lock)}`
+const pathOf = (lock: string): string => `/locks/${encodeName('lock', lock)}`

@@ -1,7 +1,7 @@
 // Requests for locks, and the lock that a session holds once its request is granted.
 
 import { type HeldLease, Lease } from '@quorate/core/lease'
-import { ServiceError } from '@quorate/server/client'
+import { checkDuration, encodeName, ServiceError } from '@quorate/server/client'
 import { type Commands, Either, holdMs } from './commands.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */
@@ -24,11 +24,11 @@ export const permits = (lock: string, count: number, of: number): Want => ({
 /** Turns plain names into requests for exclusive locks. */
 export function wantsOf(given: Want | readonly Want[]): Exclude<Want, string>[] {
   const wants = Array.isArray(given) ? given : [given as Want]
-  return wants.map((want) => (typeof want === 'string' ? { mode: 'exclusive', lock: want } : want))
+  return wants.map((want) => (typeof want === 'object' ? want : { mode: 'exclusive', lock: want }))
 }
 
 export interface AcquireOptions {
-  /** How long to wait, in milliseconds. Default: without limit. */
+  /** How long to wait, in milliseconds, up to a year. Default: `Infinity`. */
   readonly waitMs?: number
   /** Ends the wait. The call then throws the signal's reason. */
   readonly signal?: AbortSignal
@@ -72,10 +72,12 @@ export async function acquire(
   wants: Want | readonly Want[],
   options: AcquireOptions,
 ): Promise<Grant | null> {
-  const { signal, waitMs, owner = id, ...rest } = options
+  const { signal, waitMs = Number.POSITIVE_INFINITY, owner = id, ...rest } = options
+  checkDuration('waitMs', waitMs)
+  const isEndless = waitMs === Number.POSITIVE_INFINITY
   const { generation } = commands
   signal?.throwIfAborted()
-  const endMs = performance.now() + (waitMs ?? 0)
+  const endMs = performance.now() + waitMs
   using either = signal && new Either(commands.lease.signal, signal)
   const patience = commands.patience(either?.signal, waitMs)
   const hold = waitMs === 0 ? {} : { holdMs }
@@ -83,7 +85,7 @@ export async function acquire(
   let answer: Status
   try {
     answer = await commands.send<Status>(() => {
-      const leftMs = waitMs === undefined ? null : Math.max(0, Math.round(endMs - performance.now()))
+      const leftMs = isEndless ? null : Math.max(0, Math.round(endMs - performance.now()))
       const body = { id, owner, waitMs: leftMs, wants: wantsOf(wants), ...rest }
       return { method: 'POST', path: `${commands.path}/requests`, body, ...hold }
     }, patience)
@@ -102,7 +104,7 @@ export async function acquire(
   }
   // If this process was paused before it could read the answer, others may have got the locks since.
   commands.lease.signal.throwIfAborted()
-  if (answer.status === 'none' && waitMs === undefined)
+  if (answer.status === 'none' && isEndless)
     throw new ServiceError('released-by-operator', 'An operator took the lock away as soon as it was granted')
   return answer.tokens ? { id, tokens: answer.tokens } : null
 }
@@ -179,7 +181,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * @throws {ServiceError} `not-holder`, `session-ended`, `too-many-values`
    */
   async setValue(name: string, value: string | null, lock: string = this.#first): Promise<void> {
-    const path = `/locks/${encodeURIComponent(lock)}/values/${encodeURIComponent(name)}`
+    const path = `/locks/${encodeName('lock', lock)}/values/${encodeName('name', name)}`
     const body = { session: this.#commands.session, id: this.#id, value }
     await this.#commands.send(() => ({ method: 'PUT', path, body }))
   }

@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { RenewableLease } from '@quorate/core/lease'
-import { type Nodes, resultOf, ServiceError } from '@quorate/server/client'
+import { checkDuration, type Nodes, resultOf, ServiceError } from '@quorate/server/client'
 import { defaultGraceMs, type Outage, shortSessionWarning } from '../lifetimes.ts'
 import { type ArriveOptions, arrive } from './barriers.ts'
 import { Commands } from './commands.ts'
@@ -38,8 +38,7 @@ const pausedHint =
 /**
  * Returns how long the attempts to open a session use the same id, in milliseconds. Attempts with the same id open only
  * one session. With a new id each time, every unanswered attempt could leave a session behind. But an old id could
- * return a session that is about to expire, so the id is replaced in time. The service may reduce a long `ttlMs`, so
- * the same id is used for at most 10 s.
+ * return a session that is about to expire, so the id is replaced in time. The same id is used for at most 10 s.
  */
 const sameIdMs = ({ ttlMs = 15_000, graceMs = defaultGraceMs(ttlMs) }: SessionOptions): number =>
   Math.min((ttlMs - graceMs) / 3, 10_000)
@@ -68,6 +67,7 @@ export class Session implements AsyncDisposable {
     warn: (message: string) => void,
   ): Promise<Session> {
     const { graceMs: _, signal, ...body } = options
+    checkDuration('graceMs', options.graceMs ?? 0)
     let id = ''
     let openedAtMs = Number.NEGATIVE_INFINITY
     const answer = await nodes.ask(
@@ -103,7 +103,7 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * The `ttlMs` of the options, or the nearest value that the service permits. The default can change with each
+   * The `ttlMs` of the options, or its default. The default can change with each
    * renewal.
    */
   get ttlMs(): number {

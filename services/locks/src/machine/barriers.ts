@@ -88,7 +88,7 @@ export function beginCountdown(
 ): { readonly left: number } {
   checkName('countdown', countdown)
   checkName('client', client, idLengthMax)
-  checkParties(count, countMax)
+  checkParties('count', count, countMax)
   const before = state.countdowns.get(countdown)
   if (before === undefined) {
     if (state.countdowns.size >= state.config.locksMax)
@@ -171,10 +171,10 @@ function barrierFor({ barriers, config }: Draft, { barrier: name, parties }: Arr
 function checkArrival({ id, barrier, parties }: ArriveInput): void {
   checkName('id', id, idLengthMax)
   checkName('barrier', barrier)
-  checkParties(parties, partiesMax)
+  checkParties('parties', parties, partiesMax)
 }
 
-function checkParties(count: number, most: number): void {
+function checkParties(field: string, count: number, most: number): void {
   if (!(Number.isSafeInteger(count) && count >= 1 && count <= most))
-    reject('bad-request', `The number of parties must be a whole number from 1 to ${most} (got ${count})`)
+    reject('bad-request', `${field} must be a whole number from 1 to ${most} (got ${count})`)
 }

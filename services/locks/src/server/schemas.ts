@@ -55,7 +55,7 @@ export const changesQuery = hold.extend({
     .optional()
     .describe('The last tag of the lock that the client has seen. Default: waits for the next change'),
 })
-export const tokenQuery = strict({ token: z.coerce.number().int() })
+export const tokenQuery = strict({ token: z.coerce.number().int().min(0) })
 
 export const want = z.discriminatedUnion('mode', [
   strict({ mode: z.enum(['exclusive', 'shared']), lock: lockName }),
@@ -110,9 +110,12 @@ export const arrivalBody = strict({ session, id, parties: z.number().int().min(1
 export const countdownBody = strict({ count: z.number().int().min(1) })
 const whichCountdown =
   'Id of the countdown, as GET returns it. If this countdown has ended, `left` is 0 in the answer, even if there is a new countdown with the same name. Default: the present countdown'
-export const partyBody = strict({ party: id, id: z.number().int().optional().describe(whichCountdown) })
+export const partyBody = strict({
+  party: id,
+  id: z.number().int().min(0).optional().describe(whichCountdown),
+})
 export const countdownQuery = hold.extend({
-  id: z.coerce.number().int().optional().describe(whichCountdown),
+  id: z.coerce.number().int().min(0).optional().describe(whichCountdown),
 })
 export const forceReleaseBody = strict({ lock: lockName })
 export const pausedBody = strict({ paused: z.boolean() })

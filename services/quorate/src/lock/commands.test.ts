@@ -278,7 +278,7 @@ test('a name that begins with - can be given after --', async (context) => {
 test('run and release print one line that says why they failed', async () => {
   const long = await finish('lock', 'run', 'x', '--ttl', '1200', '--grace', '400', '--', 'true')
   equal([long.code, long.problems.length], [125, 1])
-  match(long.problems[0] ?? '', /lives? for 300000 ms.* grace of 400000 ms is too long/)
+  match(long.problems[0] ?? '', /ttlMs must be from 2000 to 300000 \(got 1200000\)/)
   equal(await finish('lock', 'release', 'nobody', '--force'), {
     code: 3,
     out: [],

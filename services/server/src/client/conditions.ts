@@ -1,5 +1,6 @@
 // Conditions for changes, which protect a client from overwriting another client's change.
 
+import { refuseField } from './encode.ts'
 import { ServiceError } from './errors.ts'
 
 /**
@@ -8,11 +9,17 @@ import { ServiceError } from './errors.ts'
  */
 export type Condition = 'any' | 'present' | 'absent' | number
 
-/** Returns the headers that send a condition (RFC 9110). The entity tag is the version. */
+/**
+ * Returns the headers that send a condition (RFC 9110). The entity tag is the version.
+ *
+ * @throws {ServiceError} `bad-request`
+ */
 export function headersOf(condition: Condition): Record<string, string> {
   if (condition === 'any') return {}
   if (condition === 'absent') return { 'if-none-match': '*' }
-  return { 'if-match': condition === 'present' ? '*' : `"${condition}"` }
+  if (condition === 'present') return { 'if-match': '*' }
+  if (Number.isSafeInteger(condition) && condition >= 0) return { 'if-match': `"${condition}"` }
+  return refuseField('condition', "be 'any', 'present', 'absent' or a version", condition)
 }
 
 /** Returns the result of `ask`, or `null` if it fails with `not-found`. */

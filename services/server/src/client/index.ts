@@ -7,6 +7,7 @@ export type { Change, ChangePage, LogPage, LogRecord, StatePart } from '../log/s
 export type { Drain, NodeReport, Sample, Standing, Status } from '../status/schemas.ts'
 export { downloadBackup } from './backup.ts'
 export { type Condition, headersOf, orNull } from './conditions.ts'
+export { checkDuration, checkText, encodeJson, encodeName, encodeQuery } from './encode.ts'
 export { errorOf, failureOf, reasonOf, resultOf, ServiceError } from './errors.ts'
 export { follow, type ServiceEvent } from './event-stream.ts'
 export { type Answer, NoAnswer, Node } from './node.ts'

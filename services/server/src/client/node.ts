@@ -4,8 +4,10 @@ import { setMaxListeners } from 'node:events'
 import { Agent, type ClientRequest, type RequestOptions, request } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
 import { urlToHttpOptions } from 'node:url'
+import { checkDuration, encodeJson } from './encode.ts'
 import { reasonOf } from './errors.ts'
 import { parseJson } from './json.ts'
+import { protectNames } from './names.ts'
 import { systemTrust } from './system-trust.ts'
 
 interface Credentials {
@@ -25,7 +27,7 @@ export interface NodeOptions extends Credentials {
 
 export interface Attempt {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
-  /** Path with its query. */
+  /** Path with its query. Encode the names in it with `encodeName`. */
   readonly path: string
   readonly headers?: Readonly<Record<string, string>> | undefined
   /** An object is sent as JSON, and a string as text. */
@@ -69,6 +71,9 @@ export class NoAnswer {
  */
 const idleMs = 60_000
 
+/** Longest time to wait for a node. Timers of Node.js fire at once if they are set to more than 24 days. */
+export const dayMs = 86_400_000
+
 /** Content type of the answer to `GET /backup`. */
 export const backupType = 'application/vnd.quorate.backup'
 
@@ -86,8 +91,10 @@ export class Node {
   /**
    * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
    * @throws {TypeError} `url` is not a URL
+   * @throws {ServiceError} `bad-request`: `silenceMs` is out of range
    */
   constructor(url: string, { token, ca, silenceMs = 15_000 }: NodeOptions = {}) {
+    checkDuration('silenceMs', silenceMs, 1, dayMs)
     const { protocol, hostname, port, path } = urlToHttpOptions(new URL(url))
     const isSecure = protocol === 'https:'
     const isFile = protocol === 'unix:'
@@ -103,7 +110,12 @@ export class Node {
     this.#connected = isSecure ? 'secureConnect' : 'connect'
     this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
     this.#request = ({ path, ...more }) =>
-      (isSecure ? tlsRequest : request)({ agent, ...place, path: `${prefix}${path}`, ...more })
+      (isSecure ? tlsRequest : request)({
+        agent,
+        ...place,
+        path: `${prefix}${protectNames(`${path}`)}`,
+        ...more,
+      })
   }
 
   attempt(attempt: Attempt): Promise<Answer | NoAnswer> {
@@ -150,6 +162,7 @@ export class Node {
   ): ClientRequest {
     const isText = typeof body === 'string'
     const type = body !== undefined && { 'content-type': isText ? 'text/plain' : 'application/json' }
+    const text = isText || body === undefined ? body : encodeJson(body)
     const sent = this.#request({ method, path, headers: { ...this.#headers, ...type, ...headers } })
     const end = (): void => void sent.destroy(new Error('the request was aborted'))
     let isConnected = false
@@ -176,7 +189,7 @@ export class Node {
       signal?.removeEventListener('abort', end)
       this.#open.delete(sent)
     })
-    sent.end(isText ? body : JSON.stringify(body))
+    sent.end(text)
     return sent
   }
 }

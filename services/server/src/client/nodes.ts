@@ -3,8 +3,9 @@
 // twice, or be marked `once`.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { checkDuration } from './encode.ts'
 import { describe, failureOf, ServiceError } from './errors.ts'
-import { type Answer, type Attempt, NoAnswer, Node, type NodeOptions } from './node.ts'
+import { type Answer, type Attempt, dayMs, NoAnswer, Node, type NodeOptions } from './node.ts'
 
 export interface Request extends Pick<Attempt, 'method' | 'path' | 'headers' | 'body' | 'stays'> {
   /** How long the service may delay the answer while there is no news. Default: not at all. */
@@ -51,9 +52,14 @@ export class Nodes {
   #place = 0
   #isClosed = false
 
-  /** @throws {TypeError} the list is empty, or an entry is not a URL */
+  /**
+   * @throws {TypeError} the list is empty, or an entry is not a URL
+   * @throws {ServiceError} `bad-request`: a duration is out of range
+   */
   constructor(urls: readonly string[], { answerMs = 2_000, deadlineMs = 10_000, ...options }: NodesOptions) {
     if (urls.length === 0) throw new TypeError('Give the URL of at least one node')
+    checkDuration('answerMs', answerMs, 1, dayMs)
+    checkDuration('deadlineMs', deadlineMs)
     this.answerMs = answerMs
     this.deadlineMs = deadlineMs
     this.#nodes = urls.map((url) => new Node(url, options))

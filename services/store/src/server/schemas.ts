@@ -19,7 +19,7 @@ export const list = z.object({ revision: z.number(), keys: z.array(entry) })
 export const keyPath = strict({
   '*': z
     .string()
-    .min(1)
+    .min(1, 'A key must not be empty')
     .refine((key) => Buffer.byteLength(key) <= keyBytesMax, `A key must have at most ${keyBytesMax} bytes`)
     .refine(
       (key) => !/^\.\.?$/.test(key),

@@ -101,7 +101,7 @@ test('a holder can wait for the loss of its lock', async ({ nodes }) => {
 })
 
 test('an expired session loses its locks to the waiting requests', async ({ nodes }) => {
-  const [short, long] = [await nodes.openSession({ ttlMs: 1 }), await nodes.openSession()]
+  const [short, long] = [await nodes.openSession({ ttlMs: 2_000 }), await nodes.openSession()]
   await nodes.acquire(short, 'expiring')
   const answer = nodes.ask('GET', `${pathOf(short)}/requests/expiring?until=lost&holdMs=50000`)
   is((await nodes.acquire(long, 'expiring', {}, { holdMs: 50_000, node: 2 })).status, 200)

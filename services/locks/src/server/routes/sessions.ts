@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { allow, failures, nothing, RequestError, type Routes, stale } from '@quorate/server'
 import { shortSessionWarning } from '../../lifetimes.ts'
+import { reject } from '../../machine/rejections.ts'
 import { Renewals } from '../renewals.ts'
 import { lease, openedSession, sessionBody, sessionDetails, sessionList, sessionPath } from '../schemas.ts'
 import { sessionName } from '../session-names.ts'
@@ -30,6 +31,7 @@ function changeRoutes(app: Routes, node: LockNode): void {
         body: sessionBody,
         response: { 201: openedSession, ...failures },
       },
+      preHandler: async ({ body }) => checkDurations(node, body),
       ...allow('client'),
     },
     async ({ identity, body }, reply) => {
@@ -80,6 +82,22 @@ function changeRoutes(app: Routes, node: LockNode): void {
       return reply.code(204).send()
     },
   )
+}
+
+/** Refuses what the machine would shorten or lengthen. A holder may rely on exactly the time that it has asked for. */
+function checkDurations(
+  { state: { config } }: LockNode,
+  { ttlMs, lockDelayMs }: { readonly ttlMs?: number | undefined; readonly lockDelayMs: number },
+): void {
+  for (const [field, ms, least, most, setting] of [
+    ['ttlMs', ttlMs, config.ttlMinMs, config.ttlMaxMs, 'ttlMinMs and ttlMaxMs'],
+    ['lockDelayMs', lockDelayMs, 0, config.lockDelayMaxMs, 'lockDelayMaxMs'],
+  ] as const)
+    if (ms !== undefined && (ms < least || ms > most))
+      reject(
+        'bad-request',
+        `${field} must be from ${least} to ${most} (got ${ms}). Operators can change this with ${setting}`,
+      )
 }
 
 function readRoutes(app: Routes, node: LockNode): void {

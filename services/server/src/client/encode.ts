@@ -1,0 +1,64 @@
+// Encodes what a caller gives to a client. URLs, UTF-8 and JSON silently change some values, such as NaN into null. The
+// service would then do something that nobody has asked for, so the functions here refuse these values.
+
+import { inspect } from 'node:util'
+import { ServiceError } from './errors.ts'
+
+/** @throws {ServiceError} `bad-request` */
+export function refuseField(field: string, rule: string, given: unknown): never {
+  throw new ServiceError(
+    'bad-request',
+    `${field} must ${rule} (got ${inspect(given, { maxStringLength: 100 })})`,
+  )
+}
+
+/** Returns a text that UTF-8 can express. @throws {ServiceError} `bad-request`: it is anything else */
+export function checkText(field: string, text: string): string {
+  if (typeof text !== 'string') refuseField(field, 'be a string', text)
+  return /\p{Cs}/u.test(text) ? refuseField(field, 'not contain half of a surrogate pair', text) : text
+}
+
+/** Encodes a name as one segment of a path. @throws {ServiceError} as `checkText` */
+export const encodeName = (field: string, name: string): string => encodeURIComponent(checkText(field, name))
+
+/** Encodes a query, without the `?`. Leaves out what is `undefined`. @throws {ServiceError} as `checkText` */
+export const encodeQuery = (query: Readonly<Record<string, unknown>>): string =>
+  Object.entries(query)
+    .flatMap(([field, values]) =>
+      [values ?? []].flat().map((value) => `${field}=${encodeName(field, `${value}`)}`),
+    )
+    .join('&')
+
+/**
+ * Returns a value as JSON.
+ *
+ * @throws {ServiceError} `bad-request`: it contains NaN, an infinite number, or the key `__proto__`
+ * @throws {TypeError} it contains itself, or a bigint
+ */
+export function encodeJson(value: unknown): string {
+  const json = JSON.stringify(value)
+  checkParts(value, [])
+  return json
+}
+
+function checkParts(value: unknown, path: readonly string[]): void {
+  if (typeof value === 'number' && !Number.isFinite(value))
+    refuseField(path.join('.'), 'be a finite number', value)
+  if (typeof value !== 'object' || value === null || 'toJSON' in value) return
+  for (const [key, part] of Object.entries(value)) {
+    // Many programs lose this key, so the service refuses the whole body.
+    if (key === '__proto__') refuseField(path.join('.') || 'A name', 'have no key __proto__', value)
+    checkParts(part, [...path, key])
+  }
+}
+
+/**
+ * Checks a duration that the client counts by itself, in milliseconds.
+ *
+ * @throws {ServiceError} `bad-request`: it is no number from `least` to `most`
+ */
+export function checkDuration(field: string, ms: number, least = 0, most = Number.POSITIVE_INFINITY): void {
+  if (typeof ms === 'number' && ms >= least && ms <= most) return
+  const range = Number.isFinite(most) ? `from ${least} to ${most}` : `of at least ${least}`
+  refuseField(field, `be a number of milliseconds ${range}`, ms)
+}

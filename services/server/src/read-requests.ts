@@ -1,0 +1,89 @@
+// Reads the path, query and body of a request. A route receives exactly what the client meant, or the request is
+// refused.
+
+import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
+import { validatorCompiler } from 'fastify-type-provider-zod'
+import type { z } from 'zod'
+import { parseJson } from './client/json.ts'
+import { placeholder } from './client/names.ts'
+import { RequestError } from './failures.ts'
+import { strict } from './schemas.ts'
+
+/** Call this before adding routes. */
+export function readRequests(app: FastifyInstance): void {
+  app.setValidatorCompiler(compileValidator)
+  acceptJson(app)
+  // Routes that declare no query parameters refuse all. Public routes accept them, because monitors may add some.
+  app.addHook('onRoute', ({ schema, config }) => {
+    if (schema !== undefined && config?.role !== null) schema.querystring ??= strict({})
+  })
+  // Names are filled in only after the route was chosen. Otherwise, they could bypass a proxy's rules for paths.
+  app.addHook('preValidation', async (request) => {
+    if (request.routeOptions.config.role === null) return
+    checkEncoding(request.url)
+    fillInNames(request)
+  })
+}
+
+/** Describes the parameter `name` in the OpenAPI document. */
+export const namesParameter = {
+  type: 'array',
+  items: { type: 'string' },
+  description: `Replaces a parameter of the path that is ${placeholder}. Repeat it for each further one. Proxies may change the slashes and dots of a name in the path, but not in the query`,
+}
+
+/** Undoes `protectNames`. */
+function fillInNames(request: FastifyRequest): void {
+  const params = request.params as Record<string, string>
+  const query = request.query as { name?: string | string[] | undefined }
+  if (query.name === undefined) return
+  const names = [query.name].flat()
+  for (const [param, value] of Object.entries(params))
+    if (value === placeholder) params[param] = names.shift() ?? value
+  if (names.length === 0) delete query.name
+  else query.name = names.length === 1 ? names[0] : names
+}
+
+/** Refuses a query that cannot be decoded. Fastify would pass its escapes on as text. */
+function checkEncoding(url: string): void {
+  const start = url.indexOf('?')
+  if (start === -1 || !url.includes('%', start)) return
+  for (const parameter of url.slice(start + 1).split('&'))
+    try {
+      decodeURIComponent(parameter)
+    } catch {
+      refuse(`A query must be percent-encoded UTF-8, with %25 for a percent sign (got ${parameter})`)
+    }
+}
+
+/** Validates with zod. Also refuses an empty parameter that zod has turned into 0: a script's variable may be unset. */
+const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
+  const validate = validatorCompiler(route)
+  if (route.httpPart === 'body') return validate
+  return (given: Readonly<Record<string, unknown>>) => {
+    const result = validate(given) as { readonly value?: object }
+    for (const [name, value] of Object.entries(result.value ?? {}))
+      if (value === 0 && `${given[name]}`.trim() === '')
+        return { error: new Error(`${route.httpPart}/${name} must be a number, but is empty`) }
+    return result
+  }
+}
+
+/** Also accepts requests that announce JSON but have no body, as many clients send them. */
+function acceptJson(app: FastifyInstance): void {
+  const parse = app.getDefaultJsonParser('error', 'error')
+  app.addContentTypeParser<string>('application/json', { parseAs: 'string' }, (request, body, done) => {
+    if (body === '') return done(null)
+    return parse(request, body, (error, value) => {
+      // Fastify would say that this body is not JSON.
+      const hasBadKey = error !== null && parseJson(body) !== null
+      done(hasBadKey ? new RequestError(400, 'bad-request', badKey) : error, value)
+    })
+  })
+}
+
+const badKey = 'The body must not have the key __proto__, or the key prototype within constructor'
+
+function refuse(message: string): never {
+  throw new RequestError(400, 'bad-request', message)
+}
