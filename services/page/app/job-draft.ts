@@ -52,7 +52,10 @@ const json: Codec = { textOf: (value) => JSON.stringify(value, null, 2), valueOf
 const pairs = (separator: string): Codec => ({
   textOf: (value) =>
     Object.entries<string>(value)
-      .map(([name, text]) => `${name}${separator}${/^["\s]|\n|\s$/.test(text) ? JSON.stringify(text) : text}`)
+      .map(
+        ([name, text]) =>
+          `${name}${separator}${/^["\s]|[\r\n]|\s$/.test(text) ? JSON.stringify(text) : text}`,
+      )
       .join('\n'),
   valueOf: (text) =>
     Object.fromEntries(

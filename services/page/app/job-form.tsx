@@ -10,6 +10,7 @@ import { enterToken, isUserUnknown, nodes, now, useAnswer, useCommand } from './
 import { edited, type Schedule, scheduleOf, type Texts, textOf, type Work, workOf } from './job-draft.ts'
 import { pathOf, shownTimes, Times } from './job-tools.tsx'
 import { events, nextTimes, whenOf } from './job-words.ts'
+import { applyEdit, withLineFeeds } from './line-ends.ts'
 
 const scheduleTitles: Readonly<Record<Schedule, string>> = {
   every: 'Every …',
@@ -300,17 +301,18 @@ interface FieldProps {
   readonly options?: Readonly<Record<string, string>>
   /** Suggested values. The user can also type another one. */
   readonly known?: readonly string[]
-  /** Number of lines. Default: a field with one line. */
+  /** Number of lines. Default: a field with one line, unless the value has several. */
   readonly rows?: number
 }
 
 function Field({ draft, place, label, hint, options, known, rows, ...input }: FieldProps): JSX.Element {
   const id = useId()
+  const value = draft.textOf(place)
   const common = {
     id,
-    value: draft.textOf(place),
+    value: withLineFeeds(value),
     onInput: ({ currentTarget }: { readonly currentTarget: { readonly value: string } }) =>
-      draft.edit({ [place]: currentTarget.value }),
+      draft.edit({ [place]: applyEdit(value, currentTarget.value) }),
   }
   const text = { ...common, ...input, placeholder: hint ?? '', spellcheck: false }
   return (
@@ -326,7 +328,7 @@ function Field({ draft, place, label, hint, options, known, rows, ...input }: Fi
           {/* `options` lists the default as ''. If a spec names it, such as `POST`, the list gets one more option. */}
           {common.value in options || <option value={common.value}>{common.value}</option>}
         </select>
-      ) : rows !== undefined ? (
+      ) : rows !== undefined || common.value.includes('\n') ? (
         <textarea {...text} rows={rows} />
       ) : (
         <input {...text} list={`${id}-known`} autocomplete="off" />

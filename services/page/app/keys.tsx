@@ -19,6 +19,7 @@ import {
 import { bytes, number } from './format.ts'
 import { leaseNews, now, refusalOf, timeOfDay, useAnswer, useCommand, useEvents } from './group.ts'
 import { foldersOf, type KeyRow, rowsOf } from './key-tree.ts'
+import { applyEdit, withLineFeeds } from './line-ends.ts'
 import { Rows } from './rows.tsx'
 
 export function Keys(): JSX.Element {
@@ -254,9 +255,9 @@ function ValueField({
       placeholder="Value"
       spellcheck={false}
       rows={Math.min(20, Math.max(3, value.split('\n').length + 1))}
-      value={value}
+      value={withLineFeeds(value)}
       readOnly={readOnly}
-      onInput={({ currentTarget }) => onInput(currentTarget.value)}
+      onInput={({ currentTarget }) => onInput(applyEdit(value, currentTarget.value))}
     />
   )
 }

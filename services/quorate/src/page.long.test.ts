@@ -60,6 +60,26 @@ test('the editor of a key asks before it overwrites a change that somebody else 
   equal(differences.slice(0, 3), ['-medium\n+large\n', '-small\n+medium\n', '+small\n'])
 })
 
+test('the editor keeps the carriage returns of a value, and the dots and slashes of its key', async (context) => {
+  const key = 'windows//../file'
+  await put(context, key, 'a\r\nb\r\n')
+  const page = await context.show(`keys/${key}`)
+  const field = page.getByLabel('Value', { exact: true })
+  await field.press('Control+Home')
+  await field.pressSequentially('xy\nz')
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByText(`Saved ${key}.`).waitFor()
+  const { entries } = context.group.node(1).replica.part('store').state
+  is(entries.get(key)?.value, 'xy\r\nza\r\nb\r\n')
+})
+
+test('a lock named .. can be seen, although browsers remove these dots from a path', async (context) => {
+  const session = await hold(context, 'dots', '..')
+  const page = await context.show('locks/..')
+  await page.getByRole('button', { name: 'Release' }).waitFor()
+  await context.group.node(1).replica.part('locks').submit.closeSession(session)
+})
+
 test('the editor keeps text that the user types while a key is saved or its lease is renewed', async (context) => {
   const { submit } = context.group.node(2).replica.part('store')
   await submit.put({ key: 'typed', value: '1', condition: 'any', ttlMs: 3_000_000 })
