@@ -1,6 +1,8 @@
 // The command line of all Quorate programs: commander, with one style of help, errors and exit codes.
 // https://github.com/tj/commander.js
 
+import { isUtf8 } from 'node:buffer'
+import { existsSync, readFileSync } from 'node:fs'
 import { types } from 'node:util'
 import { Command, CommanderError, InvalidArgumentError, type Option } from '@commander-js/extra-typings'
 
@@ -70,9 +72,8 @@ export async function runProgram(
   program.hook('preAction', (_, command) => {
     running = command
     handleDashes(command, args)
-    const [first] = command.registeredArguments
-    if (first?.required && !first.variadic && command.args[0] === '')
-      throw new UsageError(`<${first.name()}> is empty. Is a shell variable unset?`)
+    refuseEmpty(command)
+    refuseOtherEncodings(args)
   })
   try {
     await program.parseAsync([...args], { from: 'user' })
@@ -85,6 +86,34 @@ export async function runProgram(
     if (error instanceof UsageError) err(`${seeHelp(running)}\n`)
     return error instanceof ProgramError ? error.exitCode : 1
   }
+}
+
+/**
+ * Refuses an empty option or required argument. It would stand for the present folder, or for everything. Of a list that
+ * follows another argument, only the first word is required.
+ */
+function refuseEmpty(command: AnyCommand): void {
+  const refuse = (name: string): never => {
+    throw new UsageError(`${name} is empty. Is a shell variable unset?`)
+  }
+  for (const [place, argument] of command.registeredArguments.entries()) {
+    const [first = ''] = [command.processedArgs[place]].flat()
+    if (argument.required && first === '' && !(argument.variadic && place === 0))
+      refuse(`<${argument.name()}>`)
+  }
+  for (const option of command.options) {
+    const name = option.attributeName()
+    const values = [command.getOptionValue(name)].flat()
+    if (command.getOptionValueSource(name) === 'cli' && values.includes('')) refuse(`${option.long}`)
+  }
+}
+
+/** Refuses an argument that is not UTF-8. Node.js has replaced its bytes by U+FFFD, so it would name something else. */
+function refuseOtherEncodings(args: readonly string[]): void {
+  const changed = args.find((arg) => arg.includes('\ufffd'))
+  const given = '/proc/self/cmdline'
+  if (changed !== undefined && existsSync(given) && !isUtf8(readFileSync(given)))
+    throw new UsageError(`The argument '${changed}' must be UTF-8 text. Convert it, for example with iconv.`)
 }
 
 /**
@@ -151,8 +180,10 @@ export function positiveNumber(text: string): number {
   throw new InvalidArgumentError('It must be a number above 0.')
 }
 
-/** Parses a number of seconds. Returns milliseconds. */
+const yearSeconds = 365 * 86_400
+
+/** Parses a number of seconds, up to a year. Returns milliseconds. */
 export function seconds(text: string): number {
-  if (/^\d{1,8}(\.\d{1,3})?$/.test(text)) return Math.round(Number(text) * 1_000)
-  throw new InvalidArgumentError('It must be a number of seconds, such as 30 or 0.5.')
+  if (/^\d+(\.\d{1,3})?$/.test(text) && Number(text) <= yearSeconds) return Math.round(Number(text) * 1_000)
+  throw new InvalidArgumentError(`It must be a number of seconds up to ${yearSeconds}, such as 30 or 0.5.`)
 }

@@ -2,6 +2,8 @@
 export interface Io {
   /** Prints a line of the result. Resolves when the output can take the next line. */
   out(line: string): Promise<void>
+  /** Prints stored text exactly as it is. Only a terminal gets a line feed that the text lacks at its end. */
+  write(text: string): Promise<void>
   /** Reads the standard input to its end. */
   input(): Promise<Uint8Array>
   /** Asks the person at the terminal. Returns the first line of the answer, or '' at the end of the input. */
@@ -15,6 +17,8 @@ export interface Io {
   readonly progress: ((text: string) => void) | undefined
   /** True if stdin is a terminal. Ctrl-C then reaches all programs in the foreground, not only this one. */
   readonly isStdinTerminal: boolean
+  /** Signals that the program was started to ignore, such as SIGHUP under nohup. */
+  readonly ignoredSignals: readonly NodeJS.Signals[]
   /**
    * Fires when a signal asks the program to end, or when its output cannot be written. `reason` is the name of the
    * signal. If the output failed, it is `SIGPIPE`.

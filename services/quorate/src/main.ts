@@ -5,16 +5,16 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { addAbortSignal } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
+import { readIgnoredSignals } from './ignored-signals.ts'
 import { sameSignalMs } from './lock/forward-signals.ts'
-import { run } from './program.ts'
 import { forTerminal } from './text.ts'
 
 const { stdout, stderr } = process
 const ending = new AbortController()
 const { signal } = ending
-/** Replaces control characters on a terminal, because a line can contain text from other users, such as job output. */
-const lineFor = ({ isTTY }: Pick<typeof stdout, 'isTTY'>, line: string): string =>
-  `${isTTY ? forTerminal(line) : line}\n`
+/** On a terminal, ends the last line, and replaces control characters: text can come from other users. */
+const textFor = ({ isTTY }: Pick<typeof stdout, 'isTTY'>, text: string): string =>
+  isTTY ? forTerminal(text).replace(/(?<=[^\n])$/, '\n') : text
 /** Exit code if the output could not be written. */
 let unwritten: number | undefined
 stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
@@ -28,22 +28,28 @@ stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
 })
 // Continue without stderr: a program that holds a lock must still release it.
 stderr.on('error', () => {})
+const ignoredSignals = readIgnoredSignals()
 let signalledMs = Number.NEGATIVE_INFINITY
 for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const)
   process.on(name, () => {
-    if (performance.now() - signalledMs < sameSignalMs) return
+    if (ignoredSignals.includes(name) || performance.now() - signalledMs < sameSignalMs) return
     signalledMs = performance.now()
     // A second Ctrl-C ends the program at once, unless `serve` or the command of `lock run` is running.
     if (signal.aborted && name === 'SIGINT' && process.listenerCount(name) === 1) process.exit(128 + 2)
     ending.abort(name)
   })
 
+async function write(text: string): Promise<void> {
+  signal.throwIfAborted()
+  if (!stdout.write(textFor(stdout, text)))
+    await once(stdout, 'drain', { signal }).catch(() => signal.throwIfAborted())
+}
+
+// Loading takes a while. So it follows the handlers above: without them, even an ignored signal ends this process.
+const { run } = await import('./program.ts')
 const code = await run(process.argv.slice(2), {
-  async out(line) {
-    signal.throwIfAborted()
-    if (!stdout.write(lineFor(stdout, line)))
-      await once(stdout, 'drain', { signal }).catch(() => signal.throwIfAborted())
-  },
+  out: (line) => write(`${line}\n`),
+  write,
   async input() {
     try {
       return await buffer(addAbortSignal(signal, process.stdin))
@@ -62,9 +68,10 @@ const code = await run(process.argv.slice(2), {
       lines.close() // Otherwise, this process would wait for further lines.
     }
   },
-  problem: (line) => stderr.write(lineFor(stderr, line)),
+  problem: (line) => stderr.write(textFor(stderr, `${line}\n`)),
   progress: stderr.isTTY ? (text) => stderr.write(`\r\x1b[K${text}`) : undefined,
   isStdinTerminal: process.stdin.isTTY === true,
+  ignoredSignals,
   signal,
 })
 process.exitCode = unwritten ?? code

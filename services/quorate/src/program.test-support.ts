@@ -26,6 +26,8 @@ export interface Running {
   readonly out: readonly string[]
   readonly problems: readonly string[]
   readonly code: Promise<number>
+  /** Returns the output as a pipe would receive it. */
+  stdout(): string
   interrupt(): void
 }
 
@@ -42,19 +44,24 @@ export function start(
 ): Running {
   const controller = new AbortController()
   const [out, problems]: [string[], string[]] = [[], []]
+  let stdout = ''
+  const write = async (text: string): Promise<void> => {
+    stdout += text
+    out.push(text.replace(/\n$/, ''))
+    await printed()
+  }
   const code = run(args, {
-    out: async (line) => {
-      out.push(line)
-      await printed()
-    },
+    out: (line) => write(`${line}\n`),
+    write,
     input: async () => Buffer.from(input),
     ask,
     problem: (line) => problems.push(line),
     progress,
     isStdinTerminal,
+    ignoredSignals: [],
     signal: controller.signal,
   })
-  return { out, problems, code, interrupt: () => controller.abort('SIGINT') }
+  return { out, problems, code, stdout: () => stdout, interrupt: () => controller.abort('SIGINT') }
 }
 
 export async function finish(...args: string[]) {

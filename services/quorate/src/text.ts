@@ -1,4 +1,12 @@
-// Text for people.
+// Text from and for people.
+
+import { isUtf8 } from 'node:buffer'
+
+/** Decodes UTF-8. @throws {Error} the data is something else, which decoding would change */
+export function decodeText(data: Uint8Array, subject: string, advice: string): string {
+  if (isUtf8(data)) return Buffer.from(data).toString()
+  throw new Error(`${subject} must be UTF-8 text. ${advice}`)
+}
 
 /** Replaces control characters. Names and values come from other users, and could otherwise control the terminal. */
 export const plain = (line: string): string => line.replace(/\p{Cc}/gu, '\u{fffd}')

@@ -36,7 +36,8 @@ test('a wrong command line is reported before anything is opened', async () => {
     // The message is one line without a stack trace.
     [['--tls-cert', '/nowhere', '--tls-key', '/nowhere'], 1, /^Cannot use certificate \/nowhere[^\n]*\n$/],
     // The name is invalid, so that the program fails even if a Corosync runs on this host.
-    [['--group', ''], 1, /^[^\n]+\n$/],
+    [['--group', 'x'.repeat(200)], 1, /^[^\n]+\n$/],
+    [['--storage', ''], 2, /^--storage is empty/],
   ] as const
   const ended = await Promise.all(cases.map(([options]) => run(...options)))
   for (const [place, [options, expected, message]] of cases.entries()) {

@@ -71,8 +71,9 @@ Without --cron, --every, --at and --after, the job runs only by hand.
 Other fields need a file (see quorate job apply --help): ${fileFields.join(' ')}`
 
 function addVariable(text: string, others: Readonly<Record<string, string>> = {}): Record<string, string> {
-  const [, name, value = ''] = /^([A-Za-z_]\w*)=(.*)$/s.exec(text) ?? []
-  if (name === undefined) throw new InvalidArgumentError('It must be like NAME=VALUE.')
+  const [, name, value = ''] = /^(?!__proto__=)([A-Za-z_]\w*)=(.*)$/s.exec(text) ?? []
+  if (name === undefined)
+    throw new InvalidArgumentError('It must be like NAME=VALUE, and NAME must not be __proto__.')
   return { ...others, [name]: value }
 }
 
@@ -171,7 +172,7 @@ export function jobCommands(program: Command, io: Io): void {
         if (isFollowed) return void (await follow(client, run.id, io))
         if (run.output.start > 0) io.problem('Only the end of the output was kept')
         const text = await client.output(run.id)
-        if (text !== '') await io.out(text.replace(/\n$/, ''))
+        if (text !== '') await io.write(text)
       }),
     )
 

@@ -127,8 +127,8 @@ test('the shell and the standard input of a command are kept', () => {
 })
 
 test('comments say what could not be translated', () => {
-  const { text, jobs } = translate('MAILTO=ann\n@reboot start\n* * * * nothing\n0 0 31 2 * never\n')
-  equal(jobs, {})
+  const crontab = 'MAILTO=ann\n@reboot start\n* * * * nothing\n0 0 31 2 * never\n'
+  const text = translateCrontab(crontab, { hasUsers: false, user: undefined, timeZone: 'UTC' })
   equal(
     text.split('\n').map((line) => /^# (.*): not translated, because /.exec(line)?.[1]),
     ['MAILTO=ann', '@reboot start', '* * * * nothing', '0 0 31 2 * never', undefined],

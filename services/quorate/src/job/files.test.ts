@@ -1,8 +1,11 @@
 // `quorate job apply` and `export`, with three nodes in this process.
 
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { finish, type Nodes, openTerminal, start } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
 
@@ -45,7 +48,13 @@ test('apply shows the changes that a file causes, and makes them', async () => {
   is((await applyTimeless(second, '--yes')).text, `${changed}\n1 job changed`)
   match((await apply(second, '--prune', '--yes')).text, /^-verify:\n(-.*\n)+1 job changed$/)
   is(await exported(), 'backup:\n  cron: 0 3 * * *\n  command: pg_dump')
-  equal(await apply('', '--prune', '--yes').then(({ code }) => code), 0)
+})
+
+test('a file without jobs deletes nothing', async () => {
+  for (const file of ['', '# Generated\n', '{}']) is((await apply(file, '--prune', '--yes')).code, 1)
+  is((await apply('', '--yes')).code, 1)
+  is((await apply('{}', '--yes')).code, 0)
+  is((await finish('job', 'rm', 'backup')).code, 0)
 })
 
 test('apply shows the next three times of each job before it changes anything', async () => {
@@ -120,7 +129,7 @@ test('a file can reverse a chain of jobs that run one after the other', async ()
   const names = Array.from({ length: 40 }, (_, i) => `job${i}`)
   is((await apply(chain(names), '--yes')).problems, '')
   is((await apply(chain(names.toReversed()), '--yes')).problems, '')
-  is((await apply('{}', '--prune', '--yes')).problems, '')
+  is((await apply('last: {command: x}', '--prune', '--yes')).problems, '')
 })
 
 test('after a change has failed, no further change begins, and the error says what to do', async () => {
@@ -155,11 +164,13 @@ test('apply warns if a job is to run after a job that does not exist', async () 
 
 test('on a terminal, apply asks for confirmation, and ends after the changes', async () => {
   await finish('job', 'add', 'old', '--', 'true')
-  const terminal = openTerminal('job apply /dev/null --prune')
+  const file = join(temporaryFolder('jobs'), 'jobs.yaml')
+  writeFileSync(file, 'new: {command: x}')
+  const terminal = openTerminal(`job apply ${file} --prune`)
   // The terminal stays open, but `apply` must not wait for more input.
   terminal.stdin.write('yes\n')
   match(await text(terminal.stdout), /Change \d+ jobs?\? \[y\/N\] .* changed\r\n$/s)
-  is(await exported(), '{}')
+  is(await exported(), 'new:\n  command: x')
 })
 
 test.run()

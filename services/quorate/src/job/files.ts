@@ -6,6 +6,7 @@ import { Argument, type Command, ProgramError, UsageError } from '@quorate/comma
 import { JobClient, jobSpec } from '@quorate/jobs'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
+import { decodeText } from '../text.ts'
 import { changesTo, differenceOf, makeChanges } from './changes.ts'
 import { isSystemCrontab, ownerOfCrontab, seemsToNameUsers, translateCrontab } from './crontab.ts'
 import { warnAbout } from './output.ts'
@@ -26,10 +27,12 @@ const importNotes = `# Each run takes place on only one node. If every host need
 #   nodes: every
 `
 
-async function textOf(file: string, io: Io): Promise<string> {
-  if (file === '-') return `${Buffer.from(await io.input())}`
+const describeFile = (file: string): string => (file === '-' ? 'The standard input' : file)
+
+async function readInput(file: string, io: Io): Promise<string> {
   try {
-    return await readFile(file, 'utf8')
+    const data = await (file === '-' ? io.input() : readFile(file))
+    return decodeText(data, describeFile(file), 'Convert it, for example with iconv')
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     throw new ProgramError(1, `There is no file ${resolve(file)}`)
@@ -44,7 +47,7 @@ export function exportAndApply(group: Command, io: Io): void {
     .action((prefix, _, self) =>
       withClient(JobClient, self, io, async (client) => {
         const jobs = await collect(client.list(prefix))
-        await io.out(yamlOf(Object.fromEntries(jobs.map(({ name, spec }) => [name, spec]))).trimEnd())
+        await io.write(yamlOf(Object.fromEntries(jobs.map(({ name, spec }) => [name, spec]))))
       }),
     )
 
@@ -52,12 +55,18 @@ export function exportAndApply(group: Command, io: Io): void {
     .command('apply')
     .description('create and change jobs to match a file, after showing the differences')
     .argument('<file>', 'YAML or JSON; - is the standard input')
-    .option('--prune', 'delete all jobs that are not in the file')
+    .option('--prune', 'delete all jobs that are not in the file, which must have at least one')
     .option('--dry-run', 'only show the differences')
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', fileNotes)
     .action(async (file, { prune = false, dryRun, yes }, self) => {
-      const jobs = readJobs(await textOf(file, io), file === '-' ? 'The standard input' : file)
+      const jobs = readJobs(await readInput(file, io), describeFile(file))
+      // A failed generator can print `{}`, as can `job export` with a misspelt prefix.
+      if (prune && Object.keys(jobs).length === 0)
+        throw new ProgramError(
+          1,
+          `${describeFile(file)} has no jobs, so --prune would delete all. Nothing was changed. To delete the last jobs, use quorate job rm`,
+        )
       await withClient(JobClient, self, io, async (client) => {
         const changes = changesTo(await collect(client.list()), jobs, prune)
         for (const change of changes) await io.out(differenceOf(change))
@@ -91,7 +100,7 @@ export function importCommand(group: Command, io: Io): void {
     .option('--user <name>', 'user whose crontab it is; default for files in /var/spool/cron: the file name')
     .option('--time-zone <zone>', 'time zone of the crontab; default: that of this host')
     .action(async (_, file, { system = isSystemCrontab(file), user = ownerOfCrontab(file), timeZone }) => {
-      const crontab = await textOf(file, io)
+      const crontab = await readInput(file, io)
       if (!system && user === undefined && seemsToNameUsers(crontab, await readFile('/etc/passwd', 'utf8')))
         throw new UsageError(
           `Each line of ${file === '-' ? 'the crontab' : file} seems to name a user before its command, as in /etc/crontab. ` +
@@ -99,6 +108,9 @@ export function importCommand(group: Command, io: Io): void {
         )
       const hostZone = new Intl.DateTimeFormat().resolvedOptions().timeZone
       const options = { hasUsers: system, user, timeZone: timeZone ?? hostZone }
-      await io.out(`${importNotes}\n${translateCrontab(crontab, options).trimEnd()}`)
+      const jobs = translateCrontab(crontab, options)
+      await io.out(`${importNotes}\n${jobs.trimEnd()}`)
+      if (!/^[^#\s]/m.test(jobs))
+        throw new ProgramError(1, `${describeFile(file)} has no line that can become a job`)
     })
 }

@@ -39,7 +39,7 @@ export async function follow(client: JobClient, id: number, io: Io): Promise<num
       line = lines.pop() as string
       if (lines.length > 0) await io.out(lines.join('\n'))
     }
-    if (line !== '') await io.out(line)
+    if (line !== '') await io.write(line)
     if (ended === undefined || ended.status === 'succeeded') return 0
     printStatus(ended)
     return ended.exitCode || 1

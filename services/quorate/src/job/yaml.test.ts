@@ -25,12 +25,12 @@ test('a value that YAML could read as something else stays a text', () => {
   equal(readJobs(yamlOf(jobs), 'jobs.yaml'), jobs)
 })
 
-test('numbers are read as JSON stores them: NaN as null, and -0 as 0', () => {
-  const { a } = readJobs('a: { handler: x, input: [.nan, -0] }', 'jobs.yaml')
-  equal(a, { handler: 'x', input: [null, 0] })
+test('-0 is read as 0, as JSON stores it', () => {
+  const { a } = readJobs('a: { handler: x, input: [-0] }', 'jobs.yaml')
+  equal(a, { handler: 'x', input: [0] })
   // For `equal`, 0 and -0 are the same.
   const input = a?.input as number[]
-  ok(Object.is(input[1], 0))
+  ok(Object.is(input[0], 0))
 })
 
 test('many jobs can refer to the same YAML anchor', () => {

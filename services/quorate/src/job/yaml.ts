@@ -2,6 +2,7 @@
 
 import { ProgramError } from '@quorate/command-line'
 import { type JobSpec, type jobSpec, jobSpecs } from '@quorate/jobs'
+import { encodeJson } from '@quorate/server/client'
 import { parse, stringify, type YAMLParseError } from 'yaml'
 
 export type Jobs = Readonly<Record<string, JobSpec>>
@@ -11,9 +12,15 @@ export const yamlOf = (jobs: Jobs): string => stringify(jobs, { lineWidth: 0 })
 
 const whereToSeeFile = 'quorate job apply --help shows a valid file, and lists all fields'
 
-/** Parses a file of jobs. @throws {ProgramError} the file is invalid; the message names each wrong job and field */
+/** Parses a file of jobs. @throws {ProgramError} the file is empty or invalid; the message names each wrong job and field */
 export function readJobs(text: string, file: string): Jobs {
-  const { data, error } = jobSpecs.safeParse(parseYaml(text, file) ?? {})
+  const parsed = parseYaml(text, file)
+  if (parsed === null)
+    throw new ProgramError(
+      1,
+      `${file} is empty, so nothing was changed. Has the program that writes it failed?`,
+    )
+  const { data, error } = jobSpecs.safeParse(parsed)
   if (data !== undefined) return data
   throw new ProgramError(
     1,
@@ -26,9 +33,9 @@ const quotesMissing = ['BAD_ALIAS', 'BAD_SCALAR_START', 'BLOCK_AS_IMPLICIT_KEY',
 
 function parseYaml(text: string, file: string): unknown {
   try {
-    // Jobs are stored as JSON, which turns YAML numbers such as .nan into null. Without the same conversion here,
-    // `quorate job apply` would always find a difference.
-    return JSON.parse(JSON.stringify(parse(text, { maxAliasCount: -1 })))
+    // Jobs are stored as JSON, which turns -0 into 0, for example. Without the same conversion here, `quorate job apply`
+    // would always find a difference.
+    return JSON.parse(encodeJson(parse(text, { maxAliasCount: -1 })))
   } catch (error) {
     const { code, message } = error as YAMLParseError
     // For an alias without an anchor, such as *.log, `parse` throws a ReferenceError.

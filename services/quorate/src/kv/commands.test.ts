@@ -19,6 +19,13 @@ async function done(...args: string[]): Promise<readonly string[]> {
   return out
 }
 
+/** Returns what `get` writes into a pipe. */
+async function printed(key: string): Promise<string> {
+  const running = start(['kv', 'get', key])
+  is(await running.code, 0)
+  return running.stdout()
+}
+
 test('a key can be put, read, listed and deleted', async () => {
   match((await done('put', 'app/size', '10'))[0] ?? '', /^app\/size: version \d+$/)
   equal(await done('get', 'app/size'), ['10'])
@@ -62,10 +69,9 @@ test('an empty standard input is refused, because the value may have been forgot
 
 test('a text file that is put from the standard input is printed as it was', async () => {
   is(await start(['kv', 'put', 'file'], { input: 'a\nb\n' }).code, 0)
-  // `get` leaves out the last line feed of the value, because printing a line adds one.
-  equal(await done('get', 'file'), ['a\nb'])
+  is(await printed('file'), 'a\nb\n')
   is(await start(['kv', 'put', 'marked'], { input: '\ufeffa' }).code, 0)
-  equal(await done('get', 'marked'), ['\ufeffa'])
+  is(await printed('marked'), '\ufeffa')
   const binary = start(['kv', 'put', 'file'], { input: Buffer.of(0x89, 0x50) })
   equal([await binary.code, await done('get', 'file')], [1, ['a\nb']])
   match(binary.problems[0] ?? '', /base64/)

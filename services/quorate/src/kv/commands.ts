@@ -4,7 +4,7 @@ import { type Command, Option, ProgramError, seconds, UsageError, wholeNumber } 
 import { type Change, type KeyValue, StoreClient } from '@quorate/store'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { brief, plain } from '../text.ts'
+import { brief, decodeText, plain } from '../text.ts'
 
 export function kvCommands(program: Command, io: Io): void {
   const group = program.command('kv').description('read, change and watch keys')
@@ -12,13 +12,12 @@ export function kvCommands(program: Command, io: Io): void {
     group.command(name).description(description).option('--json', 'print one JSON object per line')
   const ifVersion = ['--if-version <n>', 'only if the key has this version', wholeNumber({ min: 1 })] as const
 
-  command('get', 'print the value of a key')
+  command('get', 'print the value of a key, exactly as it is')
     .argument('<key>')
     .action((key, { json }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         const found = (await client.get(key)) ?? missing(key)
-        // `out` adds a line feed, so remove the one at the end of the value. A text file is then printed unchanged.
-        await io.out(json ? JSON.stringify(found) : found.value.replace(/\n$/, ''))
+        await (json ? io.out(JSON.stringify(found)) : io.write(found.value))
       }),
     )
 
@@ -30,7 +29,8 @@ export function kvCommands(program: Command, io: Io): void {
     .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifVersion'))
     .action(async (key, given, { json, ttl: ttlMs, ifVersion: version, ifAbsent }, self) => {
       if (given === undefined && io.isStdinTerminal) throw new UsageError('VALUE is missing.')
-      const value = given ?? textOf(await io.input())
+      const value =
+        given ?? decodeText(await io.input(), 'The value', 'Encode binary data, for example with base64')
       // The user has probably forgotten VALUE. Under cron and systemd, the standard input is usually empty.
       if (given === undefined && value === '')
         throw new UsageError(
@@ -74,15 +74,6 @@ export function kvCommands(program: Command, io: Io): void {
     )
 
   for (const each of group.commands) addConnectionOptions(each)
-}
-
-/** Decodes the standard input as UTF-8. Refuses other data, because decoding would change it. */
-function textOf(input: Uint8Array): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(input)
-  } catch {
-    throw new ProgramError(1, 'The value must be UTF-8 text. Encode binary data, for example with base64')
-  }
 }
 
 const missing = (key: string): never => {

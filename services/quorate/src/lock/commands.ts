@@ -20,6 +20,8 @@ If a signal ends COMMAND, programs that COMMAND has started may still be running
 until they have ended, and sends them SIGKILL after the time of --grace. At a terminal, quorate instead
 releases the lock as soon as COMMAND has ended, and lets these programs continue.
 
+Under nohup, quorate and COMMAND continue when the terminal closes.
+
 If no node answers after a signal such as Ctrl-C, quorate exits after 2 s, or at once after another
 Ctrl-C. Others then get the lock after the time of --ttl.
 
@@ -69,7 +71,6 @@ export function lockCommands(program: Command, io: Io): void {
     )
     .addHelpText('after', runNotes)
     .action(async (name, words, options, self) => {
-      if ((words[0] ?? '') === '') throw new UsageError('COMMAND is empty. Is a shell variable unset?')
       const { ttl: ttlMs, grace: graceMs } = options
       if (ttlMs !== undefined && graceMs !== undefined && graceMs >= ttlMs)
         throw new UsageError(

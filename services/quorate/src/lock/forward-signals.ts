@@ -6,6 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Writable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Io } from '../io.ts'
 
 /** Time in which a signal counts only once. timeout(1) and npm may send it to this process, and again to its group. */
 export const sameSignalMs = 500
@@ -13,13 +14,16 @@ export const sameSignalMs = 500
 const groupSignalMs = 100
 
 /** Forwards signals until the returned object is disposed. */
-export function forwardSignals(child: ChildProcess, isStdinTerminal: boolean): Disposable {
+export function forwardSignals(
+  child: ChildProcess,
+  { isStdinTerminal, ignoredSignals }: Pick<Io, 'isStdinTerminal' | 'ignoredSignals'>,
+): Disposable {
   const group = isStdinTerminal ? new GroupWitness() : null
   const recent = new Set<NodeJS.Signals>()
   const handlers = new Map<NodeJS.Signals, () => void>()
 
   async function forward(signal: NodeJS.Signals): Promise<void> {
-    if (recent.has(signal)) return
+    if (recent.has(signal) || ignoredSignals.includes(signal)) return
     recent.add(signal)
     setTimeout(() => recent.delete(signal), sameSignalMs).unref()
     if (!(await group?.hasReceived(signal))) child.kill(signal)

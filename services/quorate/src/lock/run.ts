@@ -74,7 +74,7 @@ const holderOf = ([file = '']: readonly string[]): string =>
 
 async function runUnder(
   lock: Lock,
-  [file = '', ...args]: readonly string[],
+  command: readonly string[],
   { name, graceMs }: { readonly name: string; readonly graceMs: number },
   io: Io,
 ): Promise<number> {
@@ -84,6 +84,7 @@ async function runUnder(
   signal.addEventListener('abort', printLoss)
   const env = { ...process.env, QUORATE_LOCK_NAME: name, QUORATE_LOCK_TOKEN: `${lock.token}` }
   const detached = !io.isStdinTerminal
+  const [file = '', ...args] = detached ? command : ignoring(io.ignoredSignals, command)
   let ended: Promise<unknown> | undefined
   const lease: Lease = {
     signal,
@@ -102,7 +103,7 @@ async function runUnder(
     })
     // While signals are forwarded, a second Ctrl-C does not end this program. Its end would kill the command, or
     // processes that the command has started, during their cleanup.
-    using _ = forwardSignals(child, io.isStdinTerminal)
+    using _ = forwardSignals(child, io)
     const code = await exitCodeOf(child, lock, io)
     // If a signal has ended the command, processes that it started may still be cleaning up, and need the lock.
     if (!lock.signal.aborted) await ended
@@ -110,6 +111,15 @@ async function runUnder(
   } finally {
     signal.removeEventListener('abort', printLoss)
   }
+}
+
+/**
+ * Returns a command that ignores these signals. A command that shares the terminal receives its signals directly, and
+ * Node.js does not let children inherit ignored signals.
+ */
+function ignoring(signals: readonly NodeJS.Signals[], command: readonly string[]): readonly string[] {
+  const numbers = signals.map((name) => constants.signals[name]).join(' ')
+  return numbers === '' ? command : ['sh', '-c', `trap '' ${numbers}; exec "$@"`, 'quorate', ...command]
 }
 
 /** Returns the exit code of a command. Does not wait for a command that has lost its lock and cannot be killed. */

@@ -24,7 +24,7 @@ export function backupCommand(program: Command, io: Io): void {
     .argument('<file>', 'the new file')
     .option('--json', 'print one JSON object')
     .optionsGroup('Without a running group:')
-    .option('--storage <dir>', 'read the storage of a stopped node, or another backup', notEmpty)
+    .option('--storage <dir>', 'read the storage of a stopped node, or another backup')
     .option('--to <n>', 'last entry of its log', wholeNumber())
     .option(...archiveOption)
     .addHelpText('after', backupNotes)
@@ -82,7 +82,7 @@ export function storageCommands(program: Command, io: Io): void {
     .command('restore')
     .description('make a storage for a new group')
     .argument('<file>', 'the backup')
-    .argument('<dir>', 'the new storage', notEmpty)
+    .argument('<dir>', 'the new storage')
     .option('--json', 'print one JSON object')
     .option(
       '--node <id>',
@@ -100,9 +100,4 @@ export function storageCommands(program: Command, io: Io): void {
     .action(async (file, dir, { node: nodeid, ...options }) =>
       (await loadTools()).restoreBackup(file, dir, { nodeid, ...options }, io),
     )
-}
-
-function notEmpty(text: string): string {
-  if (text === '') throw new UsageError('An argument is empty. Is a shell variable unset?')
-  return text
 }
