@@ -22,8 +22,8 @@ Exit codes:
   4        the key does not meet --if-version or --if-absent, or the job exists already
   128 + N  signal N ended the program`
 
-/** Runs the program. Returns its exit code. */
-export async function run(args: readonly string[], io: Io): Promise<number> {
+/** Returns the tree of commands. `serve` and `job` are complete only if `args` contains their names. */
+export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {
   const program = createProgram('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.')
     .version(version, '--version', 'print the version')
     .addHelpText('after', notes)
@@ -42,6 +42,12 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
   program.commandsGroup('Commands for the storage of a stopped node:')
   storageCommands(program, io)
   addExamples(program)
+  return program
+}
+
+/** Runs the program. Returns its exit code. */
+export async function run(args: readonly string[], io: Io): Promise<number> {
+  const program = await createQuorate(args, io)
   try {
     // `serve` ignores `io.signal`. If a signal arrived while `serve` was being loaded, the node must not start.
     io.signal.throwIfAborted()

@@ -1,0 +1,275 @@
+// Gives odd texts and numbers to every parameter of the client libraries. The compiler checks that the list of calls has
+// every method and every option that takes a text or a number.
+
+import { JobClient } from '@quorate/jobs'
+import {
+  type AcquireOptions,
+  type Countdown,
+  type Lock,
+  LockClient,
+  permits,
+  type Session,
+  type SessionOptions,
+} from '@quorate/locks'
+import { type NodesOptions, ServiceError } from '@quorate/server/client'
+import { type PutOptions, StoreClient } from '@quorate/store'
+import { suite } from 'uvu'
+import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'
+import { Clients, Stage } from './stage.test-support.ts'
+
+const test = suite('sweep of the clients')
+let stage: Stage
+
+test.before(async () => {
+  stage = await Stage.open()
+})
+test.after(() => stage.close())
+
+/** What a call can use. `text` and `number` return the odd value for one field, and plain values for all others. */
+interface Tools extends Pick<Clients, 'store' | 'locks' | 'jobs' | 'options'> {
+  readonly session: Session
+  readonly signal: AbortSignal
+  /** @param field the name of the parameter, and other words by which a refusal may name it */
+  text(field: string): string
+  number(field: string, plain: number): number
+}
+
+type Call = (tools: Tools) => Promise<unknown>
+
+type HasData<T> = [Extract<T, string | number>] extends [never] ? false : true
+
+/** The options that take any text or number. */
+type All<T> = {
+  [Name in keyof T as string extends T[Name] ? Name : number extends T[Name] ? Name : never]-?: T[Name]
+}
+
+/** A call for each method whose first parameter is a text or a number. */
+type Calls<T> = Record<string, Call> & {
+  [Name in keyof T as T[Name] extends (...args: infer Args) => unknown
+    ? HasData<Args[0]> extends true
+      ? Name
+      : never
+    : never]: Call
+}
+
+/** Begins to read a stream, and ends it. */
+async function first(stream: AsyncGenerator<unknown>): Promise<void> {
+  await stream.next()
+  await stream.return(undefined)
+}
+
+const connect = ({ options, number }: Tools) => ({
+  ...options,
+  ...({
+    answerMs: number('answerMs', 60_000),
+    deadlineMs: number('deadlineMs', 60_000),
+    silenceMs: number('silenceMs', 60_000),
+  } satisfies All<Omit<NodesOptions, 'token' | 'ca'>>),
+})
+
+const storeCalls: Calls<StoreClient> = {
+  async new(tools) {
+    await using client = new StoreClient(connect(tools))
+    await first(client.watch('none', tools.signal))
+  },
+  get: ({ store, text }) => store.get(text('key')),
+  list: ({ store, text }) => store.list(text('prefix')),
+  watch: ({ store, text, signal }) => first(store.watch(text('prefix'), signal)),
+  put: ({ store, text, number }) =>
+    store.put(text('key'), text('value'), {
+      condition: number('condition', 1),
+      ttlMs: number('ttlMs', 60_000),
+    } satisfies All<PutOptions>),
+  delete: ({ store, text, number }) => store.delete(text('key'), { condition: number('condition', 1) }),
+}
+
+const lockCalls: Calls<LockClient> = {
+  async new(tools) {
+    await using client = new LockClient(connect(tools))
+    await client.look('none')
+  },
+  async openSession({ locks, number }) {
+    await using _ = await locks.openSession({
+      ttlMs: number('ttlMs', 60_000),
+      graceMs: number('graceMs grace', 1),
+      lockDelayMs: number('lockDelayMs', 1),
+    } satisfies All<SessionOptions>)
+  },
+  validate: ({ locks, text, number }) => locks.validate(text('lock'), number('token', 1)),
+  observe: ({ locks, text }) => first(locks.observe(text('election lock'))),
+  countdown: ({ locks, text }) => locks.countdown(text('countdown')).wait(),
+  look: ({ locks, text }) => locks.look(text('lock')),
+  list: ({ locks, text }) => first(locks.list(text('prefix'))),
+  async watch({ locks, text, signal }) {
+    const prefix = text('prefix lock')
+    const watch = locks.watch(prefix, signal)
+    // The watch yields nothing while no lock has the prefix.
+    await Promise.race([watch.next(), stage.untilReceived(prefix, signal)])
+  },
+  forceRelease: ({ locks, text }) => locks.forceRelease(text('lock')),
+}
+
+const sessionCalls: Calls<Session> = {
+  acquire: ({ session, text, number }) =>
+    session.acquire(permits(text('lock'), number('count', 1), number('of', 2 ** 31)), {
+      waitMs: number('waitMs', 60_000),
+      owner: text('owner'),
+      value: text('value'),
+    } satisfies All<AcquireOptions>),
+  tryAcquire: ({ session, text }) => session.tryAcquire(text('lock')),
+  campaign: ({ session, text, number }) =>
+    session.campaign(text('election lock'), text('value'), { waitMs: number('waitMs', 60_000) }),
+  arrive: ({ session, text, number }) => session.arrive(text('barrier'), number('parties', 1)),
+}
+
+const heldCalls: Calls<Lock> = {
+  proclaim: async ({ session, text }) => (await session.acquire(stage.newName())).proclaim(text('value')),
+  setValue: async ({ session, text }) =>
+    (await session.acquire(stage.newName())).setValue(text('name'), text('value')),
+}
+
+const countdownCalls: Calls<Countdown> = {
+  begin: ({ locks, number }) => locks.countdown(stage.newName()).begin(number('count', 1)),
+  async countDown({ locks, text }) {
+    const countdown = locks.countdown(stage.newName())
+    await countdown.begin(1)
+    await countdown.countDown(text('party'))
+  },
+}
+
+const jobCalls: Calls<JobClient> = {
+  async new(tools) {
+    await using client = new JobClient(connect(tools))
+    await client.get('none')
+  },
+  list: ({ jobs, text }) => first(jobs.list(text('prefix'))),
+  get: ({ jobs, text }) => jobs.get(text('job')),
+  // The sweep of the HTTP interface covers the other fields of a job.
+  put: ({ jobs, text, number }) =>
+    jobs.put(
+      text('job'),
+      { handler: text('handler'), retries: number('retries', 1), input: { size: [number('input', 1)] } },
+      { condition: number('condition', 1) },
+    ),
+  delete: ({ jobs, text, number }) => jobs.delete(text('job'), { condition: number('condition', 1) }),
+  pause: ({ jobs, text }) => jobs.pause(text('job')),
+  resume: ({ jobs, text }) => jobs.resume(text('job')),
+  run: ({ jobs, text }) => jobs.run(text('job')),
+  stop: ({ jobs, number }) => jobs.stop(number('run', 1)),
+  runs: ({ jobs, text }) =>
+    first(
+      jobs.runs({ job: text('job'), text: text('text') } satisfies All<
+        Parameters<JobClient['runs']>[0] & {}
+      >),
+    ),
+  getRun: ({ jobs, number }) => jobs.getRun(number('run', 1)),
+  output: ({ jobs, number }) => jobs.output(number('run', 1)),
+  follow: ({ jobs, number }) => first(jobs.follow(number('run', 1))),
+  schedule: ({ jobs, number }) =>
+    jobs.schedule({
+      fromMs: number('fromMs', 1),
+      untilMs: number('untilMs', 1),
+      limit: number('limit', 1),
+    } satisfies All<Parameters<JobClient['schedule']>[0] & {}>),
+  async work({ jobs, text, signal }) {
+    const handler = text('handler')
+    await Promise.race([jobs.work({ [handler]: () => {} }, signal), stage.untilReceived(handler, signal)])
+  },
+}
+
+const calls = Object.entries({
+  StoreClient: storeCalls,
+  LockClient: lockCalls,
+  Session: sessionCalls,
+  Lock: heldCalls,
+  Countdown: countdownCalls,
+  JobClient: jobCalls,
+}).flatMap(([owner, own]) =>
+  Object.entries<Call>(own).map(([name, call]) => [`${owner}.${name}`, call] as const),
+)
+
+/** Codes that say something about the state of the service, and not about the parameters. */
+const aboutState = ['not-found', 'no-lock', 'version-mismatch', 'revision-mismatch']
+
+/** Makes a call with `value` in the field `odd`. Returns the message of its refusal, and the fields that it has. */
+async function attempt(clients: Clients, call: Call, odd: string | null, value?: unknown) {
+  const fields = new Map<string, 'text' | 'number'>()
+  const take = <T>(field: string, plain: T): T => {
+    fields.set(field, typeof plain === 'string' ? 'text' : 'number')
+    return field === odd ? (value as T) : plain
+  }
+  const end = new AbortController()
+  await using session = await clients.locks.openSession({ ttlMs: 60_000 })
+  stage.received.length = 0
+  try {
+    const text = (field: string): string => take(field, stage.newName())
+    await call({ ...clients, session, signal: end.signal, text, number: take })
+    return { fields, refusal: null }
+  } catch (error) {
+    const isAccepted = error instanceof ServiceError && aboutState.includes(error.code)
+    return { fields, refusal: isAccepted ? null : (error as Error).message }
+  } finally {
+    end.abort()
+  }
+}
+
+/** Tries each value in each field of this kind. */
+async function sweep<T>(
+  url: string,
+  kind: 'text' | 'number',
+  values: readonly T[],
+  isExact: (value: T, field: string) => boolean,
+): Promise<Faults> {
+  const faults = new Faults()
+  await using clients = new Clients(url)
+  for (const [title, call] of calls) {
+    const plain = await attempt(clients, call, null)
+    if (plain.refusal !== null) faults.add(`${title} refuses plain values`, null, plain.refusal)
+    for (const [field] of [...plain.fields].filter((each) => each[1] === kind))
+      for (const value of values) {
+        const { refusal } = await attempt(clients, call, field, value)
+        faults.judge(`${title} ${field} at ${url}`, field.split(' '), value, refusal, isExact(value, field))
+      }
+  }
+  return faults
+}
+
+test('a text reaches its route exactly, or is refused', async () => {
+  for (const url of stage.ways.values())
+    (await sweep(url, 'text', oddTexts, (text) => stage.received.includes(text))).assertNone(1_000)
+})
+
+/** Durations that only the client counts. It may compute them from a clock, so they can have a fraction. */
+const ownDurations = ['answerMs', 'deadlineMs', 'silenceMs', 'graceMs grace', 'waitMs']
+const mayBeEndless = ['deadlineMs', 'waitMs']
+
+test('a number counts exactly, or is refused', async () => {
+  const overflows: Error[] = []
+  process.on('warning', (warning) => warning.name.startsWith('Timeout') && overflows.push(warning))
+  const isExact = (value: number, field: string): boolean => {
+    if (field === 'input') return stage.received.includes(value)
+    if (!ownDurations.includes(field)) return !isSenseless(value, field) && stage.received.includes(value)
+    if (overflows.splice(0).length > 0) return false
+    return value >= 2 ** 53 ? mayBeEndless.includes(field) : !isSenseless(Math.ceil(value), field)
+  }
+  // A node that has 1.5 ms for its answer cannot be told from one that fails.
+  const numbers = [...oddNumbers.map((value) => (value === 1.5 ? 30_000.5 : value)), ...largeNumbers]
+  ;(await sweep(stage.url, 'number', numbers, isExact)).assertNone(200)
+})
+
+test('a missing name or value is not sent as a text', async () => {
+  const faults = new Faults()
+  await using clients = new Clients(stage.url)
+  for (const [title, call] of calls)
+    for (const [field, kind] of (await attempt(clients, call, null)).fields) {
+      // These have a default, or are the keys of an object.
+      if (kind !== 'text' || /^(prefix|handler)/.test(field)) continue
+      const { refusal } = await attempt(clients, call, field, undefined)
+      const isExact =
+        !stage.received.includes('undefined') && (title !== 'StoreClient.put' || refusal !== null)
+      faults.judge(`${title} ${field}`, field.split(' '), undefined, refusal, isExact)
+    }
+  faults.assertNone(20)
+})
+
+test.run()

@@ -1,0 +1,163 @@
+// Sends odd texts and numbers to every field of every route in the OpenAPI document.
+
+import { suite } from 'uvu'
+import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'
+import {
+  type Answer,
+  type Field,
+  fieldsOf,
+  type Parts,
+  type Route,
+  readRoutes,
+  sampleOf,
+  send,
+} from './openapi.test-support.ts'
+import { Stage } from './stage.test-support.ts'
+
+const test = suite('sweep of the HTTP interface')
+let stage: Stage
+let routes: readonly Route[]
+
+test.before(async () => {
+  stage = await Stage.open()
+  // Only the operator's socket answers `/force`. The sweep of the shell covers its numbers.
+  routes = (await readRoutes(stage.url)).filter(({ template }) => template !== '/force')
+})
+test.after(() => stage.close())
+
+interface Case {
+  readonly route: Route
+  readonly field: Field
+  readonly title: string
+  /** Words by which a refusal may name the field. */
+  readonly names: readonly string[]
+}
+
+function* cases(...kinds: Field['kind'][]): Iterable<Case> {
+  for (const route of routes)
+    for (const field of fieldsOf(route.schema)) {
+      const last = field.place.at(-1) as string
+      const names = last === '*' ? ['key'] : last === 'body' ? ['body', 'value'] : [last]
+      const title = `${route.method} ${route.template} ${field.place.join('.')}`
+      if (kinds.includes(field.kind)) yield { route, field, title, names }
+    }
+}
+
+/** Returns a request with `value` in the field. Adds the fields that a job needs besides: the document lacks this rule. */
+function partsOf({ route, field }: Case, value: unknown, name: string): Parts {
+  const parts = field.fill(value, name) as Parts
+  if (route.schema.properties?.['body']?.properties?.['command'] === undefined) return parts
+  const spec = parts.body as object
+  const work =
+    'request' in spec || 'handler' in spec ? {} : 'input' in spec ? { handler: name } : { command: 'true' }
+  return { ...parts, body: { ...work, ...('timeZone' in spec && { cron: '0 2 1 1 *' }), ...spec } }
+}
+
+const refusalOf = ({ status, body }: Answer): string | null =>
+  status < 500 && ![400, 403].includes(status) && body?.error?.code !== 'no-such-route'
+    ? null
+    : `${status} ${body?.error?.message}`
+
+test('each field accepts a plain value, so the other sweeps send requests that are otherwise valid', async () => {
+  const faults = new Faults()
+  for (const each of cases('text', 'number', 'duration', 'any')) {
+    const name = stage.newName()
+    const value = sampleOf(each.field.schema, each.field.place.at(-1) as string, `${name}a`)
+    const refusal = refusalOf(await send(stage.url, each.route, partsOf(each, value, name)))
+    faults.judge(each.title, [], value, refusal, true)
+  }
+  faults.assertNone(100)
+})
+
+test('a text reaches its route exactly, or is refused', async () => {
+  const faults = new Faults()
+  // A proxy may change a path before the node sees it. So names must be sent in the query there.
+  for (const [way, url] of stage.ways)
+    for (const namesIn of url === stage.url ? (['path', 'query'] as const) : (['query'] as const))
+      for (const each of cases('text'))
+        for (const text of oddTexts) {
+          const isInPath = each.field.place[0] === 'path'
+          if (url === stage.url && namesIn === 'query' && !isInPath) continue
+          stage.received.length = 0
+          const parts = partsOf(each, text, stage.newName())
+          const refusal = refusalOf(await send(url, each.route, parts, namesIn))
+          // A refusal of bytes that are not UTF-8 quotes them where they were sent.
+          const names = isInPath && text === '\ud83d' ? ['url', 'name'] : each.names
+          faults.judge(
+            `${each.title}, ${way}, names in the ${namesIn},`,
+            names,
+            text,
+            refusal,
+            stage.received.includes(text),
+          )
+        }
+  faults.assertNone(5_000)
+})
+
+/** Creates a key, a job, a session and a countdown with this name, so that requests get as far as they can. */
+async function createAll(name: string): Promise<void> {
+  const create = async (method: string, template: string, body: unknown, query = {}): Promise<void> => {
+    const isBodyText = typeof body === 'string'
+    const answer = await send(stage.url, { method, template, isBodyText }, { body, query })
+    if (answer.status >= 300) throw new Error(`${method} ${template}: ${answer.body?.error?.message}`)
+  }
+  await create('PUT', `/keys/${name}`, 'a', { ttlMs: 60_000 })
+  await create('PUT', `/jobs/${name}`, { handler: name })
+  await create('POST', '/sessions', { id: name })
+  // Another session holds the lock, so requests for it wait.
+  await create('POST', '/sessions', { id: `${name}-holder` })
+  const wants = [{ mode: 'exclusive', lock: name }]
+  await create('POST', `/sessions/ann:${name}-holder/requests`, { id: name, wants })
+}
+
+/** Returns the values that an answer has under this name, at any depth. */
+const valuesOf = (answer: unknown, name: string): unknown[] =>
+  typeof answer === 'object' && answer !== null
+    ? Object.entries(answer).flatMap(([key, value]) => (key === name ? [value] : valuesOf(value, name)))
+    : []
+
+/** Returns what the node says about a field after a change: in its answer, and when it is asked for the thing. */
+async function echoesOf({ route, field }: Case, parts: Parts, answer: Answer): Promise<unknown[]> {
+  if (route.method === 'GET' || answer.status >= 300) return []
+  const reading = routes.find(
+    ({ method, template }) =>
+      method === 'GET' &&
+      template.replace(/\/\{[^/]*$/, '') === route.template.replace(/\/\{[^/]*$/, '') &&
+      template.endsWith('}'),
+  )
+  const shown = reading && (await send(stage.url, reading, { path: { ...parts.path, ...answer.body } }))
+  return valuesOf([answer.body, shown?.body], field.place.at(-1) as string)
+}
+
+test('a number or duration counts exactly, or is refused', async () => {
+  const faults = new Faults()
+  for (const each of cases('number', 'duration', 'any')) {
+    const { field, route } = each
+    const last = field.place.at(-1) as string
+    // An empty parameter is what a script sends if its variable is unset.
+    const blanks = field.place[0] === 'body' ? [] : ['', ' ']
+    for (const number of [...oddNumbers, ...largeNumbers, ...blanks]) {
+      const name = stage.newName()
+      const value = field.kind === 'duration' ? `${number}ms` : number
+      if (route.method !== 'GET' && Number.isSafeInteger(number)) await createAll(name)
+      stage.received.length = 0
+      const parts = partsOf(each, value, name)
+      const answer = await send(stage.url, route, parts)
+      const isAllowed =
+        typeof number === 'number' &&
+        (field.kind === 'any'
+          ? Math.abs(number) <= Number.MAX_SAFE_INTEGER
+          : !isSenseless(number, last, field.kind === 'duration' || last.endsWith('Ms')))
+      const isExact =
+        isAllowed &&
+        stage.received.includes(value) &&
+        (await echoesOf(each, parts, answer)).every((echo) => echo === value)
+      // JSON has no NaN, so such a body has no fields.
+      const names = field.place[0] === 'body' && Number.isNaN(value) ? ['JSON'] : each.names
+      faults.judge(each.title, names, value, refusalOf(answer), isExact)
+    }
+  }
+  faults.assertNone(500)
+})
+
+test.run()
