@@ -134,7 +134,7 @@ test('deploy.md sets up three hosts, and upgrades them', async () => {
   cluster = await CorosyncCluster.start({ nodes: 4, daemons: [] })
   await Promise.all([1, 2, 3].map(boot))
   await runPage(deployPage)
-  is(await greeting(3), 'hello\n')
+  is(await greeting(3), 'hello')
   match(await host(1).run('quorate members'), /^3 .* ready .* 0\.2\.0 /m)
 })
 
@@ -202,13 +202,13 @@ test('the nightly backup keeps the newest 14 files, and deletes nothing if it fa
 test('a backup can be restored', async () => {
   await host(1).run('quorate kv delete app/greeting')
   await runCase('restore')
-  is(await greeting(3), 'hello\n')
+  is(await greeting(3), 'hello')
 })
 
 test('cluster.md changes keys, ciphers and links of the running cluster', async () => {
   for (const node of cluster.nodes) await addSecondAddress(node.id)
   await runPage(clusterPage)
-  is(await greeting(3), 'hello\n')
+  is(await greeting(3), 'hello')
 })
 
 async function addSecondAddress(id: number): Promise<void> {
@@ -225,7 +225,7 @@ test('systemd restarts a service that hangs, which then catches up', async () =>
   await host(2).run(`kill -STOP ${before}`)
   await until('another process', async () => !['0', before].includes(await pidOf(2)))
   await host(2).run('systemctl start quorate')
-  is(await greeting(2), 'hello\n')
+  is(await greeting(2), 'hello')
 })
 
 test('a service whose corosync is down keeps trying, and joins when corosync is back', async () => {
@@ -237,7 +237,7 @@ test('a service whose corosync is down keeps trying, and joins when corosync is 
   )
   await host(2).run('systemctl unmask --runtime corosync; systemctl start corosync')
   await until('a running service', async () => (await host(2).exec('systemctl is-active quorate')).code === 0)
-  is(await greeting(2), 'hello\n')
+  is(await greeting(2), 'hello')
 })
 
 test('/healthz fails with `no-answer` until corosync has excluded a dead host', async () => {
@@ -253,7 +253,7 @@ test('/healthz fails with `no-answer` until corosync has excluded a dead host', 
 
 test('a host that replaces the dead one receives the data', async () => {
   await replace(3)
-  is(await greeting(3), 'hello\n')
+  is(await greeting(3), 'hello')
 })
 
 /** Runs the commands that set up a host in the place of a dead one. The same commands set up an additional host. */
@@ -267,7 +267,7 @@ test('after two hosts are lost for good, the operator forces the third one to co
   await until('host 1 reports that it has no quorum', async () => (await healthOf(1)) === 'no-quorum')
   await runCase('force')
   await until('healthy', async () => (await healthOf(1)) === 'ok')
-  is(await greeting(1), 'hello\n')
+  is(await greeting(1), 'hello')
 })
 
 test("only the service's user and root can force the group", async () => {
@@ -281,7 +281,7 @@ test('hosts that replace the lost ones become voters', async () => {
   await Promise.all([2, 3].map(replace))
   await runCase('voters')
   await until('three voters', async () => (await roles()) === 'voter voter voter')
-  is(await greeting(3), 'hello\n')
+  is(await greeting(3), 'hello')
 })
 
 /** Returns the roles of all nodes, in order. */
@@ -294,7 +294,7 @@ async function roles(): Promise<string> {
 
 test('an additional host is a learner, and becomes a voter after `quorate force` and a restart', async () => {
   await replace(4)
-  is(await greeting(4), 'hello\n')
+  is(await greeting(4), 'hello')
   is(await roles(), 'voter voter voter learner')
   await runCase('further-host')
   await until('four voters', async () => (await roles()) === 'voter voter voter voter')
@@ -327,7 +327,7 @@ test('a host that replaces a dead one runs jobs as the same users', async () => 
   await boot(3)
   await runCase('replace-jobs')
   await runCase('replace')
-  is(await greeting(3), 'hello\n')
+  is(await greeting(3), 'hello')
 })
 
 test('the cluster is closed', async () => {
