@@ -250,9 +250,10 @@ test('if a child ends by itself, the processes that it has started keep running'
 
 test('a command that cannot be started causes the same error event as with spawn', async () => {
   const { lease } = openLease()
-  const child = spawnLeased('nosuch', [], { lease })
+  // A bare name would give EACCES if a folder in PATH is unreadable.
+  const child = spawnLeased('./nosuch', [], { lease })
   const [error] = await once(child, 'error')
-  equal([error.code, error.syscall], ['ENOENT', 'spawn nosuch'])
+  equal([error.code, error.syscall], ['ENOENT', 'spawn ./nosuch'])
 })
 
 const throwsCode = (run: () => unknown, code: string): void =>

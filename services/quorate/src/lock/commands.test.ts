@@ -59,8 +59,9 @@ test('run reports why it could not run the command', async (context) => {
   const { id } = context.session
   equal([late.code, late.problems.length], [124, 1])
   match(late.problems[0] ?? '', `: held by ${id}`)
-  const absent = await finish('lock', 'run', 'x', '--', 'nosuch')
-  equal([absent.code, absent.problems], [127, ['quorate: Command not found: nosuch']])
+  // A bare name would give 126 if a folder in PATH is unreadable, as with flock(1).
+  const absent = await finish('lock', 'run', 'x', '--', './nosuch')
+  equal([absent.code, absent.problems], [127, ['quorate: Command not found: ./nosuch']])
   const folder = await finish('lock', 'run', 'x', '--', '/')
   equal([folder.code, folder.problems], [126, ['quorate: Cannot execute /: EACCES']])
   const waiting = start(['lock', 'run', 'taken', ...lasting, '--', 'true'])
