@@ -3,8 +3,8 @@
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Bench, BenchContext } from '../scripts/bench/bench.ts'
-import { failuresOf, failuresOfQuorate } from './compare/failures.ts'
+import type { Bench, BenchContext, Efforts } from '../scripts/bench/bench.ts'
+import { failuresOf, failuresOfQuorate, megabytes } from './compare/failures.ts'
 import type { Effort } from './compare/loads.ts'
 import { report } from './compare/report.ts'
 import { rowsOf } from './compare/rows.ts'
@@ -15,14 +15,17 @@ import { schedulingClass } from './support/line-program.ts'
 import { etcd } from './support/servers/etcd.ts'
 import { zookeeper } from './support/servers/zookeeper.ts'
 
-const thorough: Effort = { trials: 5, warmUpMs: 10_000, measureMs: 500, megabytes: 100 }
-const quick: Effort = { trials: 1, warmUpMs: 4000, measureMs: 300, megabytes: 20 }
+const efforts: Efforts<Effort> = {
+  thorough: { trials: 5, wakeMs: 2000, warmUpMs: 10_000, measureMs: 500 },
+  quick: { trials: 1, wakeMs: 2000, warmUpMs: 4000, measureMs: 300 },
+  smoke: { trials: 1, wakeMs: 100, warmUpMs: 200, measureMs: 100 },
+}
 
 export const bench: Bench = {
   description: 'Quorate, etcd and ZooKeeper compared: writes, reads, locks, fail-over, catching up',
   needsCluster: true,
   async run(context) {
-    const effort = context.quick ? quick : thorough
+    const effort = efforts[context.effort]
     requirePackages([...etcd.packages, ...zookeeper.packages, 'gcc', 'libc6-dev'])
     const trials = await measure(effort, context)
     return { rows: rowsOf(trials), versions: versions(trials.length) }
@@ -39,13 +42,13 @@ async function measure(effort: Effort, context: BenchContext): Promise<Trial[]> 
   ).entries()) {
     context.progress(`Killing nodes, trial ${place + 1} of ${effort.trials} ...`)
     const own = join(folder, 'failures')
-    const { inside, http } = await failuresOfQuorate(own, effort)
+    const { inside, http } = await failuresOfQuorate(own)
     trials.push({
       ...steady,
       inside: { ...steady.inside, ...inside },
       http: { ...steady.http, ...http },
-      etcd: { ...steady.etcd, ...(await failuresOf(etcd, join(own, 'etcd'), effort)) },
-      zookeeper: { ...steady.zookeeper, ...(await failuresOf(zookeeper, join(own, 'zookeeper'), effort)) },
+      etcd: { ...steady.etcd, ...(await failuresOf(etcd, join(own, 'etcd'))) },
+      zookeeper: { ...steady.zookeeper, ...(await failuresOf(zookeeper, join(own, 'zookeeper'))) },
     })
     rmSync(own, { recursive: true })
   }
@@ -60,6 +63,7 @@ function versions(trials: number): Record<string, string> {
     zookeeper: packageVersion('libzookeeper-java'),
     java: packageVersion('default-jre-headless'),
     scheduling: schedulingClass,
+    'catching up': `${megabytes} MB`,
     writes: 'confirmed when a majority has them on disk',
   }
 }

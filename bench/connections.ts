@@ -8,41 +8,53 @@
 // use the same processors as the three nodes. Real pages and clients run on other hosts.
 
 import { join } from 'node:path'
-import type { Bench, Row } from '../scripts/bench/bench.ts'
+import type { Bench, Efforts, Row } from '../scripts/bench/bench.ts'
 import { BenchCluster, patientTokenMs } from './support/bench-cluster.ts'
 import type { Measured } from './support/callers.ts'
 import { connect } from './support/clients/connect.ts'
 import { storePort } from './support/clients/quorate.ts'
 import { diskFolder } from './support/disk-folder.ts'
 import { figure, ratio } from './support/figures.ts'
-import { LineProgram, schedulingClass, sourceCommand } from './support/line-program.ts'
+import { LineProgram, quorateCommand, schedulingClass, sourceCommand } from './support/line-program.ts'
 
 interface Effort {
   readonly trials: number
   readonly warmUpMs: number
+  /** Time between a change of the load and the measurement. */
+  readonly settleMs: number
   readonly measureMs: number
+  readonly pages: number
+  readonly clients: number
 }
 
-const thorough: Effort = { trials: 9, warmUpMs: 10_000, measureMs: 1500 }
-const quick: Effort = { trials: 3, warmUpMs: 5000, measureMs: 1000 }
+const thorough: Effort = {
+  trials: 9,
+  warmUpMs: 10_000,
+  settleMs: 2000,
+  measureMs: 1500,
+  pages: 200,
+  clients: 2000,
+}
+const efforts: Efforts<Effort> = {
+  thorough,
+  quick: { ...thorough, trials: 3, warmUpMs: 5000, measureMs: 1000 },
+  // A busy host could not keep the sessions of all clients alive.
+  smoke: { trials: 1, warmUpMs: 100, settleMs: 100, measureMs: 200, pages: 10, clients: 30 },
+}
 
-const pages = 200
-const clients = 2000
 const writers = 256
 const valueBytes = 100
 /** A moderate rate. At 500 commits/s, the daemons of three nodes already keep two processors busy. */
 const moderatePerSecond = 100
-/** Time between a change of the load and the measurement. */
-const settleMs = 2000
 
 export const bench: Bench = {
-  description: `commits of quorate, without and with ${pages} open pages and ${clients} clients`,
+  description: `commits of quorate, without and with ${thorough.pages} open pages and ${thorough.clients} clients`,
   needsCluster: true,
-  async run({ quick: isQuick, progress }) {
-    const { trials, warmUpMs, measureMs } = isQuick ? quick : thorough
+  async run({ effort, progress }) {
+    const { trials, warmUpMs, settleMs, measureMs, pages, clients } = efforts[effort]
     progress('Starting three nodes ...')
     await using cluster = await BenchCluster.start({ corosync: true, tokenMs: patientTokenMs })
-    const nodes = await startNodes(cluster, diskFolder())
+    const nodes = await startNodes(cluster, diskFolder(), clients)
     const crowd = await startCrowd(cluster)
     const writer = await connect(cluster, 'quorate')
     const write = (milliseconds: number, perSecond = Number.POSITIVE_INFINITY): Promise<Measured> =>
@@ -96,14 +108,13 @@ interface Figures {
 }
 
 /** Starts `quorate serve` on three nodes. */
-async function startNodes(cluster: BenchCluster, folder: string): Promise<LineProgram[]> {
+async function startNodes(cluster: BenchCluster, folder: string, clients: number): Promise<LineProgram[]> {
   // Without access tokens, the service counts all clients as one. So raise the limit of sessions per client.
   const limit = ['-s', 'quorate.locks.sessionsPerClientMax', 'u32', `${clients}`]
   await Promise.all(cluster.servers.map((node) => node.exec('corosync-cmapctl', limit)))
-  const program = new URL('main.js', import.meta.resolve('quorate'))
   const options = ['serve', '--host', '0.0.0.0', '--insecure', '--port', `${storePort}`, '--storage']
   const nodes = cluster.servers.map((node) => {
-    const command = sourceCommand(program, ...options, join(folder, `node-${node.id}`))
+    const command = quorateCommand(...options, join(folder, `node-${node.id}`))
     return new LineProgram(node, ['env', 'NODE_ENV=production', ...command])
   })
   await Promise.all(nodes.map((node) => node.answer()))

@@ -10,13 +10,16 @@ const loads: readonly (Load & { readonly name: string })[] = [
   { name: '256', clients: 1, inFlight: 256 },
   { name: '3x256', clients: 3, inFlight: 256 },
 ]
-const thorough = { trials: 9, warmUpMs: 3000, measureMs: 1500 }
-const quick = { trials: 3, warmUpMs: 1500, measureMs: 500 }
+const efforts = {
+  thorough: { trials: 9, warmUpMs: 3000, measureMs: 1500 },
+  quick: { trials: 3, warmUpMs: 1500, measureMs: 500 },
+  smoke: { trials: 1, warmUpMs: 100, measureMs: 100 },
+}
 
 export const bench: Bench = {
   description: 'replication core: three replicas on the in-memory network in one process, commands of 100 B',
   async run(context) {
-    const { trials, warmUpMs, measureMs } = context.quick ? quick : thorough
+    const { trials, warmUpMs, measureMs } = efforts[context.effort]
     const replicas = await openGroup()
     const results = new Map<string, Measured[]>(loads.map(({ name }) => [name, []]))
     for (const load of loads) await measure(replicas, load, warmUpMs)

@@ -12,28 +12,49 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Bench } from '../scripts/bench/bench.ts'
+import type { Bench, Efforts } from '../scripts/bench/bench.ts'
 import { BenchCluster, patientTokenMs } from './support/bench-cluster.ts'
 import type { Measured } from './support/callers.ts'
 import { diskFolder } from './support/disk-folder.ts'
 import { eventually } from './support/eventually.ts'
 import { figure, quantile, ratio } from './support/figures.ts'
-import { LineProgram, realTime, schedulingClass, sourceCommand } from './support/line-program.ts'
+import {
+  LineProgram,
+  quorateCommand,
+  realTime,
+  schedulingClass,
+  sourceCommand,
+} from './support/line-program.ts'
 
 const jobs = 10_000
-/** Number of jobs that are due in the same minute or second. */
-const due = 500
-const third = Math.ceil(due / 3)
-/** Time between two starts of a job. The jobs of `third_…` are due halfway between the starts of the others. */
-const everyMs = 30_000
-/** Duration of one measurement of the page. All jobs that are due should start within this time. */
-const measureMs = 2000
+
+interface Effort {
+  readonly trials: number
+  /** Number of jobs that are due in the same minute or second. */
+  readonly due: number
+  /** Number of seconds over which the jobs of `minute_…` are spread. */
+  readonly spreadS: number
+  /** Time between two starts of a job. The jobs of `third_…` are due halfway between the starts of the others. */
+  readonly everyMs: number
+  /** Duration of one measurement of the page. All jobs that are due should start within this time. */
+  readonly measureMs: number
+}
+
+const thorough: Effort = { trials: 7, due: 500, spreadS: 60, everyMs: 30_000, measureMs: 2000 }
+const efforts: Efforts<Effort> = {
+  thorough,
+  quick: { ...thorough, trials: 2 },
+  smoke: { trials: 1, due: 6, spreadS: 2, everyMs: 10_000, measureMs: 200 },
+}
+
 const port = 8090
 
 export const bench: Bench = {
-  description: `how late ${due} of ${jobs} jobs start if they are due in the same minute or second`,
+  description: `how late ${thorough.due} of ${jobs} jobs start if they are due in the same minute or second`,
   needsCluster: true,
-  async run({ quick, progress }) {
+  async run({ effort, progress }) {
+    const { trials, due, spreadS, everyMs, measureMs } = efforts[effort]
+    const third = Math.ceil(due / 3)
     progress('Starting three nodes ...')
     await using cluster = await BenchCluster.start({ corosync: true, tokenMs: patientTokenMs })
     const folder = diskFolder()
@@ -67,13 +88,13 @@ export const bench: Bench = {
     }
 
     progress('Waiting for the minute in which jobs are due ...')
-    const minuteMs = Math.ceil((Date.now() + 10_000) / 60_000) * 60_000
-    await client.call(`spread ${due} ${new Date(minuteMs).getUTCMinutes()}`)
+    const minuteMs = Math.ceil(Date.now() / 1000) * 1000 + 10_000
+    await client.call(`spread ${due} ${minuteMs} ${spreadS}`)
     // These jobs must be rescheduled before the minute begins. A job that misses its time is next due an hour later.
     if (Date.now() >= minuteMs)
       throw new Error('Scheduling the jobs took too long: the first are already due. Repeat the bench')
-    const minutePageMs = await measurePage(minuteMs, 60_000)
-    const secondsMs = Array.from({ length: 60 }, (_, second) => minuteMs + 1000 * second)
+    const minutePageMs = await measurePage(minuteMs, 1000 * spreadS)
+    const secondsMs = Array.from({ length: spreadS }, (_, second) => minuteMs + 1000 * second)
     const minuteStartsS = await untilStarted(due, secondsMs)
 
     await client.call(`gather ${due} ${third} ${everyMs / 1000}`)
@@ -88,12 +109,11 @@ export const bench: Bench = {
     progress('Warming up ...')
     await measure(due, 0)
     const [all, thirds, bareS]: [Burst[], Burst[], number[]] = [[], [], []]
-    const trials = quick ? 2 : 7
     for (let trial = 1; trial <= trials; trial++) {
       progress(`Trial ${trial} of ${trials} ...`)
       all.push(await measure(due, 0))
       thirds.push(await measure(third, everyMs / 2))
-      bareS.push(await startBare(cluster, command))
+      bareS.push(await startBare(cluster, command, due))
     }
     const valuesOf = (bursts: readonly Burst[], name: keyof Burst): number[] =>
       bursts.map((burst) => burst[name])
@@ -128,15 +148,10 @@ const operatorSocket = (folder: string, nodeid: number): string => join(folder, 
 
 /** Starts `quorate serve` on three nodes. */
 async function startNodes(cluster: BenchCluster, folder: string): Promise<LineProgram[]> {
-  const program = new URL('main.js', import.meta.resolve('quorate'))
   const options = ['serve', '--host', '0.0.0.0', '--insecure', '--port', `${port}`, '--job-users', 'root']
   const nodes = cluster.servers.map((node) => {
     const own = ['--storage', join(folder, `node-${node.id}`), '--operator', operatorSocket(folder, node.id)]
-    return new LineProgram(node, [
-      'env',
-      'NODE_ENV=production',
-      ...sourceCommand(program, ...options, ...own),
-    ])
+    return new LineProgram(node, ['env', 'NODE_ENV=production', ...quorateCommand(...options, ...own)])
   })
   await Promise.all(nodes.map((node) => node.answer()))
   return nodes
@@ -164,7 +179,7 @@ function lowerPriority(nodes: readonly LineProgram[]): void {
 }
 
 /** Runs the same commands from plain shells, without Quorate. Returns how many seconds this takes. */
-async function startBare(cluster: BenchCluster, command: string): Promise<number> {
+async function startBare(cluster: BenchCluster, command: string, due: number): Promise<number> {
   const count = Math.round(due / cluster.servers.length)
   const script = `i=0; while [ $i -lt ${count} ]; do sh -c '${command}' & i=$((i + 1)); done; wait`
   const [program = 'sh', ...args] = [

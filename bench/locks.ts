@@ -1,7 +1,7 @@
 // Compares the lock service with etcd, and measures it with many locks held. docs/performance.md explains the figures.
 
 import { join } from 'node:path'
-import type { Bench, BenchContext, Row } from '../scripts/bench/bench.ts'
+import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
 import { startFloor, startLockService } from './locks/start.ts'
 import { BenchCluster, patientTokenMs } from './support/bench-cluster.ts'
 import type { Measured } from './support/callers.ts'
@@ -22,14 +22,17 @@ interface Effort {
   readonly locks: number
 }
 
-const thorough: Effort = { trials: 9, warmUpMs: 10_000, measureMs: 1000, sessions: 10_000, locks: 100_000 }
-const quick: Effort = { trials: 3, warmUpMs: 2000, measureMs: 500, sessions: 1000, locks: 10_000 }
+const efforts: Efforts<Effort> = {
+  thorough: { trials: 9, warmUpMs: 10_000, measureMs: 1000, sessions: 10_000, locks: 100_000 },
+  quick: { trials: 3, warmUpMs: 2000, measureMs: 500, sessions: 1000, locks: 10_000 },
+  smoke: { trials: 1, warmUpMs: 200, measureMs: 100, sessions: 10_000, locks: 100_000 },
+}
 
 export const bench: Bench = {
   description: 'lock service: acquiring and handing over a lock, compared with etcd; 100,000 held locks',
   needsCluster: true,
   async run(context) {
-    const effort = context.quick ? quick : thorough
+    const effort = efforts[context.effort]
     requirePackages([...etcd.packages, 'gcc', 'libc6-dev'])
     const folder = diskFolder()
     context.progress('Starting the lock service and etcd ...')

@@ -3,7 +3,7 @@
 
 import { defaultReplicaLimits } from '@quorate/core'
 import { CorosyncCluster } from '@quorate/testkit'
-import type { Bench, BenchContext } from '../scripts/bench/bench.ts'
+import type { Bench, BenchContext, Efforts } from '../scripts/bench/bench.ts'
 import { Samples } from './memory/samples.ts'
 import { row } from './support/figures.ts'
 import { Members } from './support/replicas/members.ts'
@@ -12,28 +12,41 @@ const nodes = [1, 2, 3]
 const tokenMs = 1000
 const inFlight = 256
 const commandBytes = 100
-/** Length of a load in ms. Samples are taken between two loads, when nothing is in flight. */
-const loadMs = 5000
 /** Number of loads between two forced garbage collections. */
 const collectionInterval = 6
 
-/** Time that V8 needs to optimise the code and to settle its heap size. */
-const warmUpMs = 60_000
+interface Effort {
+  readonly minutes: number
+  /** Length of a load. Samples are taken between two loads, when nothing is in flight. */
+  readonly loadMs: number
+  /** Time that V8 needs to optimise the code and to settle its heap size. */
+  readonly warmUpMs: number
+  readonly warmUpCommits: number
+}
+
 /** Number of commits after which the retained log has reached its limit. Until then, replicas grow. */
 const commitsUntilFull = Math.ceil(defaultReplicaLimits.retainedBytesMax / commandBytes)
+
+const thorough: Effort = { minutes: 30, loadMs: 5000, warmUpMs: 60_000, warmUpCommits: commitsUntilFull }
+const efforts: Efforts<Effort> = {
+  thorough,
+  quick: { ...thorough, minutes: 2 },
+  smoke: { minutes: 0.01, loadMs: 200, warmUpMs: 0, warmUpCommits: 1 },
+}
 
 export const bench: Bench = {
   description: 'replicas on three real nodes under full load: whether their memory grows',
   needsCluster: true,
   takesMinutes: true,
-  async run({ quick, minutes = quick ? 2 : 30, progress }) {
+  async run({ effort: name, minutes = efforts[name].minutes, progress }) {
+    const effort = { ...efforts[name], minutes }
     progress('Starting three nodes ...')
     await using cluster = await CorosyncCluster.start({ nodes: nodes.length, tokenMs })
     const members = new Members(cluster)
     await members.start()
-    await warmUp(members, progress)
+    await warmUp(members, effort, progress)
     const samples = new Samples(cluster, members)
-    const perSecond = await measure(members, samples, minutes, progress)
+    const perSecond = await measure(members, samples, effort, progress)
     await members.check()
     await members.end()
     return {
@@ -43,11 +56,15 @@ export const bench: Bench = {
   },
 }
 
-async function warmUp(members: Members, progress: BenchContext['progress']): Promise<void> {
-  progress(`Warming up until a minute has passed and ${commitsUntilFull} commits are done ...`)
+async function warmUp(
+  members: Members,
+  { loadMs, warmUpMs, warmUpCommits }: Effort,
+  progress: BenchContext['progress'],
+): Promise<void> {
+  progress(`Warming up until ${warmUpMs / 1000} s have passed and ${warmUpCommits} commits are done ...`)
   const beginMs = performance.now()
   let commits = 0
-  while (performance.now() - beginMs < warmUpMs || commits < commitsUntilFull)
+  while (performance.now() - beginMs < warmUpMs || commits < warmUpCommits)
     commits += ((await members.loadAll(inFlight, loadMs)) * loadMs) / 1000
 }
 
@@ -55,7 +72,7 @@ async function warmUp(members: Members, progress: BenchContext['progress']): Pro
 async function measure(
   members: Members,
   samples: Samples,
-  minutes: number,
+  { minutes, loadMs }: Effort,
   progress: BenchContext['progress'],
 ): Promise<number> {
   const beginMs = performance.now()

@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
-import type { Bench, BenchContext, Row } from '../scripts/bench/bench.ts'
+import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import type { Measured } from './support/callers.ts'
 import { compilePeer } from './support/compile.ts'
@@ -22,19 +22,22 @@ interface Effort {
 }
 
 /** Warming up takes long, because V8 optimises the code only after about ten thousand commands. */
-const thorough: Effort = {
-  trials: 9,
-  warmUpMs: 15_000,
-  measureMs: 1500,
-  failovers: 5,
-  transfers: 5,
-}
-const quick: Effort = {
-  trials: 3,
-  warmUpMs: 5000,
-  measureMs: 500,
-  failovers: 1,
-  transfers: 1,
+const efforts: Efforts<Effort> = {
+  thorough: {
+    trials: 9,
+    warmUpMs: 15_000,
+    measureMs: 1500,
+    failovers: 5,
+    transfers: 5,
+  },
+  quick: {
+    trials: 3,
+    warmUpMs: 5000,
+    measureMs: 500,
+    failovers: 1,
+    transfers: 1,
+  },
+  smoke: { trials: 1, warmUpMs: 100, measureMs: 100, failovers: 1, transfers: 1 },
 }
 
 const commandBytes = 100
@@ -59,7 +62,7 @@ export const bench: Bench = {
   description: 'replicas on three real nodes: commits, failover, state transfer',
   needsCluster: true,
   async run(context) {
-    const effort = context.quick ? quick : thorough
+    const effort = efforts[context.effort]
     context.progress('Starting three nodes ...')
     await using cluster = await CorosyncCluster.start({ nodes: nodes.length, tokenMs })
     const members = new Members(cluster)

@@ -6,7 +6,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { CorosyncCluster } from '@quorate/testkit'
-import type { Bench, BenchContext, Row } from '../scripts/bench/bench.ts'
+import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
 import type { LogKind, Restarted } from './storage/restart.ts'
 import type { Measured } from './support/callers.ts'
 import { diskFolder } from './support/disk-folder.ts'
@@ -26,21 +26,24 @@ interface Effort {
   readonly seats: number
 }
 
-const thorough: Effort = {
-  trials: 9,
-  warmUpMs: 15_000,
-  measureMs: 1500,
-  entries: 1_000_000,
-  restarts: 3,
-  seats: 1_000_000,
-}
-const quick: Effort = {
-  trials: 3,
-  warmUpMs: 4000,
-  measureMs: 500,
-  entries: 100_000,
-  restarts: 1,
-  seats: 100_000,
+const efforts: Efforts<Effort> = {
+  thorough: {
+    trials: 9,
+    warmUpMs: 15_000,
+    measureMs: 1500,
+    entries: 1_000_000,
+    restarts: 3,
+    seats: 1_000_000,
+  },
+  quick: {
+    trials: 3,
+    warmUpMs: 4000,
+    measureMs: 500,
+    entries: 100_000,
+    restarts: 1,
+    seats: 100_000,
+  },
+  smoke: { trials: 1, warmUpMs: 200, measureMs: 100, entries: 10_000, restarts: 1, seats: 100_000 },
 }
 
 const nodes = [1, 2, 3]
@@ -57,7 +60,7 @@ export const bench: Bench = {
   description: 'replicas with storages: durable commits, restart with a long log, a large table on disk',
   needsCluster: true,
   async run(context) {
-    const effort = context.quick ? quick : thorough
+    const effort = efforts[context.effort]
     const folder = diskFolder()
     const restarted = [
       ...(await restarts('entries', folder, effort, context)),

@@ -22,8 +22,8 @@ const entryBytes = 200
 export const bench: Bench = {
   description:
     'a table of a million entries of 200 B: reads, writes, memory, snapshot, restore, pauses, digest',
-  async run({ quick, progress }) {
-    const entries = quick ? 100_000 : 1_000_000
+  async run({ effort, progress }) {
+    const entries = { thorough: 1_000_000, quick: 100_000, smoke: 10_000 }[effort]
     progress(`Filling ${entries} entries ...`)
     const office = new BoxOffice().begin()
     const filled = await fill(office, entries)

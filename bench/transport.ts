@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'
-import type { Bench, BenchContext, BenchResult, Row } from '../scripts/bench/bench.ts'
+import type { Bench, BenchContext, BenchResult, Efforts, Row } from '../scripts/bench/bench.ts'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { type CompiledPeer, compilePeer, packageVersion, run } from './support/compile.ts'
 import { row } from './support/figures.ts'
@@ -25,13 +25,16 @@ const loads: readonly Load[] = [
   { bytes: 16_384, window: 64 },
   { bytes: 262_144, window: 4 },
 ]
-const thorough: Effort = { trials: 9, warmUpMs: 2000, throughputMs: 1500, roundTripMs: 1000 }
-const quick: Effort = { trials: 3, warmUpMs: 500, throughputMs: 500, roundTripMs: 300 }
+const efforts: Efforts<Effort> = {
+  thorough: { trials: 9, warmUpMs: 2000, throughputMs: 1500, roundTripMs: 1000 },
+  quick: { trials: 3, warmUpMs: 500, throughputMs: 500, roundTripMs: 300 },
+  smoke: { trials: 1, warmUpMs: 50, throughputMs: 50, roundTripMs: 50 },
+}
 /** Messages of at least this size are never packed, so they are not measured again with packing turned off. */
 const unpackedBytesMin = 16 * 1024
 /** About 8 s and 17 s after a program starts, V8 collects garbage for 30 to 100 ms. The measurement avoids this. */
-const idleWarmUpMs = { quick: 11_000, thorough: 20_000 }
-const idleMs = { quick: 5000, thorough: 20_000 }
+const idleWarmUpMs = { thorough: 20_000, quick: 11_000, smoke: 0 }
+const idleMs = { thorough: 20_000, quick: 5000, smoke: 100 }
 
 export const bench: Bench = {
   description: 'CPG transport: throughput and round trip against a C program on libcpg; CPU when idle',
@@ -58,7 +61,7 @@ async function start(cluster: CorosyncCluster, compiled: CompiledPeer | undefine
 }
 
 async function idleRow(cluster: CorosyncCluster, context: BenchContext): Promise<Row> {
-  const effort = context.quick ? 'quick' : 'thorough'
+  const { effort } = context
   const [warmUpMs, ms] = [idleWarmUpMs[effort], idleMs[effort]]
   context.progress(`One idle channel, for ${(warmUpMs + ms) / 1000} s ...`)
   const [program, ...args] = sourceCommand(new URL('transport/idle.ts', import.meta.url))
@@ -71,7 +74,7 @@ async function idleRow(cluster: CorosyncCluster, context: BenchContext): Promise
 }
 
 async function compare(contestants: Contestants, context: BenchContext): Promise<Row[]> {
-  const effort = context.quick ? quick : thorough
+  const effort = efforts[context.effort]
   const { unpacked: _, ...withoutUnpacked } = contestants
   const rows: Row[] = []
   for (const load of loads) {

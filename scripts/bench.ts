@@ -1,6 +1,6 @@
 // `npm run bench -- NAME`: measures, prints a table, and compares the figures with the goals.
 
-import { createProgram, main, positiveNumber, UsageError } from '@quorate/command-line'
+import { createProgram, main, Option, positiveNumber, UsageError } from '@quorate/command-line'
 import { clusterUnavailable } from '@quorate/testkit'
 import { benchNames, type JudgedRow, loadBench, missedGoals, readGoals, withGoals } from './bench/bench.ts'
 import { formatTable, formatVersions, hostVersions } from './bench/table.ts'
@@ -10,6 +10,13 @@ const program = createProgram('npm run bench --', 'Measures Quorate. docs/perfor
   .argument('[name]', 'the bench to run; --list shows all')
   .option('--list', 'lists the benches, and what they measure')
   .option('--quick', 'measures briefly, with rougher figures')
+  .addOption(
+    new Option('--smoke', 'only shows that the bench runs; its figures mean nothing').conflicts([
+      'quick',
+      'check',
+      'report',
+    ]),
+  )
   .option('--minutes <m>', 'how long to measure; only for the bench "memory"', positiveNumber)
   .option('--check', 'exits with 1 if a figure misses its goal in bench/goals.json')
   .option('--report', 'writes the figures into docs/performance.md; only for the bench "compare"')
@@ -22,6 +29,7 @@ const program = createProgram('npm run bench --', 'Measures Quorate. docs/perfor
 
 interface Options {
   readonly quick?: boolean
+  readonly smoke?: boolean
   readonly minutes?: number
   readonly check?: boolean
   readonly report?: boolean
@@ -32,17 +40,15 @@ async function listBenches(): Promise<void> {
   for (const name of benchNames()) console.log(`${name}: ${(await loadBench(name)).description}`)
 }
 
-async function measure(
-  name: string,
-  { quick = false, minutes, check, report, json }: Options,
-): Promise<void> {
+async function measure(name: string, { quick, smoke, minutes, check, report, json }: Options): Promise<void> {
   const bench = await loadBench(name)
   if (minutes !== undefined && !bench.takesMinutes)
     throw new UsageError(`The bench "${name}" measures as long as it needs: omit --minutes.`)
   if (report && !bench.report) throw new UsageError(`The bench "${name}" writes no report: omit --report.`)
   if (json) console.log = console.error // Only the JSON object goes to stdout.
   if (bench.needsCluster) requireCluster(name)
-  const result = await bench.run({ quick, minutes, progress: (line) => console.error(line) })
+  const effort = smoke ? 'smoke' : quick ? 'quick' : 'thorough'
+  const result = await bench.run({ effort, minutes, progress: (line) => console.error(line) })
   const goals = readGoals(name)
   const [rows, versions] = [withGoals(result.rows, goals), { ...hostVersions(), ...result.versions }]
   if (json) process.stdout.write(`${JSON.stringify({ bench: name, versions, rows })}\n`)

@@ -5,7 +5,7 @@ import { BenchCluster } from '../support/bench-cluster.ts'
 import { connect } from '../support/clients/connect.ts'
 import type { LineProgram } from '../support/line-program.ts'
 import { type OtherSystem, Servers } from '../support/servers/servers.ts'
-import type { Effort, Figures } from './loads.ts'
+import type { Figures } from './loads.ts'
 import { Stores } from './stores.ts'
 
 /**
@@ -14,6 +14,9 @@ import { Stores } from './stores.ts'
  */
 const tokenMs = 450
 
+/** Megabytes written while a node is down. Our store holds at most 64 MiB. */
+export const megabytes = 60
+
 /** Calls `begin`, and immediately afterwards `end`. Returns the time in ms until `end` has finished. */
 async function between(begin: () => Promise<unknown>, end: () => Promise<unknown>): Promise<number> {
   const beginMs = performance.now()
@@ -21,11 +24,7 @@ async function between(begin: () => Promise<unknown>, end: () => Promise<unknown
   return endMs - beginMs
 }
 
-export async function failuresOf(
-  system: OtherSystem,
-  folder: string,
-  { megabytes }: Effort,
-): Promise<Figures> {
+export async function failuresOf(system: OtherSystem, folder: string): Promise<Figures> {
   await using cluster = await BenchCluster.start({ corosync: false })
   const servers = new Servers(cluster.servers, system, folder).start()
   const client = await servers.connect(cluster)
@@ -46,7 +45,6 @@ export async function failuresOf(
 /** Kills the replica of node 1 alone, and later together with the Corosync daemon of this node. */
 export async function failuresOfQuorate(
   folder: string,
-  { megabytes }: Effort,
 ): Promise<{ readonly inside: Figures; readonly http: Figures }> {
   await using cluster = await BenchCluster.start({ corosync: true, tokenMs })
   const stores = new Stores(cluster, 'durable', join(folder, 'stores'))

@@ -8,8 +8,8 @@ export interface Effort {
   readonly trials: number
   readonly warmUpMs: number
   readonly measureMs: number
-  /** Megabytes written while a node is down. */
-  readonly megabytes: number
+  /** Time to warm up again. A system that was idle while others were measured is slow for a second or two. */
+  readonly wakeMs: number
 }
 
 interface Load {
@@ -54,10 +54,7 @@ export async function warmUp(program: LineProgram, { warmUpMs }: Effort): Promis
   await run(program, loads.write_1_p50_us, warmUpMs)
 }
 
-/** Time to warm up again. A system that was idle while others were measured is slow for a second or two. */
-export const wakeMs = 2000
-
-export async function underLoads(program: LineProgram, { measureMs }: Effort): Promise<Figures> {
+export async function underLoads(program: LineProgram, { wakeMs, measureMs }: Effort): Promise<Figures> {
   await run(program, loads.write_1_p50_us, wakeMs)
   const figures: Record<string, number> = {}
   for (const [name, load] of Object.entries(loads)) {

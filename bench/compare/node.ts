@@ -5,6 +5,7 @@ import { cpgTransport } from '@quorate/cpg-transport'
 import { openNode } from '@quorate/server'
 import { openStorage } from '@quorate/storage'
 import { store, storeRoutes } from '@quorate/store/server'
+import { patientLimits } from '../support/bench-cluster.ts'
 import type { StoreClient } from '../support/clients/client.ts'
 import { load, untilRecovered } from '../support/clients/loads.ts'
 import { storePort } from '../support/clients/quorate.ts'
@@ -15,7 +16,13 @@ const storage = path === undefined ? undefined : await openStorage({ path })
 // Turns the determinism guard off.
 process.env['NODE_ENV'] = 'production'
 const service = { machine: store, routes: storeRoutes }
-const node = await openNode(service, { group, transport: cpgTransport(), storage, log: null })
+const node = await openNode(service, {
+  group,
+  transport: cpgTransport(),
+  storage,
+  limits: patientLimits,
+  log: null,
+})
 const { replica } = node
 if (storage !== undefined) await node.listen(storePort, '0.0.0.0')
 await replica.ready({ deadlineMs: 60_000 })

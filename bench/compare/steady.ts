@@ -11,7 +11,7 @@ import { etcd } from '../support/servers/etcd.ts'
 import { Servers } from '../support/servers/servers.ts'
 import { zookeeper } from '../support/servers/zookeeper.ts'
 import { Limits, type Raw } from './limits.ts'
-import { type Effort, type Figures, type SystemName, underLoads, wakeMs, warmUp } from './loads.ts'
+import { type Effort, type Figures, type SystemName, underLoads, warmUp } from './loads.ts'
 import { Stores } from './stores.ts'
 
 /** All figures of one trial, in which each system is measured once. */
@@ -63,7 +63,7 @@ export async function steadyTrials(
     for (const [name, program] of Object.entries(programs))
       figures[name as SystemName] = await underLoads(program, effort)
     for (const name of lockServices) {
-      await programs[name].call(`handOver ${wakeMs}`)
+      await programs[name].call(`handOver ${effort.wakeMs}`)
       const handOverUs = await programs[name].call<number>(`handOver ${effort.measureMs}`)
       figures[name] = { ...figures[name], hand_over_us: handOverUs }
     }

@@ -40,9 +40,12 @@ async function put(count: number, cronOf: (place: number) => string): Promise<vo
 /** Adds jobs that are due once a month. */
 const add = (count = 0): Promise<void> => put(count, (place) => `${place % 60} ${place % 24} 1 * *`)
 
-/** Schedules the first `count` jobs for the given minute of every hour, spread over its 60 seconds. */
-const spread = (count = 0, minute = 0): Promise<void> =>
-  put(count, (place) => `${place % 60} ${minute} * * * *`)
+/** Schedules the first `count` jobs once in every hour, spread over `seconds` seconds from `fromMs` on. */
+const spread = (count = 0, fromMs = 0, seconds = 0): Promise<void> =>
+  put(count, (place) => {
+    const due = new Date(fromMs + 1000 * (place % seconds))
+    return `${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * *`
+  })
 
 /** Schedules the first `count` jobs every `everyS` seconds, and the next `shifted` jobs halfway between these times. */
 const gather = (count = 0, shifted = 0, everyS = 0): Promise<void> =>

@@ -5,6 +5,7 @@ import { cpgTransport } from '@quorate/cpg-transport'
 import { defaultConfig, lockRoutes, locks } from '@quorate/locks/server'
 import { openNode } from '@quorate/server'
 import { openStorage } from '@quorate/storage'
+import { patientLimits } from '../support/bench-cluster.ts'
 import { inParallel, type Measured, measureCalls } from '../support/callers.ts'
 import { locksPort } from '../support/clients/quorate.ts'
 import { serveCommands } from '../support/line-program.ts'
@@ -18,7 +19,13 @@ const locksInRequest = 10
 process.env['NODE_ENV'] = 'production'
 const storage = await openStorage({ path: process.argv[2] ?? '' })
 const service = { machine: locks, routes: lockRoutes }
-const node = await openNode(service, { group: 'locks', transport: cpgTransport(), storage, log: null })
+const node = await openNode(service, {
+  group: 'locks',
+  transport: cpgTransport(),
+  storage,
+  limits: patientLimits,
+  log: null,
+})
 const { replica } = node
 const { submit } = replica
 // Without this, the memory of retained log entries would count as memory of locks.

@@ -9,6 +9,9 @@ const client = 4
 /** Corosync's default token timeout. A shorter one would expire while many programs start at once. */
 export const patientTokenMs = 3000
 
+/** HTTP limits of our nodes. A bench measures slow answers, and must not fail because of them. */
+export const patientLimits = { deadlineMs: 60_000 }
+
 export interface BenchClusterOptions {
   readonly corosync: boolean
   readonly tokenMs?: number
@@ -27,8 +30,11 @@ export class BenchCluster {
       nodes: client,
       tokenMs,
       daemons: corosync ? servers : [],
-      // Corosync must not know the client's node, so that two nodes are a majority.
-      configure: (conf) => conf.sections('nodelist')[0]?.entries.pop(),
+      configure(conf) {
+        // Corosync must not know the client's node, so that two nodes are a majority.
+        conf.sections('nodelist')[0]?.entries.pop()
+        conf.set('quorate.http.deadlineMs', patientLimits.deadlineMs)
+      },
     })
     return new BenchCluster(cluster)
   }

@@ -11,10 +11,13 @@ import type { ClusterNode } from '@quorate/testkit'
 const scheduling = ['chrt', '--rr', '99'] as const
 /**
  * Command that starts a program with the real-time priority of corosync's daemons, so that neither the daemons nor
- * other work take its processor time. Empty if this process may not use real-time priorities.
+ * other work take its processor time. Empty if this process may not use real-time priorities. Also empty in
+ * `npm run test:all`, where the programs would starve the other tests.
  */
 export const realTime: readonly string[] =
-  spawnSync('chrt', [...scheduling.slice(1), 'true']).status === 0 ? scheduling : []
+  process.env['QUORATE_TEST_ALL'] !== '1' && spawnSync('chrt', [...scheduling.slice(1), 'true']).status === 0
+    ? scheduling
+    : []
 
 /** Scheduling of the programs. Benches print it next to the versions of the software that they measure. */
 export const schedulingClass: string = realTime.join(' ') || 'as any other process'
@@ -28,6 +31,12 @@ export type Command = readonly [string, ...string[]]
 /** Returns the command that runs a TypeScript file in the same way as this program. */
 export function sourceCommand(source: URL, ...args: readonly string[]): Command {
   return [process.execPath, ...process.execArgv, fileURLToPath(source), ...args]
+}
+
+/** Returns the command that runs `quorate`: the built program, or its source if this program uses the sources. */
+export function quorateCommand(...args: readonly string[]): Command {
+  const main = process.execArgv.includes('--conditions=@quorate/source') ? 'src/main.ts' : 'dist/main.js'
+  return sourceCommand(new URL(`../../services/quorate/${main}`, import.meta.url), ...args)
 }
 
 export class LineProgram {

@@ -17,9 +17,18 @@ export interface Row {
   readonly better: 'higher' | 'lower'
 }
 
+/**
+ * How long a bench measures. `quick` gives rougher figures than `thorough`. `smoke` takes each step once, as briefly as
+ * possible, and its figures mean nothing. Where it can, it keeps the sizes that could exceed a limit of a
+ * service.
+ */
+export type EffortName = 'thorough' | 'quick' | 'smoke'
+
+/** The settings of a bench for each effort. */
+export type Efforts<Settings> = Readonly<Record<EffortName, Settings>>
+
 export interface BenchContext {
-  /** Whether to measure for seconds instead of minutes. */
-  readonly quick: boolean
+  readonly effort: EffortName
   /** How long the user wants to measure, or `undefined` for the bench's own choice. */
   readonly minutes: number | undefined
   /** Shows the user a line about the progress. */

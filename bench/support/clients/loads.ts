@@ -96,7 +96,7 @@ export async function handOver(
   const eachUs: number[] = []
   const endMs = performance.now() + milliseconds
   let release = await clients[0].acquire('wanted')
-  for (let turn = 1; performance.now() < endMs; turn++) {
+  for (let turn = 1; turn === 1 || performance.now() < endMs; turn++) {
     const next = (clients[turn % 2] as LockClient)
       .acquire('wanted')
       .then((it) => [it, performance.now()] as const)
