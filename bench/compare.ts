@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Bench, BenchContext, Efforts } from '../scripts/bench/bench.ts'
 import { failuresOf, failuresOfQuorate, megabytes } from './compare/failures.ts'
-import type { Effort } from './compare/loads.ts'
+import type { Effort, Figures } from './compare/loads.ts'
 import { report } from './compare/report.ts'
 import { rowsOf } from './compare/rows.ts'
 import { steadyTrials, type Trial } from './compare/steady.ts'
@@ -13,6 +13,7 @@ import { type CompiledPeer, compilePeer, packageVersion, requirePackages } from 
 import { diskFolder } from './support/disk-folder.ts'
 import { schedulingClass } from './support/line-program.ts'
 import { etcd } from './support/servers/etcd.ts'
+import type { OtherSystem } from './support/servers/servers.ts'
 import { zookeeper } from './support/servers/zookeeper.ts'
 
 const efforts: Efforts<Effort> = {
@@ -40,15 +41,21 @@ async function measure(effort: Effort, context: BenchContext): Promise<Trial[]> 
   for (const [place, steady] of (
     await steadyTrials([program, 'raw'], join(folder, 'steady'), effort, context)
   ).entries()) {
-    context.progress(`Killing nodes, trial ${place + 1} of ${effort.trials} ...`)
+    const announce = (system: string): void =>
+      context.progress(`Killing nodes of ${system}, trial ${place + 1} of ${effort.trials} ...`)
     const own = join(folder, 'failures')
+    const failuresOfOther = (system: OtherSystem): Promise<Figures> => {
+      announce(system.name)
+      return failuresOf(system, join(own, system.name))
+    }
+    announce('Quorate')
     const { inside, http } = await failuresOfQuorate(own)
     trials.push({
       ...steady,
       inside: { ...steady.inside, ...inside },
       http: { ...steady.http, ...http },
-      etcd: { ...steady.etcd, ...(await failuresOf(etcd, join(own, 'etcd'))) },
-      zookeeper: { ...steady.zookeeper, ...(await failuresOf(zookeeper, join(own, 'zookeeper'))) },
+      etcd: { ...steady.etcd, ...(await failuresOfOther(etcd)) },
+      zookeeper: { ...steady.zookeeper, ...(await failuresOfOther(zookeeper)) },
     })
     rmSync(own, { recursive: true })
   }

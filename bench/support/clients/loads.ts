@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inParallel, type Measured, measureCalls } from '../callers.ts'
-import { eventually } from '../eventually.ts'
+import { eventually, timeoutMs } from '../eventually.ts'
 import { quantile } from '../figures.ts'
 import type { LockClient, StoreClient } from './client.ts'
 
@@ -13,7 +13,8 @@ const ten = 10
 const filledBytes = 62_500
 const fillsInFlight = 8
 const probeIntervalMs = 5
-const recoveryTimeoutMs = 30_000
+/** Later probes follow at this share of the time so far. Otherwise, unanswered ones would swamp a slow system. */
+const probeIntervalRatio = 0.005
 
 /** @param readsInTen number of reads in ten calls; the other calls write values of `bytes` bytes */
 export function load(
@@ -61,12 +62,12 @@ export async function untilUpToDate(connect: () => StoreClient, megabytes: numbe
 
 /** Writes through each client in turn, and resolves when a write succeeds. The writes do not wait for each other. */
 export async function untilRecovered(clients: readonly StoreClient[]): Promise<void> {
-  const endMs = performance.now() + recoveryTimeoutMs
+  const beginMs = performance.now()
   let isOver = false
   let cause: unknown
   for (let count = 0; !isOver; count++) {
-    if (performance.now() > endMs)
-      throw new Error(`No write succeeded within ${recoveryTimeoutMs} ms`, { cause })
+    const elapsedMs = performance.now() - beginMs
+    if (elapsedMs > timeoutMs) throw new Error(`No write succeeded within ${timeoutMs} ms`, { cause })
     const client = clients[count % clients.length] as StoreClient
     client.put('probe', String(count)).then(
       () => {
@@ -76,7 +77,7 @@ export async function untilRecovered(clients: readonly StoreClient[]): Promise<v
         cause = error
       },
     )
-    await sleep(probeIntervalMs)
+    await sleep(Math.max(probeIntervalMs, probeIntervalRatio * elapsedMs))
   }
 }
 
