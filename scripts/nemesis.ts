@@ -14,6 +14,7 @@ Exit code 0 means:
              The replicas are equal.
   locks      No two clients held the same lock at once, and no lock is stuck.
   jobs       Every job ran as its policy says, and the commands of one run never overlapped.
+For locks and jobs, it also means that no single fault has ended work on another host.
 Otherwise the exit code is 1, and history and logs are kept. Needs root and Corosync.`
 
 const program = createProgram(

@@ -1,4 +1,5 @@
-// Runs the lock service on three real daemons for 15 seconds, while the nemesis causes faults (docs/nemesis.md).
+// Runs the lock service on three real daemons with a single fault, and then 15 seconds of random faults
+// (docs/nemesis.md).
 
 import { ok } from 'uvu/assert'
 import type { LockNemesisResult } from '../services/locks/nemesis/run-nemesis.ts'
@@ -9,9 +10,9 @@ const test = clusterTest('nemesis of the lock service')
 
 test('no two clients hold a lock at the same time, outdated tokens are refused, and no lock gets stuck', async () => {
   const args = ['--service', 'locks', '--minutes', '0.25']
-  await runAndJudge<LockNemesisResult>(args, ({ grants, accesses }, stderr) =>
-    // A run without grants would prove nothing.
-    ok(grants > 0 && accesses > 0, stderr),
+  await runAndJudge<LockNemesisResult>(args, ({ grants, accesses, bystanders }, stderr) =>
+    // A run without grants or bystanders would prove nothing.
+    ok(grants > 0 && accesses > 0 && bystanders.judged >= 4, stderr),
   )
 })
 

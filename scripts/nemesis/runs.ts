@@ -1,6 +1,7 @@
 // The services that the nemesis can run on the nodes, and the summaries of their runs.
 
 import { fileURLToPath } from 'node:url'
+import type { BystanderCounts } from '@quorate/testkit'
 import { type FinalState, type NemesisResult, runNemesis } from '@quorate/testkit/nemesis'
 import { seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultVariable } from '../../packages/core/seeded-faults/faulty-copy.ts'
@@ -93,6 +94,7 @@ function lockSummaryOf(result: LockNemesisResult): string {
   return [
     `Locks           ${grants} granted`,
     `Resource        ${accesses} accesses, ${refused} of them refused: their clients had lost the lock`,
+    bystandersLine(result.bystanders),
     `Faults          ${inWords(faults)}; ${troubles} unexpected errors`,
     ...violations,
     ...notJudged,
@@ -105,12 +107,16 @@ function jobsSummaryOf(result: JobsNemesisResult): string {
   return [
     `Runs            ${inWords(runs)}`,
     `Attempts        ${attempts}; ${overlaps} of them went on after the next attempt had begun`,
+    bystandersLine(result.bystanders),
     `Faults          ${inWords(faults)}; ${troubles} unexpected errors`,
     ...violations,
     ...notJudged,
     `Verdict         ${verdict}`,
   ].join('\n')
 }
+
+const bystandersLine = ({ faults, judged, ended }: BystanderCounts): string =>
+  `Bystanders      ${judged} judged on undisturbed hosts, in ${faults} single faults; ${ended} of them were ended`
 
 const inWords = (counts: Readonly<Record<string, number>>): string =>
   Object.entries(counts)

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterNode } from '@quorate/testkit'
 import { type ServiceOptions, ServiceProcess } from '../../quorate/nemesis/service-process.ts'
 import { clockVariable } from './clock.ts'
+import { nodeTag } from './long-jobs.ts'
 import type { Suspension } from './verdict.ts'
 
 export interface NodeOptions extends Pick<ServiceOptions, 'note' | 'onCrash'> {
@@ -29,7 +30,7 @@ export class NodeService extends ServiceProcess {
     super(node, {
       ...options,
       storage: join(folder, 'storage'),
-      options: ['--operator', socket, '--job-users', 'root'],
+      options: ['--operator', socket, '--job-users', 'root', '--job-tags', nodeTag(node.id)],
       preloaded: [new URL('./clock.ts', import.meta.url)],
       env: { [clockVariable]: clock },
     })

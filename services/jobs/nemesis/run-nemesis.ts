@@ -3,10 +3,18 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ClusterNode, CorosyncCluster, Journal, Nemesis } from '@quorate/testkit'
+import {
+  type BystanderCounts,
+  BystanderRule,
+  type ClusterNode,
+  CorosyncCluster,
+  Journal,
+  Nemesis,
+} from '@quorate/testkit'
 import type { RunResult } from '@quorate/testkit/nemesis'
 import { JobClient, type JobSpec, type RunInfo } from '../src/index.ts'
 import { type Attempt, attemptsIn, plannedJobs, withoutLease } from './jobs.ts'
+import { LongJobs } from './long-jobs.ts'
 import { NodeService } from './node-service.ts'
 import { judge, judgeTimes, type PlannedJob, type Suspension, setBackMs } from './verdict.ts'
 
@@ -44,6 +52,7 @@ export interface JobsNemesisResult extends RunResult {
    * their lower fencing tokens.
    */
   readonly overlaps: number
+  readonly bystanders: BystanderCounts
 }
 
 /** Corosync's token timeout. It is long, because the processes of the jobs keep the host busy. */
@@ -70,6 +79,7 @@ class JobsRun {
   readonly #options: JobsNemesisOptions
   readonly #cluster: CorosyncCluster
   readonly #journal: Journal
+  readonly #bystanderRule: BystanderRule
   readonly #record: string
   readonly #nemesis: Nemesis<NodeService>
   /** One client for each node. */
@@ -82,6 +92,7 @@ class JobsRun {
     this.#options = options
     this.#cluster = cluster
     this.#journal = new Journal(options.log)
+    this.#bystanderRule = new BystanderRule(this.#journal)
     this.#record = join(options.folder, 'record')
     writeFileSync(this.#record, '')
     this.#nemesis = new Nemesis(cluster, {
@@ -103,6 +114,7 @@ class JobsRun {
       const jobs = await this.#scheduleJobs()
       await this.#setClocks(0)
       this.#journal.begin()
+      await this.#playSingleFault()
       await this.#playFaults()
       this.#journal.print('calm: all faults end')
       await this.#nemesis.calm()
@@ -176,6 +188,7 @@ class JobsRun {
       await this.#nemesis.play(this.#options.durationMs, async (episode) => {
         await this.#untilPunctual()
         if (episode % 4 === 2) await this.#suspendHost()
+        if (episode % 4 === 0) await this.#playSingleFault()
         // Set the clocks back by an hour, and then forward again. In between, only jobs with `every` are due.
         if (episode % 4 === 1)
           for (const byMs of [-hourMs, hourMs]) await this.#setClocks(this.#aheadMs + byMs)
@@ -184,6 +197,18 @@ class JobsRun {
     } finally {
       clearInterval(turns)
     }
+  }
+
+  async #playSingleFault(): Promise<void> {
+    const nodes = this.#cluster.nodes.map(({ id }) => id)
+    const jobs = new LongJobs(
+      nodes,
+      this.#clients[0] as JobClient,
+      this.#options.folder,
+      this.#ask.bind(this),
+    )
+    this.#bystanderRule.judge(await this.#nemesis.playSingle(jobs, longFaultMs, (each) => each.isReady()))
+    await this.#untilPunctual()
   }
 
   async #suspendHost(): Promise<void> {
@@ -292,6 +317,7 @@ class JobsRun {
       runs,
       attempts: attempts.length,
       overlaps: attempts.filter(({ overlapsNext }) => overlapsNext).length,
+      bystanders: this.#bystanderRule.counts,
       faults: { ...this.#nemesis.counts, 'suspend-host': this.#suspensions.length },
     }
   }

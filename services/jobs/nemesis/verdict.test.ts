@@ -5,6 +5,7 @@ import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
 import type { JobSpec, RunInfo } from '../src/index.ts'
 import { attemptsIn } from './jobs.ts'
+import { howEnded } from './long-jobs.ts'
 import { judge, type Suspension } from './verdict.ts'
 
 /** A run on node 1 that has succeeded at once. */
@@ -148,6 +149,12 @@ test('a job with `after: a` has one run for each successful run of `a`', () => {
   equal(after(1, 2), [])
   equal(after(1), ["'b' has the wrong number of runs after run 2 (succeeded): 0 instead of 1."])
   equal(after(1, 2, 2), ["'b' has the wrong number of runs after run 2 (succeeded): 2 instead of 1."])
+})
+
+test('a bystander has survived only if its first attempt has succeeded', () => {
+  equal(howEnded(run(1, 10)), null)
+  for (const facts of [{ attempt: 2 }, { status: 'lost' }, { status: 'failed' }] as const)
+    match(`${howEnded(run(1, 10, facts))}`, /in attempt \d/)
 })
 
 test.run()

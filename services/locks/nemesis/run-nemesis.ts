@@ -3,15 +3,16 @@
 // docs/nemesis.md.
 
 import { join } from 'node:path'
-import { CorosyncCluster, Journal, Nemesis } from '@quorate/testkit'
+import { type BystanderCounts, BystanderRule, CorosyncCluster, Journal, Nemesis } from '@quorate/testkit'
 import type { RunResult } from '@quorate/testkit/nemesis'
 import { port, ServiceProcess } from '../../quorate/nemesis/service-process.ts'
 import { ClientProcess, Troublemaker } from './clients.ts'
+import { LockedCommands } from './locked-commands.ts'
 import type { ClientMessage } from './messages.ts'
 import { History, type Recorded, Resource } from './verdict.ts'
 
 /** Seeded faults: bugs that are added on purpose. Each of them must make the run fail. */
-export const seededLockFaults = ['unfenced-resource', 'deaf-clients'] as const
+export const seededLockFaults = ['unfenced-resource', 'deaf-clients', 'short-sessions'] as const
 
 export interface LockNemesisOptions {
   readonly seed: number
@@ -30,6 +31,7 @@ export interface LockNemesisResult extends RunResult {
   readonly accesses: number
   /** Number of refused accesses, by clients that had lost their lock without knowing it. */
   readonly refused: number
+  readonly bystanders: BystanderCounts
 }
 
 export interface LockNemesisEvidence {
@@ -42,6 +44,10 @@ const tokenMs = 500
 const progressEveryMs = 10_000
 const grantTimeoutMs = 60_000
 const examineTimeoutMs = 60_000
+/** Length of faults that outlast a session. With this token timeout, a session lasts 15 s by default. */
+const longFaultMs = 18_000
+/** A single fault comes first, and again after this many episodes. */
+const singleFaultEvery = 10
 
 /** @throws {Error} the cluster cannot be started */
 export async function runLockNemesis(
@@ -61,6 +67,7 @@ class Run {
   readonly #resource: Resource
   readonly #nemesis: Nemesis<ServiceProcess>
   readonly #troublemaker: Troublemaker
+  readonly #bystanderRule: BystanderRule
   #clients = 0
 
   constructor(cluster: CorosyncCluster, options: LockNemesisOptions) {
@@ -68,6 +75,7 @@ class Run {
     this.#options = options
     this.#cluster = cluster
     this.#journal = new Journal(log)
+    this.#bystanderRule = new BystanderRule(this.#journal)
     this.#resource = new Resource(seededFault !== 'unfenced-resource')
     this.#nemesis = new Nemesis(cluster, {
       seed,
@@ -94,8 +102,10 @@ class Run {
     try {
       await this.#untilGrant()
       this.#journal.begin()
+      await this.#playSingleFault()
       this.#troublemaker.begin()
-      await this.#nemesis.play(this.#options.durationMs, async () => {
+      await this.#nemesis.play(this.#options.durationMs, async (episode) => {
+        if (episode % singleFaultEvery === 0) await this.#playSingleFault()
         await this.#untilGrant()
         return this.#journal.isFine
       })
@@ -114,6 +124,12 @@ class Run {
     const logs: Record<string, string> = { 'nemesis.log': this.#journal.lines.join('\n') }
     for (const node of this.#cluster.nodes) logs[`corosync-${node.id}.log`] = node.log()
     return { operations: this.#history.operations, logs }
+  }
+
+  async #playSingleFault(): Promise<void> {
+    const options = this.#options.seededFault === 'short-sessions' ? ['--ttl', '1.5'] : []
+    const commands = new LockedCommands(this.#cluster.nodes, this.#nemesis, options)
+    this.#bystanderRule.judge(await this.#nemesis.playSingle(commands, longFaultMs, (each) => each.isReady()))
   }
 
   /** Starts a client that prefers its own node. */
@@ -187,6 +203,7 @@ class Run {
       grants: this.#history.grants,
       accesses: this.#resource.accesses.length,
       refused: this.#resource.refused,
+      bystanders: this.#bystanderRule.counts,
       faults: { ...this.#nemesis.counts, ...this.#troublemaker.counts },
     }
   }

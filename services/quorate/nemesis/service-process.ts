@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import type { ClusterNode, ControlledProcess } from '@quorate/testkit'
 
 export const port = 8090
-const program = fileURLToPath(new URL('../src/main.ts', import.meta.url))
+export const program: string = fileURLToPath(new URL('../src/main.ts', import.meta.url))
 const restartDelayMs = 200
 
 export interface ServiceOptions {
@@ -45,6 +45,12 @@ export class ServiceProcess implements ControlledProcess {
 
   get pid(): number | undefined {
     return this.#child.pid
+  }
+
+  /** Returns whether the service is up to date, and part of a majority. */
+  async isReady(): Promise<boolean> {
+    const url = `http://127.0.0.1:${port}/readyz`
+    return (await this.#node.exec('curl', ['--fail', '--silent', '--max-time', '5', url])).code === 0
   }
 
   async start(): Promise<void> {

@@ -137,6 +137,8 @@ const faultsMax = 4
 const aloneEvery = 3
 /** Maximum time in ms between the beginnings of two faults. Corosync takes about as long to form a ring. */
 const gapMsMax = 1500
+/** Time in ms in which each lease is renewed at least once, with the timeouts of the nemesis. */
+const renewalMs = 5000
 // Durations of `#deliversAlone`, which pauses the daemon of one node:
 /** Time in ms for a new ring: a token timeout of 500 ms, the consensus after it, and some time for a busy host. */
 const ringMs = 1400
@@ -184,6 +186,21 @@ export class Schedule {
     return { quietMs, shifts: [], faults: [{ ...this.#draw(), beginMs: 0, lastsMs }] }
   }
 
+  /**
+   * Returns a fault that touches only `node`. `beginMs` lets it hit leases at any point between two renewals.
+   *
+   * @param longMs duration of two in three faults. The others end while the group may still be reacting to them
+   */
+  single(longMs: number): Scheduled & { readonly node: number } {
+    const random = this.#random
+    const { fault, lastsMs } = this.#draw(this.#bag.filter((kind) => kind !== 'kill-all' && kind !== 'split'))
+    const times = { beginMs: random.below(renewalMs), lastsMs: random.oneIn(3) ? lastsMs : longMs }
+    if ('node' in fault) return { ...times, fault, node: fault.node }
+    if (isPartition(fault)) return { ...times, fault, node: fault.groups[0]?.[0] as number }
+    const node = random.pick(this.#nodes)
+    return { ...times, fault: { ...(fault as LinkFault), nodes: [node] }, node }
+  }
+
   #many(quietMs: number): Episode {
     const random = this.#random
     let beginMs = 0
@@ -216,8 +233,8 @@ export class Schedule {
     }
   }
 
-  #draw(): Omit<Scheduled, 'beginMs'> {
-    const kind = this.#random.pick(this.#bag)
+  #draw(bag: readonly FaultKind[] = this.#bag): Omit<Scheduled, 'beginMs'> {
+    const kind = this.#random.pick(bag)
     const lastsMs = lastsMsMin + this.#random.below(kinds[kind].lastsMsMax)
     return { lastsMs, fault: drawFault(this.#random, kind, this.#nodes) }
   }

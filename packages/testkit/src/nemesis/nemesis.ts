@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type CorosyncCluster, isRingOf } from '../cluster/cluster.ts'
 import type { ClusterNode } from '../cluster/node.ts'
 import { type Wait, waitFor } from '../cluster/wait.ts'
+import type { Bystanders, SingleFault } from './bystanders.ts'
 import {
   connectedGroups,
   describeFault,
@@ -16,7 +17,7 @@ import {
   type ScheduleOptions,
 } from './faults.ts'
 import { instantMs } from './journal.ts'
-import { type Conditions, processorWaits, waitPatiently } from './patience.ts'
+import { type Conditions, processorWaits, waitPatiently, wasBusy } from './patience.ts'
 import { bringInto, type ControlledProcess, Steered } from './steered.ts'
 
 export interface NemesisPlan<Service extends ControlledProcess> extends ScheduleOptions {
@@ -36,6 +37,7 @@ export interface NemesisPlan<Service extends ControlledProcess> extends Schedule
 const hushMs = 300
 /** Time limit in ms of `untilFaultless`. Every fault ends by itself sooner. */
 const endTimeoutMs = 30_000
+const readyTimeoutMs = 60_000
 
 /**
  * Kills and pauses daemons and services, splits the network, and delays and loses packets. Call `play`, then `calm`,
@@ -105,6 +107,29 @@ export class Nemesis<Service extends ControlledProcess> {
     }
   }
 
+  /**
+   * Starts work on all nodes of a healthy group, causes one fault on one node, and lets the group recover. Give the
+   * result to a `BystanderRule`. Call this before `play`, or between two episodes.
+   *
+   * @param longMs duration of a fault that outlasts the leases of the work
+   * @param isReady returns whether a service is up to date, and part of a majority
+   * @throws as `untilDone`
+   */
+  async playSingle(
+    bystanders: Bystanders,
+    longMs: number,
+    isReady: (service: Service) => Promise<boolean>,
+  ): Promise<SingleFault> {
+    const { node, ...scheduled } = this.#schedule.single(longMs)
+    await this.#untilHealthy(isReady)
+    await bystanders.begin()
+    this.#plan.log('bystanders work on all nodes: a single fault follows')
+    const before = await this.#conditions()
+    await this.#play({ quietMs: 0, shifts: [], faults: [scheduled] })
+    const after = await this.#untilHealthy(isReady)
+    return { fault: scheduled.fault, node, work: await bystanders.finish(), wasBusy: wasBusy(before, after) }
+  }
+
   /** Waits until all faults have ended, and then calls `calm`. Call this between two episodes. */
   async untilFaultless(): Promise<void> {
     await waitFor({
@@ -137,6 +162,22 @@ export class Nemesis<Service extends ControlledProcess> {
   /** Kills the services. They do not report this as a crash. */
   async close(): Promise<void> {
     await Promise.all(this.services.map((service) => service.kill('SIGKILL')))
+  }
+
+  async #untilHealthy(isReady: (service: Service) => Promise<boolean>): Promise<Conditions> {
+    await this.untilFaultless()
+    let ready: readonly boolean[] = []
+    return this.untilDone({
+      what: 'all services to be ready in one ring',
+      timeoutMs: readyTimeoutMs,
+      intervalMs: 500,
+      look: async () => {
+        const conditions = await this.#conditions()
+        ready = await Promise.all(this.services.map(isReady))
+        return conditions.ringId !== undefined && ready.every(Boolean) ? conditions : undefined
+      },
+      seen: () => `Not ready: ${this.#nodes.filter((_, place) => !ready[place]).join(', ')}`,
+    })
   }
 
   async #play({ shifts, faults }: Episode): Promise<void> {

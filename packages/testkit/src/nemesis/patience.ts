@@ -67,13 +67,22 @@ export class Patience {
 
   #add(last: Conditions, now: Conditions): void {
     const elapsedMs = now.atMs - last.atMs
-    const waits = [...now.waitedMs].map(([pid, waitedMs]) => waitedMs - (last.waitedMs.get(pid) ?? waitedMs))
-    const busyMs = Math.min(elapsedMs, Math.max(0, ...waits))
+    const busyMs = busyMsBetween(last, now)
     this.#totalMs += elapsedMs
     this.#busyMs += busyMs
     if (now.ringId !== undefined && now.ringId === last.ringId) this.#countedMs += elapsedMs - busyMs
   }
 }
+
+/** Returns the longest time that one process has waited for a processor. */
+function busyMsBetween(last: Conditions, now: Conditions): number {
+  const waits = [...now.waitedMs].map(([pid, waitedMs]) => waitedMs - (last.waitedMs.get(pid) ?? waitedMs))
+  return Math.min(now.atMs - last.atMs, Math.max(0, ...waits))
+}
+
+/** Returns whether the host was too busy between two looks to blame the group for being late. */
+export const wasBusy = (last: Conditions, now: Conditions): boolean =>
+  busyMsBetween(last, now) > busyShare * (now.atMs - last.atMs)
 
 export function waitPatiently<T>(wait: Wait<T>, observe: () => Promise<Conditions>): Promise<T> {
   const patience = new Patience(wait)

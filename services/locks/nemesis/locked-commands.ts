@@ -1,0 +1,89 @@
+// The bystanders of the lock service: commands under `quorate lock run`, with the default lifetime of sessions.
+
+import type { ChildProcessWithoutNullStreams } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import type { Bystanders, ClusterNode, Nemesis, Work } from '@quorate/testkit'
+import { port, program, type ServiceProcess } from '../../quorate/nemesis/service-process.ts'
+
+const timeoutMs = 60_000
+
+/** Each host has two commands. One asks its own node first. The other asks the next node, which may then fail. */
+export class LockedCommands implements Bystanders {
+  readonly #nodes: readonly ClusterNode[]
+  readonly #nemesis: Nemesis<ServiceProcess>
+  readonly #options: readonly string[]
+  #commands: LockedCommand[] = []
+
+  /** @param options further options of `quorate lock run` */
+  constructor(nodes: readonly ClusterNode[], nemesis: Nemesis<ServiceProcess>, options: readonly string[]) {
+    this.#nodes = nodes
+    this.#nemesis = nemesis
+    this.#options = options
+  }
+
+  async begin(): Promise<void> {
+    const nodes = this.#nodes
+    const from = (first: number) => [...nodes.slice(first), ...nodes.slice(0, first)]
+    this.#commands = nodes.flatMap((node, place) =>
+      [place, place + 1].map((first) => new LockedCommand(node, from(first), this.#options)),
+    )
+    await this.#untilAll('to get their locks', (command) => command.hasBegun)
+  }
+
+  async finish(): Promise<readonly Work[]> {
+    for (const command of this.#commands) command.finish()
+    await this.#untilAll('to end', (command) => command.work !== null)
+    return this.#commands.flatMap(({ work }) => work ?? [])
+  }
+
+  async #untilAll(what: string, holds: (command: LockedCommand) => boolean): Promise<void> {
+    await this.#nemesis.untilDone({
+      what: `the commands of quorate lock run ${what}`,
+      timeoutMs,
+      look: () => this.#commands.every(holds) || undefined,
+      seen: () => this.#commands.map(({ errors }) => errors).join(''),
+    })
+  }
+}
+
+class LockedCommand {
+  hasBegun = false
+  /** Standard error of `quorate lock run`. */
+  errors = ''
+  /** `null` until the process has ended. */
+  work: Work | null = null
+  readonly #child: ChildProcessWithoutNullStreams
+
+  /** @param asked the nodes in the order in which the command asks them */
+  constructor(node: ClusterNode, asked: readonly ClusterNode[], options: readonly string[]) {
+    const urls = asked.flatMap(({ address }) => ['--url', `http://${address}:${port}`])
+    const args = [
+      'lock',
+      'run',
+      `bystander/${randomUUID()}`,
+      ...urls,
+      ...options,
+      '--',
+      'sh',
+      '-c',
+      'echo; cat',
+    ]
+    this.#child = node.spawn(process.execPath, [...process.execArgv, program, ...args])
+    this.#child.stdout.on('data', () => {
+      this.hasBegun = true
+    })
+    this.#child.stderr.on('data', (text: Buffer) => {
+      this.errors += text.toString()
+    })
+    void once(this.#child, 'close').then(([code, signal]) => {
+      const ended = code === 0 ? null : `${signal ?? `exit code ${code}`}, ${this.errors.trim()}`
+      this.work = { name: `a locked command that first asked node ${asked[0]?.id}`, node: node.id, ended }
+    })
+  }
+
+  /** Closes the input of the command, which then ends with 0. */
+  finish(): void {
+    this.#child.stdin.destroy()
+  }
+}
