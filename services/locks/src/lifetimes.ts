@@ -21,7 +21,7 @@ export function shortSessionWarning(
   graceMs: number = defaultGraceMs(ttlMs),
 ): string | null {
   const defaultSafeMs = defaultTtlMs - defaultGraceMs(defaultTtlMs)
-  if (failureDetectionMs === 0 || ttlMs - graceMs >= defaultSafeMs) return null
+  if (!(failureDetectionMs > 0) || ttlMs - graceMs >= defaultSafeMs) return null
   const grace = graceMs === defaultGraceMs(ttlMs) ? '' : ` and a grace of ${seconds(graceMs)}`
   return (
     `With a ttl of ${seconds(ttlMs)}${grace}, the death of any host can end this session and its locks: nobody can ` +

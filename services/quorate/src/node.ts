@@ -10,9 +10,9 @@ import { plain } from './text.ts'
 
 const drainNotes = `
 The node takes no new runs of jobs, lets its running ones finish, and hands its leadership over. It still
-votes and answers clients, but opens no new lock sessions, and /readyz fails. A run that needs this node
-waits for it, for as long as the missedFor of its job. The drain outlasts restarts, until "quorate node
-resume". Ctrl-C and --timeout end only the wait.
+votes and answers clients, but /readyz fails. A run that needs this node waits for it, for as long as the
+missedFor of its job. Applications with handlers move to other nodes. The drain outlasts restarts, until
+"quorate node resume". Ctrl-C and --timeout end only the wait.
 
 Stopping or upgrading the service drains by itself, for up to 60 s. Use this command for longer jobs.`
 

@@ -21,11 +21,13 @@ test('the signals of a session and its lock fire after a pause, even if they wer
   })
   await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
   const session = await client.openSession()
-  const { signal } = await session.acquire('x')
+  const [{ signal }, released] = [await session.acquire('x'), await session.acquire('x')]
   is(signal.aborted, false)
   performance.now = () => now.call(performance) + 60_000
   try {
     equal([signal.aborted, signal.reason?.code], [true, 'session-ended'])
+    await released.release()
+    is(released.signal.aborted, true)
   } finally {
     performance.now = now
     server.close()

@@ -193,6 +193,9 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
   release(): Promise<void> {
     if (this.#releasing === undefined) {
       this.#onRelease()
+      // A holder may ask afterwards whether it had the lock until the end.
+      const { signal } = this.#commands.lease
+      if (signal.aborted) this.lose(signal.reason)
       this.#lease?.[Symbol.dispose]()
       this.#releasing = this.#commands.takeBack(requestPath(this.#commands, this.#id)).catch((error) => {
         this.#releasing = undefined

@@ -1,7 +1,7 @@
 // Routes that open, renew, close and show sessions.
 
 import { randomUUID } from 'node:crypto'
-import { allow, failures, nothing, RequestError, type Routes, stale } from '@quorate/server'
+import { allow, failures, nothing, type Routes, stale } from '@quorate/server'
 import { shortSessionWarning } from '../../lifetimes.ts'
 import { reject } from '../../machine/rejections.ts'
 import { Renewals } from '../renewals.ts'
@@ -36,14 +36,6 @@ function changeRoutes(app: Routes, node: LockNode): void {
     },
     async ({ identity, body }, reply) => {
       const { id = randomUUID(), ttlMs = null, lockDelayMs } = body
-      const { drains } = node.replica.status
-      // A node that drains for a restart still opens sessions, because programs on its host may know no other node.
-      if (drains.some(({ nodeid, until }) => nodeid === node.nodeid && until === 'resume'))
-        throw new RequestError(
-          503,
-          'draining',
-          `Node ${node.nodeid} is drained, and takes no new sessions. Ask another node, or run: quorate node resume ${node.nodeid}`,
-        )
       const session = sessionName(identity, id)
       const client = identity.name
       const opened = await node.submit.openSession({ id: session, client, ttlMs, lockDelayMs })
