@@ -152,6 +152,21 @@ test(
 )
 
 test(
+  'if the others have stopped, the last node does not wait for a whole lease after its work has ended',
+  onGroup(async (group) => {
+    group.cluster.network.setFailureDetection(2, 24_000)
+    group.perform(2)
+    await group.submit('run', 'a')
+    const drain = observe(group.replica(2).drain({ until: 'restart' }))
+    for (const nodeid of [1, 3]) group.cluster.kill(nodeid)
+    await group.pass()
+    group.running.get('a@2')?.()
+    await group.pass(11_000)
+    is(drain.outcome, 'done')
+  }),
+)
+
+test(
   'the wait for a drain ends with its deadline, its signal, a resume, or the replica',
   onGroup(async (group) => {
     group.perform(2)

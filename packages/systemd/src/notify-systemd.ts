@@ -117,13 +117,11 @@ function statusText({
   obstacle,
   catchingUp,
   leader,
-  self,
-  drains,
+  drainingUntil,
 }: ReplicaStatus): string {
   if (ended !== null) return `ended: ${ended.message}`
   if (members.length === 0) return 'the local corosync is down, or the group cannot be joined; trying again'
-  const isDraining = drains.some(({ nodeid }) => nodeid === self.nodeid)
-  const membership = `${isDraining ? 'draining, ' : ''}members: ${members.length}`
+  const membership = `${drainingUntil === null ? '' : 'draining, '}members: ${members.length}`
   if (catchingUp !== null) return `catching up, ${membership}`
   if (primary) return `primary, ${membership}${leader === null ? '' : `, led by node ${leader.nodeid}`}`
   if (obstacle === null) return `not primary, ${membership}`

@@ -5,7 +5,6 @@ import type { FastifyInstance } from 'fastify'
 import { Gauge, Histogram, type Registry } from 'prom-client'
 import { z } from 'zod'
 import { allow, roles } from './access.ts'
-import { findDrain } from './drains.ts'
 import { RequestError } from './failures.ts'
 import { whyNot } from './operator-messages.ts'
 import { failures, type Routes } from './schemas.ts'
@@ -43,12 +42,11 @@ export function monitoringRoutes(app: Routes, node: ServiceNode): void {
       ...allow(null),
     },
     () => {
-      const { primary, catchingUp } = replica.status
+      const { primary, catchingUp, drainingUntil } = replica.status
       if (!primary) throw new RequestError(503, 'not-ready', whyNot(replica.status)[1])
       if (catchingUp !== null)
         throw new RequestError(503, 'not-ready', 'This node is still fetching missing entries')
-      if (findDrain(replica, node.nodeid) !== null)
-        throw new RequestError(503, 'draining', 'This node is draining')
+      if (drainingUntil !== null) throw new RequestError(503, 'draining', 'This node is draining')
       return { ready: true as const }
     },
   )
@@ -120,10 +118,10 @@ export function addGauges(registry: Registry, prefix: string, gauges: Gauges): v
 const buckets = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30, 60]
 
 /** Measures the replica and all requests. */
-export function measure(app: FastifyInstance, { replica, nodeid, metrics, polls }: ServiceNode): void {
+export function measure(app: FastifyInstance, { replica, metrics, polls }: ServiceNode): void {
   addGauges(metrics, 'quorate_', {
     primary: ['1 if this node is part of a majority', () => Number(replica.status.primary)],
-    draining: ['1 if this node takes no new work', () => Number(findDrain(replica, nodeid) !== null)],
+    draining: ['1 if this node takes no new work', () => Number(replica.status.drainingUntil !== null)],
     lease_seconds: ['Default lifetime of a lease', () => replica.status.leaseMs / 1000],
     applied_index: ['Index of the last applied entry', () => replica.status.applied],
     open_commands: ['Commands of this node without an answer', () => replica.status.pending.commands],

@@ -3,6 +3,7 @@
 import { hostname } from 'node:os'
 import { type ConfigMap, liveConfig, tuneReplica } from '@quorate/cmap-config'
 import {
+  type DrainEnd,
   describeWarning,
   type Machine,
   openReplica,
@@ -191,10 +192,13 @@ function report(replica: Replica, log: FastifyBaseLogger): () => void {
     const { error: err, ...facts } = { error: undefined, ...warning }
     log.warn({ ...facts, err }, describeWarning(warning))
   })
-  replica.on('drain', ({ until }) => {
+  const logDrain = (until: DrainEnd | null): void => {
     if (until === 'resume')
       log.info('This node is drained, and takes no new work until "quorate node resume"')
     else if (until === null) log.info('This node is resumed, and takes work again')
-  })
+  }
+  // The drain may be part of the stored state.
+  if (replica.status.drainingUntil !== null) logDrain(replica.status.drainingUntil)
+  replica.on('drain', ({ until }) => logDrain(until))
   return logQuorum(replica, (line, isGood) => log[isGood ? 'info' : 'warn'](line))
 }

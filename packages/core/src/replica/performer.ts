@@ -55,6 +55,9 @@ export interface Work {
 /** Pause before a command is submitted again after an error, such as the end of this process's session. */
 const pauseMs = 1000
 
+/** A replica that is stopping waits this long for a quorum. The others may be restarting, or may have stopped too. */
+const cutOffMsMax = 10_000
+
 export class EffectPerformer {
   readonly #options: EffectPerformerOptions
   readonly #work = new Map<string, Work>()
@@ -110,18 +113,21 @@ export class EffectPerformer {
 
   /**
    * Resolves when the attempts that run now have ended, and the group has their outcomes. If the group does not answer,
-   * waits for it only as long as the lease lasts. The end of a leadership is not worth that wait.
+   * waits at most until the lease ends. The end of a leadership is not worth that wait.
    */
   async finished(): Promise<void> {
     const assignments = [...this.#assignments.values()]
     await Promise.all(assignments.map(({ attempt }) => attempt?.outcome))
-    const reports = assignments.filter(({ effect }) => !isReserved(effect.name)).map(({ over }) => over)
-    let cancel: CancelTimer = () => {}
-    const leaseEnd = new Promise<void>((resolve) => {
-      cancel = this.#options.clock.setTimer(Math.max(0, this.#leaseLeftMs()), resolve)
-    })
-    await Promise.race([leaseEnd, Promise.all(reports)])
-    cancel()
+    const open = assignments.filter(({ effect }) => !isReserved(effect.name))
+    const reported = Promise.all(open.map(({ over }) => over)).then(() => true)
+    for (let cutOffMs = 0; cutOffMs < cutOffMsMax && this.#leaseLeftMs() > 0 && !this.#ended; ) {
+      let cancel: CancelTimer = () => {}
+      const paused = new Promise<false>((resolve) => {
+        cancel = this.#options.clock.setTimer(pauseMs, () => resolve(false))
+      })
+      if (await Promise.race([reported, paused]).finally(() => cancel())) return
+      cutOffMs = this.#options.isPrimary() ? 0 : cutOffMs + pauseMs
+    }
   }
 
   /** To be called when the group can no longer commit what this process submits. */

@@ -1,4 +1,5 @@
 import type { QuorateError } from '../errors.ts'
+import type { DrainEnd } from '../machine/nodes.ts'
 import { describeBallot } from '../model/ballot.ts'
 import type { Index, Versions } from '../model/entry.ts'
 import type { VoterSet } from '../model/group.ts'
@@ -26,6 +27,8 @@ export interface ReplicaStatus {
   readonly primary: boolean
   /** The group's leader (see `whileLeading`). `null` if there is none, or if this replica does not know it. */
   readonly leader: Leader | null
+  /** When the drain of this replica ends; `null` if it is not draining. The event `drain` reports changes. */
+  readonly drainingUntil: DrainEnd | null
   /** The nodes that are draining, sorted by node id: see `replica.drain`. */
   readonly drains: readonly NodeDrain[]
   /**
@@ -95,6 +98,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     members,
     primary,
     leader,
+    drainingUntil: runtime.drains.until,
     drains: runtime.drains.all,
     failureDetectionMs: effects.nodes.failureDetectionMs,
     leaseMs: effects.nodes.leaseMs,

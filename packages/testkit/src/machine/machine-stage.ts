@@ -174,6 +174,11 @@ export class MachineStage<M extends AnyMachine> {
     })
   }
 
+  /** Drains a node, as `replica.drain` does, or resumes it. */
+  setDraining(nodeid: number, isDraining: boolean): void {
+    this.#submit(this.#nodeids[0] as number, '$drain', { nodeid, isDraining })
+  }
+
   /** Sets the clocks of all nodes, and so the time of day, to cluster time plus `aheadMs`. */
   setClocks(aheadMs: number): void {
     this.#clocksAheadMs = aheadMs

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Nodes } from '@quorate/server/client'
 import { test } from 'uvu'
-import { equal, ok } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { performWork, type Work } from './work.ts'
 
 interface Run {
@@ -74,6 +74,26 @@ test('the signal of a handler that was blocked beyond its lease has fired, befor
     answer: (_, response) => response.end('{"leaseMs":200000,"isStopped":false}'),
   })
   equal(seen, [false, true])
+})
+
+test('an application waits for its first lease as long as the node answers', async () => {
+  const { now } = performance
+  const stop = new AbortController()
+  let [requests, calls] = [0, 0]
+  await perform({
+    stop,
+    answerMs: 60_000,
+    greet: () => void calls++,
+    answer(_, response) {
+      // The group stands still for a minute.
+      const passedMs = Math.min(++requests, 12) * 5_000
+      performance.now = () => now.call(performance) + passedMs
+      response.end(JSON.stringify({ leaseMs: requests <= 12 ? 0 : 60_000, isStopped: false }))
+      if (requests === 1) stop.abort()
+    },
+  })
+  performance.now = now
+  is(calls, 1)
 })
 
 test('only the end of a long output is sent, and a request without an answer is repeated after a pause', async () => {

@@ -34,7 +34,7 @@ export type Handler = (work: Work) => unknown
 /** Shortest time between two renewals of a lease, even if the lease is about to end. */
 const renewalMsMin = 500
 
-/** How long to ask for the first lease, in milliseconds. After this time, the node has normally given the run up. */
+/** How long to ask a silent node for the first lease, in milliseconds. The node has then normally given the run up. */
 const firstLeaseMs = 10_000
 
 /** Highest number of characters of output in one request. */
@@ -90,6 +90,8 @@ class Performer {
   readonly #wanted = new Lease({})
   readonly #finished = new AbortController()
   #leaseMs = 0
+  /** When the node last answered, on the clock of `performance.now()`. */
+  #heardAtMs = performance.now()
   /** Output that was not sent. */
   readonly #output = new Output(waitingMax)
   /** Output that was sent, but not confirmed by the node. */
@@ -110,10 +112,10 @@ class Performer {
   }
 
   async perform(handler: Handler): Promise<void> {
-    const untilMs = performance.now() + firstLeaseMs
-    // The node answers once the group knows that the run begins. If an outage delays this, repeat the request.
+    const isSilent = (): boolean => performance.now() > this.#heardAtMs + firstLeaseMs
+    // The node grants a lease once the group knows that the run begins. A dead host can delay this for long.
     do await this.#renew()
-    while (this.#lease === null && !this.#wanted.signal.aborted && performance.now() < untilMs)
+    while (this.#lease === null && !this.#wanted.signal.aborted && !isSilent())
     using lease = this.#lease
     if (lease !== null) await this.#performWithin(lease, handler)
     this.#finished.abort()
@@ -155,6 +157,7 @@ class Performer {
       // Otherwise, the lease ends soon, unless the next request succeeds.
       return
     }
+    this.#heardAtMs = performance.now()
     const failure = failureOf(answer)
     if (failure !== null) return this.abort(new Error(failure.message))
     const { leaseMs, isStopped } = answer.body as RunLease

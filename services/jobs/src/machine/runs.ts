@@ -25,38 +25,57 @@ const openSizePerJobMax = 1_000_000
 /** A job can have this many open runs even if its spec is large. */
 const openRunsPerJobMin = 10
 
-/** Returns whether the job, or the group, has so many open runs that no other one can start. */
-export function isFull(state: Draft, { name, spec }: Job): boolean {
+/**
+ * Returns whether the job, or the group, has so many open runs that no other one can start.
+ *
+ * @param part the part of the job's limit that may be used
+ */
+export function isFull(state: Draft, { name, spec }: Job, part: number = 1): boolean {
   const fitting = Math.ceil(openSizePerJobMax / JSON.stringify(spec).length)
   // This share leaves room for other jobs. Without it, 50 jobs with `missed: all` could reach `openRunsMax` after an
   // outage.
   const share = Math.ceil((openRunsMax - state.openRuns) / 40)
-  const limit = Math.min(openRunsPerJobMax, Math.max(openRunsPerJobMin, fitting), share)
+  const limit = Math.ceil(part * Math.min(openRunsPerJobMax, Math.max(openRunsPerJobMin, fitting), share))
   return state.openRuns >= openRunsMax || [...state.runs.where('open', name, { limit })].length === limit
 }
 
 /** Starts a job: once, or on each node that can run it. Returns the ids of the runs. */
 export function startJob(state: Draft, ctx: Context, job: Job, occasion: Omit<Occasion, 'target'>): number[] {
   const isForEvery = job.spec.nodes === 'every'
-  const targets = isForEvery ? targetsFor(state, job.spec, ctx) : [null]
+  const targets = isForEvery ? chooseTargets(state, ctx, job, occasion) : [null]
   if (targets.length > 0) return targets.map((target) => startRun(state, ctx, job, { ...occasion, target }))
   const message = `No present node has all labels that the job needs: ${labelsOf(job.spec).join(', ')}`
   return [refuse(state, ctx, job, { ...occasion, target: null }, { status: 'missed', message })]
 }
 
-function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): number {
-  const { timeOfDay } = ctx
+/**
+ * Returns the nodes that get a run. A draining node that cannot get another one is left out, like a node that is down.
+ * Otherwise, its skipped runs would keep dependent jobs from running, and its waiting runs would fill the job.
+ */
+function chooseTargets(state: Draft, ctx: Context, job: Job, occasion: Omit<Occasion, 'target'>): number[] {
+  const all = targetsFor(state, job.spec, ctx)
+  const canWait = (target: number): boolean =>
+    !isFull(state, job, 1 / 2) && decide(state, ctx, job, { ...occasion, target }) !== 'skip'
+  const chosen = all.filter((target) => !ctx.isDraining(target) || canWait(target))
+  // If no node is left, the history must still say why the time got no run.
+  return chosen.length > 0 ? chosen : all
+}
+
+/** Decides about a new run, in view of the job's open runs. */
+function decide(state: Draft, { timeOfDay }: Context, job: Job, occasion: Occasion) {
   const policy = policyOf(job.spec)
-  const first = [...runsBeside(state, job, occasion, policy.concurrency)]
-  const decision =
-    first.length < policy.concurrency
-      ? 'start'
-      : whenBusy(policy, occasion, runsBeside(state, job, occasion), timeOfDay)
+  const hasRoom = [...runsBeside(state, job, occasion, policy.concurrency)].length < policy.concurrency
+  return hasRoom ? 'start' : whenBusy(policy, occasion, runsBeside(state, job, occasion), timeOfDay)
+}
+
+function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): number {
+  const decision = decide(state, ctx, job, occasion)
+  const [first] = runsBeside(state, job, occasion, 1)
   const obstacle =
-    obstacleTo(job, occasion.cause, timeOfDay) ??
+    obstacleTo(job, occasion.cause, ctx.timeOfDay) ??
     (isFull(state, job) ? 'Too many runs have not ended. Stop some of them, or wait' : null) ??
     (decision === 'skip'
-      ? `Run ${first[0]?.id} has not ended. Stop it, wait, or change the job's overlap`
+      ? `Run ${first?.id} has not ended. Stop it, wait, or change the job's overlap`
       : null)
   if (obstacle !== null) return refuse(state, ctx, job, occasion, { status: 'skipped', message: obstacle })
   const others = decision === 'replace' ? [...runsBeside(state, job, occasion)] : []

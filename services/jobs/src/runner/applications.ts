@@ -4,6 +4,7 @@
 // An application has a lease on each of its runs. It must renew the lease before it begins the run, and then regularly.
 // If it cannot, it ends the handler when the lease expires. The run then counts as lost, and can begin elsewhere.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { AttemptInput, AttemptResult } from '../machine/state.ts'
 import { type Attempt, lost } from './attempt.ts'
 import type { DescribedCause } from './cause.ts'
@@ -28,7 +29,7 @@ export interface Application {
 }
 
 export interface RunLease {
-  /** How long the application may work, counted from when it sent its request for this lease. */
+  /** How long the application may work, counted from when it sent its request for this lease. 0: ask again. */
   readonly leaseMs: number
   /** Whether the application must end the handler now. */
   readonly isStopped: boolean
@@ -50,6 +51,12 @@ export interface HandlerOutcome {
  * host like any other attempt.
  */
 const leaseMsMax = 5_000
+
+/**
+ * If the group has not recorded the beginning of a run within this time, in milliseconds, the application gets a lease
+ * of 0 ms and asks again. So it can tell a group that stands still from a node that is gone.
+ */
+const beginAnswerMs = 1_000
 
 interface Connected extends Application {
   readonly handlers: readonly string[]
@@ -117,7 +124,8 @@ export class Applications {
   async renew(run: number, token: number, output = ''): Promise<RunLease | null> {
     const found = this.#find(run, token)
     found?.attempt.output.add(output)
-    const hasBegun = await found?.begin()
+    const hasBegun = await Promise.race([found?.begin(), sleep(beginAnswerMs, 'later', { ref: false })])
+    if (hasBegun === 'later') return { leaseMs: 0, isStopped: false }
     // The run may have ended meanwhile.
     return hasBegun === true ? (this.#find(run, token)?.renew() ?? null) : null
   }
@@ -201,7 +209,11 @@ class ApplicationRun {
     // The application has answered, and now waits for the group. Its run must not count as lost if the group is slow.
     if (this.#begun === null) clearTimeout(this.#timer)
     this.#begun ??= this.attempt.begin().then(
-      () => true,
+      () => {
+        // This sets the timer again, even if the application is no longer asking.
+        this.renew()
+        return true
+      },
       ({ message }: Error) => {
         this.#resolve({ ok: false, exitCode: null, message })
         return false

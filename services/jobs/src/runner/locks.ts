@@ -78,6 +78,15 @@ export class RunLocks {
     return true
   }
 
+  /** Releases the locks that are kept for attempts, because this node gets no more attempts. */
+  releaseKept(): void {
+    for (const { lock, timer } of this.#kept.values()) {
+      clearTimeout(timer)
+      lock.release()
+    }
+    this.#kept.clear()
+  }
+
   #hold({ run, job, spec }: AttemptInput, signal: AbortSignal, wait: boolean): Promise<HeldLock> {
     return this.#holdLock(spec.lock as string, `run ${run} of ${job}`, signal, { wait })
   }

@@ -68,8 +68,15 @@ class Runner {
       setLabels([...labels, ...handlers.map(label.handler)])
     this.applications = new Applications(permitsHandlers, labelsMax - labels.length, changed)
     setLabels(labels)
-    // Otherwise, runs would wait for this node although their application could work through another one.
-    replica.on('drain', ({ until }) => this.applications.setDraining(until !== null))
+    const drainChanged = (): void => {
+      const isDraining = replica.status.drainingUntil !== null
+      // Otherwise, runs would wait for this node although their application could work through another one.
+      this.applications.setDraining(isDraining)
+      if (isDraining) this.#locks.releaseKept()
+    }
+    // The drain may be part of the stored state.
+    drainChanged()
+    replica.on('drain', drainChanged)
   }
 
   readonly awaitLock = async (input: AttemptInput, { signal }: EffectAttempt): Promise<LockTurn> => {
