@@ -147,9 +147,10 @@ test('a dead host ends no work on the others, before and after a reload to a lon
     await cluster.partition([[2, 3]])
     // A command that begins now, as from cron, waits for the group.
     const late = cluster.node(3).exec(process.execPath, [...quorate, 'lock', 'run', 'late', '--', 'true'])
+    const backup = ['backup', join(folder, `backup-${performance.now()}`), '--url', `unix:${socketOf(2)}`]
+    const saved = cluster.node(2).exec(process.execPath, [...quorate, ...backup])
     await cluster.waitForRing([2, 3])
-    const { code, stderr } = await late
-    equal([code, stderr], [0, ''])
+    for (const { code, stderr } of await Promise.all([late, saved])) equal([code, stderr], [0, ''])
     const { clusterTimeMs } = await get<Status>(2, '/status')
     await until('each session was renewed, or has ended', async () =>
       (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
@@ -222,6 +223,21 @@ test('a rolling restart loses and repeats no run', async () => {
   const timesOn = (nodeid: number) =>
     everywhere.filter(({ node }) => node === nodeid).map(({ dueMs }) => dueMs)
   equal([timesOn(2), timesOn(3)], [timesOn(1), timesOn(1)])
+})
+
+test('a drained node stays drained through a restart, and sends applications to other nodes', async () => {
+  const run = (...args: string[]) => cluster.node(3).exec(process.execPath, [...quorate, ...args])
+  match((await run('node', 'drain', '3')).stdout, 'Node 3 is drained')
+  await stop(3)
+  start(3)
+  await untilStatus(3, 'node 3 is back', ({ standing }) =>
+    standing.message.endsWith('No new work goes to node 3'),
+  )
+  const refusal = await cluster
+    .node(3)
+    .exec('curl', ['-s', '-m', '30', 'http://127.0.0.1:8090/attempts?handler=a'])
+  match(refusal.stdout, '"code":"draining"')
+  is((await run('node', 'resume', '3')).stdout, 'Node 3 is resumed\n')
 })
 
 test('a node stops at the end of its drain time, or at a second signal', async () => {

@@ -81,6 +81,8 @@ test('a request trusts the hashed certificates in the folders of SSL_CERT_DIR', 
   process.env['SSL_CERT_DIR'] = `/nowhere:${folder}`
   match(await request(context), /self.signed certificate/)
   execFileSync('openssl', ['rehash', folder])
+  // Even root cannot read this as a file.
+  mkdirSync(join(folder, '01234567.0'))
   is(await request(context), 'succeeded')
 })
 

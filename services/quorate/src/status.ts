@@ -1,7 +1,14 @@
 // `quorate status` and `quorate members`: the group as one of its nodes sees it.
 
 import { type Command, ProgramError } from '@quorate/command-line'
-import { type DrainAnswer, type NodeReport, Nodes, resultOf, type Status } from '@quorate/server/client'
+import {
+  type DrainAnswer,
+  type NodeReport,
+  Nodes,
+  resultOf,
+  ServiceError,
+  type Status,
+} from '@quorate/server/client'
 import { addConnectionOptions, type ClientOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { plain, table } from './text.ts'
@@ -44,6 +51,24 @@ export class GroupClient {
 
   async close(): Promise<void> {
     this.#nodes.close()
+  }
+}
+
+/**
+ * Returns for how long the group may stand still and then continue by itself; 0 if no node has a quorum. If a host has
+ * died, the nodes commit nothing until Corosync has excluded it, but they still report a quorum. That takes less than a
+ * lease.
+ */
+export async function standstillMsMax(connection: ClientOptions): Promise<number> {
+  const client = new GroupClient({ ...connection, deadlineMs: 1 })
+  try {
+    const { quorum, leaseMs } = await client.status()
+    return quorum ? leaseMs : 0
+  } catch (error) {
+    if (error instanceof ServiceError) return 0
+    throw error
+  } finally {
+    await client.close()
   }
 }
 

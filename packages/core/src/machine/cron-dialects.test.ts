@@ -30,6 +30,7 @@ const dialects: Readonly<Record<string, readonly (readonly [given: string, ...me
   'crons with a year': [
     ['0 2 * * * *', '0 2 * * *', '2 * * * *'],
     ['30 2 * * 1 *', '30 2 * * 1', '30 2 * * 1 * *'],
+    ['0 2 * * MON *', '0 2 * * MON'],
     ['0 2 * * 1 2099', '0 0 2 * * 1 2099'],
   ],
   'Vixie cron': [

@@ -87,6 +87,9 @@ function yearProblem(parts: readonly string[]): Problem {
     return `seems to be from AWS, where the sixth field is the year. Write ${quoted(withWeekdayNames(withYear, 1))}`
   if (/^\d{4}/.test(withYear.year)) return `has a year, but no seconds. Write ${quoted(withYear)}`
   if (!mayEndWithYear(parts)) return undefined
+  // With seconds in front, the name of a weekday would stand in the place of the month.
+  if (/SUN|MON|TUE|WED|THU|FRI|SAT/i.test(withYear.weekday))
+    return `seems to end with the year. Write ${quoted(withYear)}`
   return `is ambiguous. Write ${quoted(withYear)} if it ends with the year, or ${quoted(readFields(parts))} if it begins with the seconds`
 }
 

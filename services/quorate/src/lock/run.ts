@@ -7,7 +7,7 @@ import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/leased-pro
 import { type Lock, LockClient, ServiceError } from '@quorate/locks'
 import { type ClientOptions, closing, explain, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { GroupClient } from '../status.ts'
+import { standstillMsMax } from '../status.ts'
 import { forwardSignals } from './forward-signals.ts'
 import { type AcquireOptions, waitForLock } from './wait-for-lock.ts'
 
@@ -37,7 +37,7 @@ export async function runCommand(
   try {
     const client = new LockClient({ ...connection, deadlineMs, warn: io.problem })
     await using _ = closing(client, io)
-    const acquire = { ...options, value: holderOf(command), patienceMs: () => patienceMs(connection) }
+    const acquire = { ...options, value: holderOf(command), patienceMs: () => standstillMsMax(connection) }
     const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
     // A signal that has arrived by now ends this program. Later ones go to the command.
     signal.throwIfAborted()
@@ -49,23 +49,6 @@ export async function runCommand(
     code = exitCode
   }
   if (code !== 0) throw new ProgramError(code)
-}
-
-/**
- * Returns for how long to keep trying after no session could be opened. If a host has died, the nodes commit nothing
- * until Corosync has excluded it, but they still report a quorum. That takes less than a lease.
- */
-async function patienceMs(connection: ClientOptions): Promise<number> {
-  const client = new GroupClient({ ...connection, deadlineMs: 0 })
-  try {
-    const { quorum, leaseMs } = await client.status()
-    return quorum ? leaseMs : 0
-  } catch (error) {
-    if (error instanceof ServiceError) return 0
-    throw error
-  } finally {
-    await client.close()
-  }
 }
 
 /** Describes the holder to others. The arguments are left out, because they may contain secrets. */

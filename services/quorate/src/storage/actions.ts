@@ -6,8 +6,9 @@ import type { AnyCommand } from '@quorate/command-line'
 import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
 import { downloadBackup } from '@quorate/server/client'
 import { encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
-import { clientOptions, forShell } from '../connection.ts'
+import { clientOptions, forShell, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'
+import { standstillMsMax } from '../status.ts'
 import { logLines } from './log-lines.ts'
 import { backupText, inspection, inspectionText, replayText, restoreText } from './output.ts'
 import { replayed } from './replay.ts'
@@ -57,7 +58,9 @@ export async function backUpGroup(
   io: Io,
 ): Promise<void> {
   // Other commands give up after a second. A nightly backup must outlast the pause that a dead host causes.
-  const blocks = downloadBackup({ ...clientOptions(command), signal: io.signal })
+  const connection = clientOptions(command)
+  const deadlineMs = Math.max(10_000, await unlessAborted(io.signal, () => standstillMsMax(connection)))
+  const blocks = downloadBackup({ ...connection, deadlineMs, signal: io.signal })
   await save(file, blocks, options, io).catch((error: unknown) => {
     throw forShell(error)
   })

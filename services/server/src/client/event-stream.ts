@@ -4,7 +4,8 @@
 // Most streams begin with an event. If a stream ends without any event, a proxy may have held its events back. The
 // caller then gets `missed`.
 
-import { resultOf } from './errors.ts'
+import { Readable } from 'node:stream'
+import { errorOf } from './errors.ts'
 import type { Node } from './node.ts'
 import { type Nodes, type Patience, pause } from './nodes.ts'
 
@@ -39,10 +40,11 @@ export async function* follow(
     const streamPath = typeof path === 'string' ? path : path()
     const limit = last === undefined ? patience : { untilMs: Number.POSITIVE_INFINITY }
     const answer = await nodes.openStream(streamPath, { signal, ...limit }, last)
-    const { node } = answer
+    const { node, body } = answer
+    if (!(body instanceof Readable)) throw errorOf(answer)
     last = node
     let [isSilent, isFirst] = [true, true]
-    for await (const event of eventsOf(resultOf(answer))) {
+    for await (const event of eventsOf(body)) {
       isSilent = false
       // This node has lost its majority. Another node may have one.
       if (event.event === 'no-quorum') break

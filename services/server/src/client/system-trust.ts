@@ -1,7 +1,7 @@
 // The certificate authorities that this host trusts. By default, Node.js trusts only a list that was compiled into it,
 // and so refuses the servers of a company that has its own authority.
 
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls'
 
@@ -50,12 +50,21 @@ export function systemTrust(): SecureContext {
 
 const existing = (paths: readonly string[]): string[] => paths.filter((path) => existsSync(path))
 
+/** Leaves out links that lead nowhere, or to a file of another user. One such link must not end all trust. */
 const hashedFiles = (folder: string): string[] =>
-  existing(
-    readdirSync(folder)
-      .filter((name) => hashedName.test(name))
-      .map((name) => join(folder, name)),
-  )
+  (isReadable(folder) ? readdirSync(folder) : [])
+    .filter((name) => hashedName.test(name))
+    .map((name) => join(folder, name))
+    .filter((path) => isReadable(path) && statSync(path).isFile())
+
+function isReadable(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK)
+    return true
+  } catch {
+    return false
+  }
+}
 
 const certificatesIn = (files: readonly string[]): string[] =>
   files.flatMap((file) => readFileSync(file, 'latin1').match(certificate) ?? [])
