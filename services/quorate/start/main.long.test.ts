@@ -38,8 +38,9 @@ test('the printed commands work, and Ctrl-C ends the program', async () => {
   const program = [process.execPath, ...process.execArgv, quorate].join(' ')
   const shell = spawn('sh', ['-euc', script.replaceAll(/(npx )?quorate (?=kv|lock|job)/g, `${program} `)])
   const printed = (await text(shell.stdout)).split('\n')
-  equal(printed.slice(1, 3), ['10', 'I have the lock'])
-  match(printed[4] ?? '', /^hello +every 1m /)
+  // Only a terminal gets a line feed after the value.
+  equal(printed[1], '10I have the lock')
+  match(printed[3] ?? '', /^hello +every 1m /)
   child.kill('SIGINT')
   equal(await once(child, 'exit'), [0, null])
 })
