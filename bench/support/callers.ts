@@ -29,7 +29,8 @@ export async function measureCalls(
     for (;;) {
       let nowMs = performance.now()
       const dueMs = Math.max(nowMs, beginMs + (1000 * begun++) / perSecond)
-      if (dueMs >= endMs) return
+      // The first call is always made, even if this process was paused for the whole time.
+      if (dueMs >= endMs && begun > 1) return
       if (dueMs > nowMs) await sleep(dueMs - nowMs)
       const sentMs = performance.now()
       await call()
