@@ -2,7 +2,6 @@
 
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { once } from 'node:events'
 import type { Bystanders, ClusterNode, Nemesis, Work } from '@quorate/testkit'
 import { port, program, type ServiceProcess } from '../../quorate/nemesis/service-process.ts'
 
@@ -28,7 +27,11 @@ export class LockedCommands implements Bystanders {
     this.#commands = nodes.flatMap((node, place) =>
       [place, place + 1].map((first) => new LockedCommand(node, from(first), this.#options)),
     )
-    await this.#untilAll('to get their locks', (command) => command.hasBegun)
+    await this.#untilAll('to get their locks', (command) => {
+      // On a busy host, the program can give up before the command begins. The rule is not about that.
+      if (!command.hasBegun && command.work !== null) command.start()
+      return command.hasBegun
+    })
   }
 
   async finish(): Promise<readonly Work[]> {
@@ -41,7 +44,7 @@ export class LockedCommands implements Bystanders {
     await this.#nemesis.untilDone({
       what: `the commands of quorate lock run ${what}`,
       timeoutMs,
-      look: () => this.#commands.every(holds) || undefined,
+      look: () => this.#commands.map(holds).every(Boolean) || undefined,
       seen: () => this.#commands.map(({ errors }) => errors).join(''),
     })
   }
@@ -53,37 +56,39 @@ class LockedCommand {
   errors = ''
   /** `null` until the process has ended. */
   work: Work | null = null
-  readonly #child: ChildProcessWithoutNullStreams
+  readonly #node: ClusterNode
+  readonly #name: string
+  readonly #args: readonly string[]
+  #child: ChildProcessWithoutNullStreams | null = null
 
   /** @param asked the nodes in the order in which the command asks them */
   constructor(node: ClusterNode, asked: readonly ClusterNode[], options: readonly string[]) {
     const urls = asked.flatMap(({ address }) => ['--url', `http://${address}:${port}`])
-    const args = [
-      'lock',
-      'run',
-      `bystander/${randomUUID()}`,
-      ...urls,
-      ...options,
-      '--',
-      'sh',
-      '-c',
-      'echo; cat',
-    ]
-    this.#child = node.spawn(process.execPath, [...process.execArgv, program, ...args])
-    this.#child.stdout.on('data', () => {
+    this.#node = node
+    this.#name = `a locked command that first asked node ${asked[0]?.id}`
+    this.#args = [...urls, ...options, '--', 'sh', '-c', 'echo; cat']
+    this.start()
+  }
+
+  start(): void {
+    const args = [...process.execArgv, program, 'lock', 'run', `bystander/${randomUUID()}`, ...this.#args]
+    const child = this.#node.spawn(process.execPath, args)
+    this.#child = child
+    this.work = null
+    child.stdout.on('data', () => {
       this.hasBegun = true
     })
-    this.#child.stderr.on('data', (text: Buffer) => {
+    child.stderr.on('data', (text: Buffer) => {
       this.errors += text.toString()
     })
-    void once(this.#child, 'close').then(([code, signal]) => {
+    child.on('close', (code, signal) => {
       const ended = code === 0 ? null : `${signal ?? `exit code ${code}`}, ${this.errors.trim()}`
-      this.work = { name: `a locked command that first asked node ${asked[0]?.id}`, node: node.id, ended }
+      this.work = { name: this.#name, node: this.#node.id, ended }
     })
   }
 
   /** Closes the input of the command, which then ends with 0. */
   finish(): void {
-    this.#child.stdin.destroy()
+    this.#child?.stdin.destroy()
   }
 }

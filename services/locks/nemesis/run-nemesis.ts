@@ -127,7 +127,7 @@ class Run {
   }
 
   async #playSingleFault(): Promise<void> {
-    const options = this.#options.seededFault === 'short-sessions' ? ['--ttl', '1.5'] : []
+    const options = this.#options.seededFault === 'short-sessions' ? ['--ttl', '2'] : []
     const commands = new LockedCommands(this.#cluster.nodes, this.#nemesis, options)
     this.#bystanderRule.judge(await this.#nemesis.playSingle(commands, longFaultMs, (each) => each.isReady()))
   }
