@@ -13,6 +13,7 @@ import {
   pause,
   type Request,
   resultOf,
+  ServiceError,
 } from '@quorate/server/client'
 
 /** How long a node may delay its answer while nothing changes. The client then asks again. */
@@ -80,7 +81,9 @@ export class Commands {
   async withdraw(path: string): Promise<void> {
     try {
       await this.takeBack(path, this.patience(this.lease.signal, 0))
-    } catch {
+    } catch (error) {
+      // A name that the service refuses belongs to no request or arrival.
+      if (error instanceof ServiceError && error.code === 'bad-request') return
       void pause(retryMs, this.lease.signal).then(() => this.withdraw(path))
     }
   }
