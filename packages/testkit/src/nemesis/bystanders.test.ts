@@ -43,14 +43,14 @@ test('on a busy host, ended work gets no verdict, and work that survives still c
   is(judge(true, endedOn(1)).verdict, 'ok')
 })
 
-test('a host is busy if one process waits for a processor for more than a tenth of the time', () => {
+test('a host is busy if one process waits for a processor for more than half of the time', () => {
   const at = (atMs: number, ...waitedMs: number[]) => ({
     atMs,
     ringId: '1',
     waitedMs: new Map(waitedMs.entries()),
   })
-  is(wasBusy(at(0, 5000, 0), at(10_000, 5900, 900)), false)
-  is(wasBusy(at(0, 5000, 0), at(10_000, 5000, 1100)), true)
+  is(wasBusy(at(0, 5000, 0), at(10_000, 9900, 4900)), false)
+  is(wasBusy(at(0, 5000, 0), at(10_000, 5000, 5100)), true)
 })
 
 test('a single fault touches only its own node, and often outlasts the leases', () => {

@@ -80,9 +80,12 @@ function busyMsBetween(last: Conditions, now: Conditions): number {
   return Math.min(now.atMs - last.atMs, Math.max(0, ...waits))
 }
 
-/** Returns whether the host was too busy between two looks to blame the group for being late. */
+/** On two processors, the load of the nemesis itself lets processes wait for more than `busyShare` of the time. */
+const starvedShare = 0.5
+
+/** Returns whether the host was too busy between two looks to blame the group for a lost lease. */
 export const wasBusy = (last: Conditions, now: Conditions): boolean =>
-  busyMsBetween(last, now) > busyShare * (now.atMs - last.atMs)
+  busyMsBetween(last, now) > starvedShare * (now.atMs - last.atMs)
 
 export function waitPatiently<T>(wait: Wait<T>, observe: () => Promise<Conditions>): Promise<T> {
   const patience = new Patience(wait)
