@@ -1,4 +1,4 @@
-// What happens to a cluster every week, on real daemons with Corosync's default timeouts: a host dies, the timeouts are
+// The weekly events of a cluster, on real daemons with Corosync's default timeouts: a host dies, the timeouts are
 // reloaded, the nodes restart one after the other. None of this may cost work on a healthy host.
 
 import type { ChildProcess } from 'node:child_process'

@@ -89,7 +89,7 @@ export async function runProgram(
 }
 
 /**
- * Refuses an empty option or required argument. It would stand for the present folder, or for everything. Of a list that
+ * Refuses an empty option or required argument. It would stand for the present folder, or for everything. In a list that
  * follows another argument, only the first word is required.
  */
 function refuseEmpty(command: AnyCommand): void {

@@ -11,7 +11,7 @@ import { setMaxListeners } from 'node:events'
 import type { CancelTimer, Clock } from './ports/clock.ts'
 import { systemClock } from './replica/clock.ts'
 
-/** What the holder of a lease needs to know. `spawnLeased` of `@quorate/leased-process` accepts it. */
+/** A lease as its holder sees it. `spawnLeased` of `@quorate/leased-process` accepts it. */
 export interface HeldLease {
   /**
    * Fires when the holder must end its work. If the lease ended while the process was paused, `aborted` is true even

@@ -6,7 +6,7 @@ export const defaultGraceMs = (ttlMs: number): number => Math.min(ttlMs / 3, 5_0
 /** Holders renew a session after this part of the time for which they may use it. */
 export const renewalPart = 1 / 3
 
-/** What a dead host costs. The group knows it from the timeouts of Corosync. */
+/** The cost of a dead host. The group knows it from the timeouts of Corosync. */
 export interface Outage {
   /** How long nobody can renew a session when a host dies; 0 if that is unknown. */
   readonly failureDetectionMs: number

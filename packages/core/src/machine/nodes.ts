@@ -1,4 +1,4 @@
-// What the group knows about its nodes: how long their transports take to notice a failure, and which of them are
+// Replicated facts about the nodes: how long their transports take to notice a failure, and which of them are
 // draining. The first determines the default lifetime of all leases (R14.7). The second keeps effects away (R14.12).
 
 import type { Process } from '../model/identity.ts'

@@ -20,7 +20,7 @@ export interface Work {
   readonly ended: string | null
 }
 
-/** What happened during a single fault. */
+/** The record of a single fault. */
 export interface SingleFault {
   readonly fault: Fault
   /** The only node that the fault has touched. */

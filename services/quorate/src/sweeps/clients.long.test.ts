@@ -25,7 +25,7 @@ test.before(async () => {
 })
 test.after(() => stage.close())
 
-/** What a call can use. `text` and `number` return the odd value for one field, and plain values for all others. */
+/** The values for a call. `text` and `number` return the odd value for one field, and plain values for all others. */
 interface Tools extends Pick<Clients, 'store' | 'locks' | 'jobs' | 'options'> {
   readonly session: Session
   readonly signal: AbortSignal
