@@ -14,6 +14,9 @@ importers:
       '@biomejs/biome':
         specifier: 2.6.8
         version: 2.6.8
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:services/client
       '@quorate/cmap-config':
         specifier: workspace:*
         version: link:packages/cmap-config
@@ -218,8 +221,17 @@ importers:
         specifier: 4.23.15
         version: 4.23.15
 
+  services/client:
+    dependencies:
+      eventsource-parser:
+        specifier: 3.1.1
+        version: 3.1.1
+
   services/jobs:
     dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core
@@ -241,6 +253,9 @@ importers:
 
   services/locks:
     dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core
@@ -262,6 +277,9 @@ importers:
       '@preact/signals':
         specifier: 2.11.4
         version: 2.11.4(preact@11.3.0)
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       cronstrue:
         specifier: 3.66.0
         version: 3.66.0
@@ -280,6 +298,9 @@ importers:
 
   services/quorate:
     dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       '@quorate/command-line':
         specifier: workspace:*
         version: link:../../packages/command-line
@@ -325,6 +346,9 @@ importers:
       '@fastify/swagger':
         specifier: 9.9.3
         version: 9.9.3(supports-color@7.2.0)
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       '@quorate/cmap-config':
         specifier: workspace:*
         version: link:../../packages/cmap-config
@@ -367,6 +391,9 @@ importers:
 
   services/store:
     dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../client
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core

@@ -1,7 +1,7 @@
 // The answers of `/status` on real daemons, while the network, a service and a daemon fail.
 
 import type { ChildProcess } from 'node:child_process'
-import type { Status } from '@quorate/server/client'
+import type { Status } from '@quorate/client'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, match, ok } from 'uvu/assert'
 import { clusterTest, sharedCluster, shortTokenMs } from './support/cluster-test.ts'

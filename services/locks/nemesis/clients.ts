@@ -3,7 +3,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { pause } from '@quorate/server/client'
+import { pause } from '@quorate/client/base'
 import type { ClusterNode } from '@quorate/testkit'
 import { Random } from '@quorate/testkit'
 import type { ClientMessage, ClientSettings, Order } from './messages.ts'

@@ -1,6 +1,6 @@
 // Commits and latency of the last ten minutes, at the node in use.
 
-import type { Sample, Status } from '@quorate/server/client'
+import type { Sample, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'

@@ -1,6 +1,6 @@
 // Small parts that several tabs use.
 
-import type { Change, ChangePage, LogRecord } from '@quorate/server/client'
+import type { Change, ChangePage, LogRecord } from '@quorate/client'
 import { structuredPatch } from 'diff'
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'

@@ -1,7 +1,7 @@
 // State that all parts of the page share, such as the group's status, and hooks for requests to the nodes.
 
 import { computed, effect, signal } from '@preact/signals'
-import type { Identity, Status } from '@quorate/server/client'
+import type { Identity, Status } from '@quorate/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { type Follower, Nodes, type RequestError, type RequestOptions } from './requests.ts'
 

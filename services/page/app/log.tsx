@@ -1,6 +1,6 @@
 // The log as it grows, and the state after any of its entries.
 
-import type { LogPage, LogRecord } from '@quorate/server/client'
+import type { LogPage, LogRecord } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'

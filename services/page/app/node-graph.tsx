@@ -1,6 +1,6 @@
 // A drawing of the nodes and the connections between them.
 
-import type { NodeReport, Status } from '@quorate/server/client'
+import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 
 const radius = 80

@@ -1,6 +1,6 @@
 // The table of the nodes: the state and load of each.
 
-import type { NodeReport, Status } from '@quorate/server/client'
+import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { Since } from './components.tsx'
 import { bytes, latency, number } from './format.ts'

@@ -1,6 +1,6 @@
 // The first page: the connections between the nodes, the list of nodes, and charts.
 
-import type { Status } from '@quorate/server/client'
+import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { Charts } from './charts.tsx'
 import { number } from './format.ts'

@@ -1,7 +1,7 @@
 // Requests to the nodes. Any node can answer any request. If a node fails, requests and streams move to another.
 
 import { signal } from '@preact/signals'
-import { protectNames } from '@quorate/server/names'
+import { protectNames } from '@quorate/client/base'
 import { createParser } from 'eventsource-parser'
 
 export interface RequestOptions {

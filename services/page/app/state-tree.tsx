@@ -1,6 +1,6 @@
 // A tree of the replicated state after an entry of the log, and the entries that changed a selected part.
 
-import type { StatePart } from '@quorate/server/client'
+import type { StatePart } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { linkTo, show } from './address.ts'

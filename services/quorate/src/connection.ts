@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import { accessSync, constants, readFileSync } from 'node:fs'
+import { type NodesOptions, ServiceError } from '@quorate/client'
 import {
   type AnyCommand,
   InvalidArgumentError,
@@ -10,7 +11,6 @@ import {
   readEnvironment,
   UsageError,
 } from '@quorate/command-line'
-import { type NodesOptions, ServiceError } from '@quorate/server/client'
 import type { Io } from './io.ts'
 
 /** Socket file that a node of the Debian package opens. */

@@ -1,6 +1,7 @@
 // `quorate force`: lets a group continue without nodes that are lost for good. It uses the operator socket of a node.
 
 import { pathToFileURL } from 'node:url'
+import { failureOf, NoAnswer, Node } from '@quorate/client/base'
 import {
   type Command,
   nodeids,
@@ -11,7 +12,6 @@ import {
   wholeNumber,
 } from '@quorate/command-line'
 import type { ForceOrder } from '@quorate/core'
-import { failureOf, NoAnswer, Node } from '@quorate/server/client'
 import { operatorSocket } from './connection.ts'
 import type { Io } from './io.ts'
 import { quote } from './job/shell-words.ts'

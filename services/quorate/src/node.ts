@@ -1,8 +1,9 @@
 // `quorate node`: takes a node out of work for maintenance, and back in.
 
 import { hostname } from 'node:os'
+import { type Drain, type DrainAnswer, ServiceError } from '@quorate/client'
+import { pause } from '@quorate/client/base'
 import { type Command, ProgramError, seconds, UsageError } from '@quorate/command-line'
-import { type Drain, type DrainAnswer, pause, ServiceError } from '@quorate/server/client'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'

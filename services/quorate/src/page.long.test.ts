@@ -1,8 +1,8 @@
 // The web page in a real browser, on three nodes of this process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Status } from '@quorate/client'
 import { hashOf } from '@quorate/server'
-import type { Status } from '@quorate/server/client'
 import type { Route } from 'playwright-core'
 import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../../test/support/wait-until.ts'

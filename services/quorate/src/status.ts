@@ -1,14 +1,8 @@
 // `quorate status` and `quorate members`: the group as one of its nodes sees it.
 
+import { type DrainAnswer, type NodeReport, ServiceError, type Status } from '@quorate/client'
+import { Nodes, resultOf } from '@quorate/client/base'
 import { type Command, ProgramError } from '@quorate/command-line'
-import {
-  type DrainAnswer,
-  type NodeReport,
-  Nodes,
-  resultOf,
-  ServiceError,
-  type Status,
-} from '@quorate/server/client'
 import { addConnectionOptions, type ClientOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { plain, table } from './text.ts'

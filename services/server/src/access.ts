@@ -3,9 +3,10 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
+import type { Identity } from '@quorate/client'
+import { parseJson } from '@quorate/client/base'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { parseJson } from './client/json.ts'
 import { RequestError } from './failures.ts'
 import { type OwnNames, refusalOfForeignPage } from './foreign-page.ts'
 
@@ -96,20 +97,11 @@ function identityOf(request: FastifyRequest, tokens: Tokens): Identity {
 }
 
 /** The lowest role comes first. Each role may do everything that the lower ones may do. */
-export const roles = ['reader', 'client', 'operator'] as const
-export type Role = (typeof roles)[number]
+export const roles = ['reader', 'client', 'operator'] as const satisfies Role[]
+export type Role = Identity['role']
 
 /** Owner of a token. */
-interface Owner {
-  /** Name of the client or operator, from the token file. */
-  readonly name: string
-  readonly role: Role
-}
-
-export interface Identity extends Owner {
-  /** Whether a token or the operator's socket proves this identity. Otherwise, the client may be anybody. */
-  readonly isProven: boolean
-}
+type Owner = Omit<Identity, 'isProven'>
 
 const tokens = z.array(
   z.strictObject({

@@ -1,10 +1,10 @@
 // GET /backup: a backup of the running group, in the format that `quorate restore` reads.
 
 import { finished, Readable } from 'node:stream'
+import { backupType } from '@quorate/client/base'
 import { encodeBackup } from '@quorate/storage'
 import { z } from 'zod'
 import { allow } from './access.ts'
-import { backupType } from './client/node.ts'
 import { RequestError } from './failures.ts'
 import { Quota } from './limits.ts'
 import { failures, type Routes } from './schemas.ts'

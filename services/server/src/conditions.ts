@@ -1,7 +1,7 @@
 // Conditions of requests (RFC 9110). The entity tag of a thing is its version.
 
 import type { IncomingHttpHeaders } from 'node:http'
-import type { Condition } from './client/conditions.ts'
+import type { Condition } from '@quorate/client'
 import { RequestError } from './failures.ts'
 
 /**

@@ -1,20 +1,20 @@
 // Draining a node: the routes with which an operator does it, and the drain before a node stops.
 
+import type { Drain, DrainAnswer } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
 import type { FastifyBaseLogger } from 'fastify'
 import { z } from 'zod'
 import { allow } from './access.ts'
 import { RequestError } from './failures.ts'
-import { failures, type Routes, strict } from './schemas.ts'
+import { type Describes, failures, type Routes, strict } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
-import { type Drain, drain } from './status/schemas.ts'
+import { drain } from './status/schemas.ts'
 
 const params = strict({ nodeid: z.coerce.number().int().min(1).describe('Node id') })
 
 const answer = z.object({ node: z.int(), drain: drain.nullable() })
 
-/** The answer of the routes below /drains. `drain` is `null` if the node is not draining. */
-export type DrainAnswer = z.infer<typeof answer>
+true satisfies Describes<typeof answer, DrainAnswer>
 
 /** Returns the drain of a node, as far as this replica knows it; `null` if the node is not draining. */
 export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): Drain | null {

@@ -1,5 +1,6 @@
+export type { Identity } from '@quorate/client'
 export { main } from '@quorate/command-line'
-export { allow, hashOf, type Identity, noTokens, type Role, type TokenSource, type Tokens } from './access.ts'
+export { allow, hashOf, noTokens, type Role, type TokenSource, type Tokens } from './access.ts'
 export type { AccessOptions, ServiceRoutes } from './app.ts'
 export { conditionOf, tagOf } from './conditions.ts'
 export { DevGroup, type DevOptions } from './dev-group.ts'
@@ -13,7 +14,17 @@ export { logQuorum } from './operator-messages.ts'
 export { openOperatorSocket } from './operator-socket.ts'
 export type { Polls } from './polls.ts'
 export { createService, interruption, type ServiceProgram } from './program.ts'
-export { events, failure, failures, hold, nothing, type Routes, stale, strict } from './schemas.ts'
+export {
+  type Describes,
+  events,
+  failure,
+  failures,
+  hold,
+  nothing,
+  type Routes,
+  stale,
+  strict,
+} from './schemas.ts'
 export { givingWay, oneByOne, searchMs } from './searches.ts'
 export { ServiceNode, type SharedConfig } from './service-node.ts'
 export { Tls, type TlsPaths } from './tls.ts'

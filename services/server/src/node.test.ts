@@ -12,6 +12,7 @@ import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
+import { Nodes } from '@quorate/client/base'
 import { FileMap } from '@quorate/cmap-config'
 import { combine, defineMachine, MemoryNetwork } from '@quorate/core'
 import { pino } from 'pino'
@@ -19,7 +20,6 @@ import { suite } from 'uvu'
 import { equal, is, match, throws } from 'uvu/assert'
 import { certify } from '../../../test/support/self-signed-certificate.ts'
 import { allow } from './access.ts'
-import { Nodes } from './client/index.ts'
 import {
   type CounterGroup,
   counter,

@@ -1,11 +1,10 @@
 // Reads the path, query and body of a request. A route receives exactly what the client meant, or the request is
 // refused.
 
+import { parseJson, placeholder } from '@quorate/client/base'
 import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
 import { validatorCompiler } from 'fastify-type-provider-zod'
 import type { z } from 'zod'
-import { parseJson } from './client/json.ts'
-import { placeholder } from './client/names.ts'
 import { RequestError } from './failures.ts'
 import { strict } from './schemas.ts'
 

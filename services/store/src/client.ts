@@ -1,18 +1,17 @@
 // The client of the configuration store. It uses the store only through HTTP.
 
+import type { Condition, NodesOptions } from '@quorate/client'
 import {
-  type Condition,
   checkText,
   encodeName,
   encodeQuery,
   follow,
   headersOf,
   Nodes,
-  type NodesOptions,
   orNull,
   readAhead,
   resultOf,
-} from '@quorate/server/client'
+} from '@quorate/client/base'
 
 export interface StoreClientOptions extends NodesOptions {
   /**

@@ -1,8 +1,8 @@
 // The replicated machine of the store: keys with values, versions and leases. All decisions are made here, so every
 // replica decides alike. Nothing here depends on HTTP.
 
+import type { Condition } from '@quorate/client'
 import { type Context, type DraftState, defineMachine, Rejection, type Replica, Table } from '@quorate/core'
-import type { Condition } from '@quorate/server/client'
 
 export interface Entry {
   readonly value: string

@@ -1,16 +1,7 @@
 // The client of the job service. It uses the service only through HTTP.
 
-import {
-  type Condition,
-  encodeName,
-  encodeQuery,
-  follow,
-  headersOf,
-  Nodes,
-  type NodesOptions,
-  orNull,
-  resultOf,
-} from '@quorate/server/client'
+import type { Condition, NodesOptions } from '@quorate/client'
+import { encodeName, encodeQuery, follow, headersOf, Nodes, orNull, resultOf } from '@quorate/client/base'
 import type { JobSpec } from '../machine/job-spec.ts'
 import type {
   Changed,

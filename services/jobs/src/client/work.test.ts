@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Nodes } from '@quorate/server/client'
+import { Nodes } from '@quorate/client/base'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { performWork, type Work } from './work.ts'

@@ -4,16 +4,8 @@
 // lease, and aborts the handler when the lease ends. So a run is not performed twice at the same time, even if the
 // application or the node is cut off.
 
+import { encodeQuery, failureOf, follow, NoAnswer, type Node, type Nodes, pause } from '@quorate/client/base'
 import { Lease, RenewableLease } from '@quorate/core/lease'
-import {
-  encodeQuery,
-  failureOf,
-  follow,
-  NoAnswer,
-  type Node,
-  type Nodes,
-  pause,
-} from '@quorate/server/client'
 import type { HandlerRun, RunLease } from '../runner/applications.ts'
 import { Output } from '../runner/output.ts'
 

@@ -1,7 +1,7 @@
 // Jobs and their schedules.
 
+import type { Condition } from '@quorate/client'
 import type { Context } from '@quorate/core'
-import type { Condition } from '@quorate/server/client'
 import { restartWaiting, stop } from './attempts.ts'
 import { checkAfter, type StartAfter, scheduleDependents, watchOverdue } from './dependents.ts'
 import { forget, recordNotBegun } from './history.ts'

@@ -1,9 +1,9 @@
 // Performs the attempts that the group assigns to this node.
 
+import { reasonOf } from '@quorate/client/base'
 import { type EffectAttempt, Rejection } from '@quorate/core'
 import { Lease } from '@quorate/core/lease'
 import { LeasedProcessError } from '@quorate/leased-process'
-import { reasonOf } from '@quorate/server/client'
 import { msOf } from '../machine/job-spec.ts'
 import type { JobsReplica } from '../machine/machine.ts'
 import { label, labelsMax } from '../machine/nodes.ts'

@@ -1,7 +1,7 @@
 // Barriers and countdowns: clients that wait for each other.
 
 import { randomUUID } from 'node:crypto'
-import { encodeName, type Nodes, resultOf } from '@quorate/server/client'
+import { encodeName, type Nodes, resultOf } from '@quorate/client/base'
 import { type Commands, Either, holdMs } from './commands.ts'
 
 export interface ArriveOptions {

@@ -1,6 +1,7 @@
 // The client of the lock service. It opens sessions, and has the functions that need no session.
 
-import { encodeName, encodeQuery, Nodes, type NodesOptions, resultOf } from '@quorate/server/client'
+import type { NodesOptions } from '@quorate/client'
+import { encodeName, encodeQuery, Nodes, resultOf } from '@quorate/client/base'
 import type { LockInfo, RequestInfo } from '../server/schemas.ts'
 import { Countdown } from './barriers.ts'
 import { changes, list, look, watch } from './lock-info.ts'

@@ -4,7 +4,7 @@
 // late commands with a lower generation.
 
 import { setMaxListeners } from 'node:events'
-import type { RenewableLease } from '@quorate/core/lease'
+import { ServiceError } from '@quorate/client'
 import {
   errorOf,
   failureOf,
@@ -13,8 +13,8 @@ import {
   pause,
   type Request,
   resultOf,
-  ServiceError,
-} from '@quorate/server/client'
+} from '@quorate/client/base'
+import type { RenewableLease } from '@quorate/core/lease'
 
 /** How long a node may delay its answer while nothing changes. The client then asks again. */
 export const holdMs = 15_000

@@ -1,6 +1,6 @@
 // Public exports of the client library. It uses the service only through HTTP.
 
-export { ServiceError } from '@quorate/server/client'
+export { ServiceError } from '@quorate/client'
 export type { LockInfo, RequestInfo, SessionDetails, SessionInfo } from '../server/schemas.ts'
 export type { ArriveOptions, Countdown, WaitOptions } from './barriers.ts'
 export { LockClient, type LockClientOptions } from './client.ts'

@@ -1,6 +1,6 @@
 // Keeps a session alive. Each confirmed renewal extends the client's lease, and names the lifetime by which it does.
 
-import { errorOf, NoAnswer, type Node, pause } from '@quorate/server/client'
+import { errorOf, NoAnswer, type Node, pause } from '@quorate/client/base'
 import { renewalPart } from '../lifetimes.ts'
 import type { Commands } from './commands.ts'
 

@@ -9,7 +9,7 @@ import {
   readAhead,
   resultOf,
   type ServiceEvent,
-} from '@quorate/server/client'
+} from '@quorate/client/base'
 import type { LockInfo } from '../server/schemas.ts'
 import { holdMs } from './commands.ts'
 

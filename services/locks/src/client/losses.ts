@@ -1,7 +1,8 @@
 // Notices when an operator ends a session, or takes one of its locks away. An event stream reports what operators do.
 // It may miss events, so all locks are checked whenever a stream begins, and every few seconds while there is no stream.
 
-import { follow, pause, ServiceError } from '@quorate/server/client'
+import { ServiceError } from '@quorate/client'
+import { follow, pause } from '@quorate/client/base'
 import type { Commands } from './commands.ts'
 import { type Lock, requestPath } from './lock.ts'
 

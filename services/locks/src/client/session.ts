@@ -1,8 +1,9 @@
 // A session holds locks, and waits for others. The client keeps the session alive until it is closed.
 
 import { randomUUID } from 'node:crypto'
+import { ServiceError } from '@quorate/client'
+import { checkDuration, type Nodes, resultOf } from '@quorate/client/base'
 import { RenewableLease } from '@quorate/core/lease'
-import { checkDuration, type Nodes, resultOf, ServiceError } from '@quorate/server/client'
 import { defaultGraceMs, type Outage, shortSessionWarning } from '../lifetimes.ts'
 import { type ArriveOptions, arrive } from './barriers.ts'
 import { Commands } from './commands.ts'

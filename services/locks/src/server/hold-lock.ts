@@ -1,9 +1,9 @@
 // Locks for code that runs in the node itself, such as scheduled jobs. Other programs use the client library.
 
 import { randomUUID } from 'node:crypto'
+import { pause } from '@quorate/client/base'
 import { Rejection } from '@quorate/core'
 import { type HeldLease, RenewableLease } from '@quorate/core/lease'
-import { pause } from '@quorate/server/client'
 import { defaultGraceMs, renewalPart } from '../lifetimes.ts'
 import type { LockReplica } from '../machine/machine.ts'
 import { clientOfNode, type SessionLease } from '../machine/sessions.ts'

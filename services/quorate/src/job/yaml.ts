@@ -1,8 +1,8 @@
 // Jobs as a YAML file.
 
+import { encodeJson } from '@quorate/client/base'
 import { ProgramError } from '@quorate/command-line'
 import { type JobSpec, type jobSpec, jobSpecs } from '@quorate/jobs'
-import { encodeJson } from '@quorate/server/client'
 import { parse, stringify, type YAMLParseError } from 'yaml'
 
 export type Jobs = Readonly<Record<string, JobSpec>>

@@ -1,7 +1,7 @@
 // Waits for a lock. Keeps trying if the nodes stop answering meanwhile, because scripts do not repeat a failed command.
 
+import { pause } from '@quorate/client/base'
 import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/locks'
-import { pause } from '@quorate/server/client'
 import type { Io } from '../io.ts'
 import { holdersText } from './output.ts'
 

@@ -2,9 +2,9 @@
 // because this file needs all of `@quorate/core`.
 
 import { resolve } from 'node:path'
+import { downloadBackup } from '@quorate/client'
 import type { AnyCommand } from '@quorate/command-line'
 import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
-import { downloadBackup } from '@quorate/server/client'
 import { encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
 import { clientOptions, forShell, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'

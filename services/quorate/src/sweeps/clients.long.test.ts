@@ -1,6 +1,7 @@
 // Gives odd texts and numbers to every parameter of the client libraries. The compiler checks that the list of calls has
 // every method and every option that takes a text or a number.
 
+import { type NodesOptions, ServiceError } from '@quorate/client'
 import { JobClient } from '@quorate/jobs'
 import {
   type AcquireOptions,
@@ -11,7 +12,6 @@ import {
   type Session,
   type SessionOptions,
 } from '@quorate/locks'
-import { type NodesOptions, ServiceError } from '@quorate/server/client'
 import { type PutOptions, StoreClient } from '@quorate/store'
 import { suite } from 'uvu'
 import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'

@@ -1,10 +1,10 @@
 // The newest entries of the log, for all readers of /log/events. Each entry is converted only once for all of them.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { LogRecord } from '@quorate/client'
 import type { History, HistoryBatch } from '@quorate/core'
 import type { EventFeed } from '../event-streams.ts'
 import { recordsOf } from './records.ts'
-import type { LogRecord } from './schemas.ts'
 
 /** Pause between two batches. */
 const pauseMs = 250

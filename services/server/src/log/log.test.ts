@@ -1,11 +1,11 @@
 // The log and past states over HTTP, for a service of two parts.
 
+import type { LogRecord } from '@quorate/client'
+import { follow, Nodes } from '@quorate/client/base'
 import { combine, defineMachine, Rejection, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { follow, Nodes } from '../client/index.ts'
 import { DevGroup } from '../dev-group.ts'
-import type { LogRecord } from './schemas.ts'
 
 const notes = defineMachine({
   name: 'notes',

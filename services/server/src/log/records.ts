@@ -1,9 +1,9 @@
 // Converts an entry of the log to records for readers: one for each command, timer, outcome of an effect, membership
 // change and upgrade.
 
+import type { LogRecord } from '@quorate/client'
 import type { HistoryEntry, HistoryRecord } from '@quorate/core'
 import { asJson } from '@quorate/core/tools'
-import type { LogRecord } from './schemas.ts'
 
 /** Inputs and results are shortened to this many characters. */
 const lengthMax = 2_000

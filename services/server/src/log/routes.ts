@@ -1,17 +1,18 @@
 // GET /log: the last commands, who submitted them, what they did, and the state after each.
 
+import type { Change, LogRecord } from '@quorate/client'
+import { parseJson } from '@quorate/client/base'
 import type { History, HistoryEntry } from '@quorate/core'
 import { asJson } from '@quorate/core/tools'
 import { z } from 'zod'
 import { allow } from '../access.ts'
-import { parseJson } from '../client/json.ts'
 import { RequestError } from '../failures.ts'
 import { events, failures, type Routes, strict } from '../schemas.ts'
 import { givingWay, oneByOne, searchMs } from '../searches.ts'
 import type { ServiceNode } from '../service-node.ts'
 import { LogFeed } from './log-feed.ts'
 import { mentions, recordsOf } from './records.ts'
-import { type Change, changePage, type LogRecord, logPage, statePart } from './schemas.ts'
+import { changePage, logPage, statePart } from './schemas.ts'
 import { describePart, nothing, partAt, valueLengthMax } from './state-parts.ts'
 
 const index = z.coerce.number().int().min(0)

@@ -1,6 +1,8 @@
-// The answers of /log. Clients and the page get their types from here.
+// The answers of /log.
 
+import type { ChangePage, LogPage, StatePart } from '@quorate/client'
 import { z } from 'zod'
+import type { Describes } from '../schemas.ts'
 
 const index = z.int().min(0)
 
@@ -22,8 +24,6 @@ export const logRecord = z.object({
     .describe('The result, or `{ code, message, data }` of a rejection, or `{ message }` of an error'),
 })
 
-export type LogRecord = z.infer<typeof logRecord>
-
 const kind = z.enum(['object', 'table', 'list', 'value', 'none'])
 const size = z.int().nullable()
 
@@ -36,8 +36,6 @@ export const statePart = z.object({
   after: z.string().nullable().describe('For the next parts, send this as `after`; null if there are none'),
 })
 
-export type StatePart = z.infer<typeof statePart>
-
 export const logPage = z.object({
   first: index.describe('Oldest entry that this node still has'),
   last: index.describe('Last applied entry'),
@@ -46,8 +44,6 @@ export const logPage = z.object({
     .array(logRecord)
     .describe('The newest first. An entry is never split, so there may be a few more records than `limit`'),
 })
-
-export type LogPage = z.infer<typeof logPage>
 
 const change = z.object({
   index,
@@ -62,12 +58,12 @@ const change = z.object({
   after: z.unknown().optional().describe('Missing if the state has no such part'),
 })
 
-export type Change = z.infer<typeof change>
-
 export const changePage = z.object({
   first: index.describe('Oldest entry that this node still has'),
   before: index.nullable().describe('For earlier changes, send this as `before`; null if there are none'),
   changes: z.array(change).describe('The newest first. If they are long, there may be fewer than `limit`'),
 })
 
-export type ChangePage = z.infer<typeof changePage>
+true satisfies Describes<typeof statePart, StatePart>
+true satisfies Describes<typeof logPage, LogPage>
+true satisfies Describes<typeof changePage, ChangePage>

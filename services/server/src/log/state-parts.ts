@@ -1,8 +1,8 @@
 // Parts of a machine's state, found by the names on the way to them, such as `['store', 'entries', 'app/size']`.
 
+import type { StatePart } from '@quorate/client'
 import { Table } from '@quorate/core'
 import { asJson } from '@quorate/core/tools'
-import type { StatePart } from './schemas.ts'
 
 /** Stands for a part that does not exist. */
 export const nothing = Symbol('nothing')

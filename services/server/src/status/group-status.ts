@@ -1,12 +1,13 @@
 // The status of a group, as one of its nodes sees it.
 
 import { hostname } from 'node:os'
+import type { Status } from '@quorate/client'
 import { describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
 import { findDrain } from '../drains.ts'
 import { type EventFeed, eventText } from '../event-streams.ts'
 import { Load } from './load.ts'
 import { Reports } from './reports.ts'
-import type { Report, Status } from './schemas.ts'
+import type { Report } from './schemas.ts'
 import { lagMs, standingOfGroup, standingOfNode } from './standing.ts'
 
 const intervalMs = 1_000

@@ -1,7 +1,7 @@
 // How many commands a node applies, and the latency of the commands submitted there.
 
 import { createHistogram } from 'node:perf_hooks'
-import type { Sample } from './schemas.ts'
+import type { Sample } from '@quorate/client'
 
 /** Number of seconds that are kept. */
 const samplesMax = 600

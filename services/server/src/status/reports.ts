@@ -1,9 +1,10 @@
 // Reports that the nodes of a group send each other. Reports have a process group of their own, so they arrive even
 // without a majority, and delay no command.
 
+import type { NodeReport } from '@quorate/client'
+import { parseJson } from '@quorate/client/base'
 import type { Channel, Delivery, Transport, TransportEvent, View } from '@quorate/core'
-import { parseJson } from '../client/json.ts'
-import { type NodeReport, type Report, report } from './schemas.ts'
+import { type Report, report } from './schemas.ts'
 
 /** A node counts as silent if no report of it has arrived for this long. Nodes send one each second. */
 const silentMs = 3_000

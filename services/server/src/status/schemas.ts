@@ -1,14 +1,14 @@
-// The answers of /status, and the reports between nodes. Clients and the page get their types from here.
+// The answers of /status, and the reports between nodes.
 
+import type { Sample, Status } from '@quorate/client'
 import { z } from 'zod'
+import type { Describes } from '../schemas.ts'
 
 export const standing = z.object({
   ok: z.boolean(),
   code: z.string().describe('Kind of the problem, for programs; `ok` if there is none'),
   message: z.string().describe('The problem, and what to do about it'),
 })
-
-export type Standing = z.infer<typeof standing>
 
 const nodeids = z.array(z.int())
 const count = z.number().min(0)
@@ -57,9 +57,6 @@ export const drain = z.object({
   isLeading: z.boolean().describe('Whether the node has not handed its leadership over yet'),
 })
 
-/** A node takes no new work. */
-export type Drain = z.infer<typeof drain>
-
 export const nodeReport = z.object({
   node: z.int().describe('Node id'),
   ...report.shape,
@@ -73,9 +70,6 @@ export const nodeReport = z.object({
       '`silent`: the node has left, or has not reported for three seconds. The other fields then describe its last report',
     ),
 })
-
-/** A node as another one sees it. */
-export type NodeReport = z.infer<typeof nodeReport>
 
 export const status = z.object({
   node: z.int().describe('Id of the node that answers'),
@@ -100,9 +94,6 @@ export const status = z.object({
   nodes: z.array(nodeReport).describe('The voters, and all other nodes that this one reaches, by node id'),
 })
 
-/** The group as one node sees it. */
-export type Status = z.infer<typeof status>
-
 export const sample = z.object({
   timeMs: count.describe('End of the second that this sample covers, in milliseconds since 1970'),
   commitsPerSecond: count,
@@ -110,5 +101,5 @@ export const sample = z.object({
   p99: count.nullable(),
 })
 
-/** The load of a node in one second. */
-export type Sample = z.infer<typeof sample>
+true satisfies Describes<typeof status, Status>
+true satisfies Describes<typeof sample, Sample>

@@ -1,10 +1,10 @@
 // Tests that the worst problem is reported if a node or a group has several.
 
+import type { NodeReport } from '@quorate/client'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { unheard } from './reports.ts'
-import type { NodeReport } from './schemas.ts'
 import { standingOfGroup, standingOfNode } from './standing.ts'
 
 const healthy = {

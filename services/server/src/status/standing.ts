@@ -1,8 +1,8 @@
 // Problems of a node and its group, in words for operators.
 
+import type { NodeReport, Standing, Status } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
 import { whyNot } from '../operator-messages.ts'
-import type { NodeReport, Standing, Status } from './schemas.ts'
 
 const problem = (code: string, message: string): Standing => ({ ok: false, code, message })
 

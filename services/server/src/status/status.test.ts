@@ -1,11 +1,11 @@
 // The status that each node shows, while nodes, daemons and networks fail.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeReport, Sample, Status } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { type CounterGroup, type counter, openCounters } from '../counter.test-support.ts'
 import type { OpenNode } from '../node.ts'
-import type { NodeReport, Sample, Status } from './schemas.ts'
 
 interface Context {
   group: CounterGroup

@@ -57,7 +57,12 @@ function checkParts(value: unknown, path: readonly string[]): void {
  *
  * @throws {ServiceError} `bad-request`: it is no number from `least` to `most`
  */
-export function checkDuration(field: string, ms: number, least = 0, most = Number.POSITIVE_INFINITY): void {
+export function checkDuration(
+  field: string,
+  ms: number,
+  least = 0,
+  most: number = Number.POSITIVE_INFINITY,
+): void {
   if (typeof ms === 'number' && ms >= least && ms <= most) return
   const range = Number.isFinite(most) ? `from ${least} to ${most}` : `of at least ${least}`
   refuseField(field, `be a number of milliseconds ${range}`, ms)

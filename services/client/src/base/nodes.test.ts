@@ -5,12 +5,12 @@ import { createServer, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { listen } from '../listen.ts'
 import { Nodes } from './nodes.ts'
+import { listen } from './stand-in.test-support.ts'
 
 test('if a request that must not be applied twice may have been applied, the error says so', async () => {
   const server = createServer(({ socket }) => socket.destroy())
-  const urls = [`http://127.0.0.1:${await listen(server, 0)}`, 'http://127.0.0.1:1']
+  const urls = [await listen(server), 'http://127.0.0.1:1']
   const nodes = new Nodes(urls, { answerMs: 60_000 })
   const request = { method: 'DELETE', path: '/keys/a' } as const
   const error = await nodes.ask(() => request, { once: true }).catch((each) => each)
@@ -44,9 +44,7 @@ test('a request that must not be applied twice is not aborted when the client sw
     // The client has left the first node, which answers only now.
     for (const each of held) each.end('{}')
   })
-  const urls = await Promise.all(
-    [first, second].map(async (server) => `http://127.0.0.1:${await listen(server, 0)}`),
-  )
+  const urls = await Promise.all([first, second].map(listen))
   const nodes = new Nodes(urls, { answerMs: 60_000 })
   const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a' }), { once: true })
   while (held.length === 0) await sleep(2)
@@ -62,9 +60,7 @@ test('a request that must not be applied twice is sent to another node if the fi
     setTimeout(() => response.writeHead(503).end(), 2_000)
   })
   const second = createServer((_, response) => response.end('{}'))
-  const urls = await Promise.all(
-    [first, second].map(async (server) => `http://127.0.0.1:${await listen(server, 0)}`),
-  )
+  const urls = await Promise.all([first, second].map(listen))
   const nodes = new Nodes(urls, { answerMs: 2_000 })
   const { status, node } = await nodes.ask(() => ({ method: 'PUT', path: '/keys/a' }), { once: true })
   equal([status, node.url], [200, urls[1]])
@@ -78,7 +74,7 @@ test('if a request must not be applied twice, its error says why it failed, even
     if (method === 'DELETE') held.push(response)
     else response.writeHead(503).end()
   })
-  const urls = [`http://127.0.0.1:${await listen(server, 0)}`, 'http://127.0.0.1:1']
+  const urls = [await listen(server), 'http://127.0.0.1:1']
   const nodes = new Nodes(urls, { answerMs: 60_000, deadlineMs: 0 })
   const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a' }), { once: true })
   while (held.length === 0) await sleep(2)
@@ -101,7 +97,7 @@ test('an answer may take longer than `answerMs`, as long as parts of it arrive',
   })
   // On a slow host, a part may come too late. The client then asks again, and waits up to five times `answerMs`.
   const options = { answerMs: 300, deadlineMs: 20_000 }
-  const nodes = new Nodes([`http://127.0.0.1:${await listen(server, 0)}`], options)
+  const nodes = new Nodes([await listen(server)], options)
   const { body } = await nodes.ask(() => ({ method: 'GET', path: '/' }))
   is((body as number[]).length, parts)
   nodes.close()
@@ -116,7 +112,7 @@ test('the client closes an idle connection before the server does', async () => 
       socket.once('close', () => resolve('by the server'))
     })
   })
-  const nodes = new Nodes([`http://127.0.0.1:${await listen(server, 0)}`], {})
+  const nodes = new Nodes([await listen(server)], {})
   await nodes.ask(() => ({ method: 'GET', path: '/' }))
   is(await closed, 'by the client')
   nodes.close()
@@ -125,7 +121,7 @@ test('the client closes an idle connection before the server does', async () => 
 
 test('closing the client ends an open request with an error that says so', async () => {
   const server = createServer(() => nodes.close())
-  const nodes = new Nodes([`http://127.0.0.1:${await listen(server, 0)}`], { answerMs: 60_000 })
+  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
   const request = { method: 'DELETE', path: '/keys/a' } as const
   const error = await nodes.ask(() => request, { once: true }).catch((each) => each)
   match(error.message, /: the client was closed$/)

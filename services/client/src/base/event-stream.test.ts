@@ -3,10 +3,11 @@
 import { createServer } from 'node:http'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { eventText } from '../event-streams.ts'
-import { listen } from '../listen.ts'
 import { follow } from './event-stream.ts'
 import { Nodes } from './nodes.ts'
+import { listen } from './stand-in.test-support.ts'
+
+const eventText = (name: string, data: unknown): string => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
 
 test('an event may contain line separators, which JSON does not escape', async () => {
   const data = { value: 'a\u2028b\u2029c\r\nd' }
@@ -14,7 +15,7 @@ test('an event may contain line separators, which JSON does not escape', async (
     response.writeHead(200, { 'content-type': 'text/event-stream' })
     response.write(eventText('first', data) + eventText('second', {}))
   })
-  const nodes = new Nodes([`http://127.0.0.1:${await listen(server, 0)}`], { answerMs: 60_000 })
+  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
   for await (const { event, data: received } of follow(nodes, '/', new AbortController().signal)) {
     equal([event, received], ['first', data])
     break
@@ -27,7 +28,7 @@ test("if the signal fires after the stream has ended, the client throws the sign
   const server = createServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('last', {}))
   })
-  const nodes = new Nodes([`http://127.0.0.1:${await listen(server, 0)}`], { answerMs: 60_000 })
+  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
   const end = new AbortController()
   const events = follow(nodes, '/', end.signal)
   is((await events.next()).value?.event, 'last')
@@ -44,7 +45,7 @@ test('a client that has had a stream waits for its node, however long it is away
     if (requests === 2 || requests === 3) response.destroy()
     else response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText(`${requests}`, {}))
   })
-  const nodes = new Nodes([`http://127.0.0.1:${await listen(server, 0)}`], {
+  const nodes = new Nodes([await listen(server)], {
     answerMs: 60_000,
     deadlineMs: 1,
   })
@@ -65,7 +66,7 @@ test('a refused stream is opened on another node, but other requests stay with t
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('current', {}))
   })
   const servers = [full, cutOff, free]
-  const urls = await Promise.all(servers.map(async (server) => `http://127.0.0.1:${await listen(server, 0)}`))
+  const urls = await Promise.all(servers.map(listen))
   const nodes = new Nodes(urls, { answerMs: 60_000 })
   const { signal } = new AbortController()
   for await (const { event, node } of follow(nodes, '/', signal)) {

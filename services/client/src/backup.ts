@@ -1,8 +1,8 @@
 // Downloads a backup of a running group.
 
 import { Readable } from 'node:stream'
-import { errorOf, ServiceError } from './errors.ts'
-import { Nodes, type NodesOptions } from './nodes.ts'
+import { errorOf, ServiceError } from './base/errors.ts'
+import { Nodes, type NodesOptions } from './base/nodes.ts'
 
 export interface BackupOptions extends NodesOptions {
   /** Addresses of the nodes. The first one that has a majority sends the backup. */

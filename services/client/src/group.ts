@@ -1,0 +1,182 @@
+// The answers that every service gives about its group: /identity, /status, /drains and /log.
+
+/** The answer of /identity. */
+export interface Identity {
+  /** Name of the client or operator, from the token file. */
+  readonly name: string
+  readonly role: 'reader' | 'client' | 'operator'
+  /** Whether a token or the operator's socket proves this identity. Otherwise, the client may be anybody. */
+  readonly isProven: boolean
+}
+
+/** The worst problem that a node knows of. */
+export interface Standing {
+  readonly ok: boolean
+  /** Kind of the problem, for programs; `ok` if there is none. */
+  readonly code: string
+  /** The problem, and what to do about it. */
+  readonly message: string
+}
+
+/** A node takes no new work. */
+export interface Drain {
+  /** `resume`: an operator has drained the node. `restart`: it is stopping, or has stopped. */
+  readonly until: 'resume' | 'restart'
+  /** Keys of the effects that the node still performs, such as runs of jobs. */
+  readonly effects: string[]
+  /** Whether the node has not handed its leadership over yet. */
+  readonly isLeading: boolean
+}
+
+/** The answer of the routes below /drains. */
+export interface DrainAnswer {
+  readonly node: number
+  /** `null` unless the node is draining. */
+  readonly drain: Drain | null
+}
+
+/** A node as another one sees it. */
+export interface NodeReport {
+  /** Node id. */
+  readonly node: number
+  /** Host name. */
+  readonly name: string | null
+  /** URL of the node for clients on other hosts; `null` if they cannot reach it. */
+  readonly url: string | null
+  /** Version of the program. */
+  readonly version: string | null
+  readonly role: 'voter' | 'learner'
+  /** `silent`: the node has left, or has not reported for three seconds. The other fields then describe its last report. */
+  readonly state: 'ready' | 'catching-up' | 'no-quorum' | 'silent'
+  readonly standing: Standing
+  /** Nodes whose services this node reaches, itself included. */
+  readonly reaches: number[]
+  /** Index of the last entry that the node has applied. */
+  readonly applied: number
+  /** Entries up to this index are on the disk of the node; `null` without storage. */
+  readonly stored: number | null
+  /** Version of the replicated machine in the program. */
+  readonly machineVersion: number
+  /** Commands applied in the last second. */
+  readonly commitsPerSecond: number
+  /** Recent latency of the commands submitted at this node, including those that failed. */
+  readonly latencyMs: { readonly p50: number; readonly p99: number } | null
+  /** Commands submitted at this node that have no answer yet. */
+  readonly openCommands: number
+  /** Memory of the process. */
+  readonly memoryBytes: number
+  /** Start of the process, in milliseconds since 1970. */
+  readonly startedMs: number
+  /** `null` unless the node is draining. */
+  readonly drain: Drain | null
+  /** Age of the report in milliseconds; `null` without a report. Most fields are then placeholders. */
+  readonly heardMs: number | null
+}
+
+/** The group as one node sees it. */
+export interface Status {
+  /** Id of the node that answers. */
+  readonly node: number
+  readonly group: string
+  /** Parts of the replicated machine, such as `locks` and `store`. */
+  readonly services: string[]
+  /** Time of this answer, in milliseconds since 1970. */
+  readonly timeMs: number
+  /** Cluster time of this answer. It determines when leases end, and differs from `timeMs` after clocks were set. */
+  readonly clusterTimeMs: number
+  readonly standing: Standing
+  /** Whether this node is part of a majority. */
+  readonly quorum: boolean
+  readonly voters: { readonly nodeids: number[]; readonly policy: 'majority' | 'votequorum' }
+  /** Id of the node that leads; `null` if there is none. */
+  readonly leader: number | null
+  /** Default lifetime of a lease, such as a lock session. It follows Corosync's timeouts. */
+  readonly leaseMs: number
+  /** Corosync's ring; `null` while Corosync is down on this node. */
+  readonly ring: { readonly id: string; readonly nodeids: number[] } | null
+  /** Oldest entry that /log still has. */
+  readonly first: number
+  /** The voters, and all other nodes that this one reaches, by node id. */
+  readonly nodes: NodeReport[]
+}
+
+/** The load of a node in one second. */
+export interface Sample {
+  /** End of the second that this sample covers, in milliseconds since 1970. */
+  readonly timeMs: number
+  readonly commitsPerSecond: number
+  /** Median latency in milliseconds; `null` if no command was submitted at this node. */
+  readonly p50: number | null
+  readonly p99: number | null
+}
+
+/** One thing that a log entry did. */
+export interface LogRecord {
+  /** Index of the log entry. */
+  readonly index: number
+  /** Position within the entry, beginning with 0. */
+  readonly place: number
+  /** Time of day in the group, in milliseconds since 1970. */
+  readonly timeMs: number
+  readonly kind: 'command' | 'timer' | 'effect' | 'membership' | 'upgrade'
+  /** Node at which the command was submitted; `null` for records of other kinds. */
+  readonly node: number | null
+  /** Part of the machine; `null` if the record concerns all of it. */
+  readonly service: string | null
+  readonly name: string
+  /** Long values are shortened. */
+  readonly input: unknown
+  readonly outcome: 'done' | 'rejected' | 'failed'
+  /** The result, or `{ code, message, data }` of a rejection, or `{ message }` of an error. */
+  readonly detail: unknown
+}
+
+/** The answer of /log. */
+export interface LogPage {
+  /** Oldest entry that this node still has. */
+  readonly first: number
+  /** Last applied entry. */
+  readonly last: number
+  /** For older records, send this as `before`; `null` if there are none. */
+  readonly before: number | null
+  /** The newest first. An entry is never split, so there may be a few more records than `limit`. */
+  readonly records: LogRecord[]
+}
+
+type PartKind = 'object' | 'table' | 'list' | 'value' | 'none'
+
+/** A part of the replicated state, as it was after one entry. */
+export interface StatePart {
+  /** Index of that entry. */
+  readonly index: number
+  /** `none` if the state has no such part. */
+  readonly kind: PartKind
+  /** Number of parts inside this part; `null` for a value. */
+  readonly size: number | null
+  readonly value?: unknown
+  readonly entries?: { key: string; kind: PartKind; size: number | null; preview: string }[] | undefined
+  /** For the next parts, send this as `after`; `null` if there are none. */
+  readonly after: string | null
+}
+
+/** How one entry changed a part of the state. */
+export interface Change {
+  readonly index: number
+  readonly timeMs: number
+  /** Records of this entry whose input contains a name from the part's path. If there are none, all its records. */
+  readonly records: LogRecord[]
+  /** Missing if the state had no such part. */
+  readonly before?: unknown
+  /** Missing if the state has no such part. */
+  readonly after?: unknown
+}
+
+/** Changes of a part of the state. */
+export interface ChangePage {
+  /** Oldest entry that this node still has. */
+  readonly first: number
+  /** For earlier changes, send this as `before`; `null` if there are none. */
+  readonly before: number | null
+  /** The newest first. If they are long, there may be fewer than `limit`. */
+  readonly changes: Change[]
+}
