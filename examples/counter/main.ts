@@ -1,7 +1,7 @@
 // Runs three replicas of a counter in this process, and shows what an application sees when the network breaks.
 // node --import tsx --conditions=@quorate/source examples/counter/main.ts
 
-import { MemoryNetwork, openReplica, QuorateError, Rejection } from '@quorate/core'
+import { isRejection, MemoryNetwork, openReplica, QuorateError } from '@quorate/core'
 import { counter } from './machine.ts'
 
 const voters = [1, 2, 3]
@@ -28,7 +28,7 @@ const released = second.events().next()
 try {
   await second.submit.add({ who: 'bob', by: 1 })
 } catch (error) {
-  if (!(error instanceof Rejection)) throw error
+  if (!isRejection(error, counter, 'held')) throw error
   console.log(`  ${error.code}: ${error.message}`)
 }
 await released

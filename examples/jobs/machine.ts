@@ -1,7 +1,7 @@
 // A job scheduler for a cluster. Each job has a cron expression, and runs on one node at a time. Failed runs
 // are repeated, and the results are kept in a history.
 
-import { defineMachine, type EffectOutcome, isCron, Rejection, Table } from '@quorate/core'
+import { defineMachine, type EffectOutcome, isCron, Table } from '@quorate/core'
 import * as z from 'zod'
 
 const job = z.object({
@@ -47,13 +47,14 @@ export const jobs = defineMachine({
     },
   },
   inputs: { add: job },
+  rejections: ['not-found'],
   reducers: {
     add(state, job, { schedule }) {
       state.jobs.set(job.name, job)
       schedule(job.name, { cron: job.cron }, 'due', job.name)
     },
-    remove(state, name: string, { cancel, stop }) {
-      if (!state.jobs.delete(name)) throw new Rejection('not-found', `There is no job '${name}'`)
+    remove(state, name: string, { cancel, rejection, stop }) {
+      if (!state.jobs.delete(name)) throw rejection('not-found', `There is no job '${name}'`)
       cancel(name)
       stop(name)
     },

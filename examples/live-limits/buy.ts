@@ -1,13 +1,13 @@
 // Buys tickets, and returns the result as text. If a purchase is rejected, the text says why.
 
-import { Rejection, type Replica } from '@quorate/core'
-import type { tickets } from './machine.ts'
+import { isRejection, type Replica } from '@quorate/core'
+import { tickets } from './machine.ts'
 
 export async function buy(replica: Replica<typeof tickets>, who: string): Promise<string> {
   try {
     return `ticket ${await replica.submit.buy(who)}`
   } catch (error) {
-    if (error instanceof Rejection) return error.message
+    if (isRejection(error, tickets, 'sold-out')) return error.message
     throw error
   }
 }

@@ -1,7 +1,7 @@
 // A machine that sells a limited number of tickets. The limit is configurable, and part of the replicated state. A
 // reducer must not read configuration from anywhere else, because only the state is the same on every replica.
 
-import { defineMachine, Rejection } from '@quorate/core'
+import { defineMachine } from '@quorate/core'
 import { z } from 'zod'
 
 /** Schema of the settings that all replicas share. */
@@ -20,14 +20,15 @@ export const tickets = defineMachine({
   version: 1,
   // This limit applies until the first leader has submitted its own configuration.
   initial: (): Tickets => ({ config: { ticketsMax: 3 }, sold: [] }),
+  rejections: ['sold-out'],
   reducers: {
     configure(state, config: Settings, ctx) {
       state.config = config
       ctx.emit({ configured: config })
     },
-    buy(state, who: string) {
+    buy(state, who: string, ctx) {
       const { ticketsMax } = state.config
-      if (state.sold.length >= ticketsMax) throw new Rejection('sold-out', `Sold out (limit: ${ticketsMax})`)
+      if (state.sold.length >= ticketsMax) throw ctx.rejection('sold-out', `Sold out (limit: ${ticketsMax})`)
       state.sold.push(who)
       return state.sold.length
     },

@@ -94,23 +94,24 @@ export class QuorateError extends Error {
 }
 
 /**
- * A reducer throws this to reject a command. The command then changes nothing, and the caller of `submit` receives an
- * equal `Rejection`. The handler of an effect throws it to fail for good, without further attempts.
+ * A reducer throws this to reject a command: see `ctx.rejection`. The command then changes nothing, and the caller of
+ * `submit` receives an equal `Rejection`: see `isRejection`. The handler of an effect throws it to fail for good,
+ * without further attempts.
  *
  * Applications choose the codes. Two are reserved: `ctx.schedule` throws `too-many-timers`, and `ctx.start` throws
  * `too-many-effects`.
  *
  * ```ts
- * if (state.balance < amount) throw new Rejection('insufficient-funds', 'The balance is too low', { amount })
+ * if (state.balance < amount) throw ctx.rejection('insufficient-funds', 'The balance is too low', { amount })
  * ```
  */
-export class Rejection extends Error {
+export class Rejection<Code extends string = string> extends Error {
   override readonly name = 'Rejection'
-  readonly code: string
+  readonly code: Code
   /** Details for the caller. May hold anything that the input of a command may hold. */
   readonly data: unknown
 
-  constructor(code: string, message: string = code, data?: unknown) {
+  constructor(code: Code, message: string = code, data?: unknown) {
     super(message)
     this.code = code
     this.data = data

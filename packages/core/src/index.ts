@@ -22,17 +22,20 @@ export type {
   AnyTimers,
   Context,
   CronWhen,
+  PartEvent,
   Scheduled,
   Started,
   When,
 } from './machine/context.ts'
 export { isCron, type MissedRuns, nextCronTimes } from './machine/cron.ts'
+export { declareEvents, type EventDeclaration } from './machine/declare-events.ts'
 export {
   type Commands,
   type DraftState,
   defaultMachineLimits,
   defineMachine,
   type EffectsOf,
+  type EventOf,
   type Machine,
   type MachineDefinition,
   type MachineLimits,
@@ -55,8 +58,10 @@ export {
 } from './machine/history.ts'
 export type { Schema } from './machine/input-schemas.ts'
 export type { DrainEnd } from './machine/nodes.ts'
+export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
 export type { GroupMember, MembershipChange } from './machine/sessions.ts'
 export {
+  type ReadonlyTable,
   Table,
   type TableChange,
   type TableEntries,

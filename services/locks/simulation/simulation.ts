@@ -15,7 +15,7 @@ import { defaultConfig } from '../src/machine/config.ts'
 import type { LockEvent } from '../src/machine/events.ts'
 import { assertInvariants } from '../src/machine/invariants.test-support.ts'
 import { locks } from '../src/machine/machine.ts'
-import { type LockState, type Request, requestKey, type Want } from '../src/machine/state.ts'
+import { type ReadonlyLockState, type Request, requestKey, type Want } from '../src/machine/state.ts'
 
 /** Runs are small, so that many can be played. Bugs depend on the order of commands, not on the size of the group. */
 const scale = { nodes: 3, learners: 0, steps: 200 }
@@ -129,7 +129,7 @@ class Witness {
   }
 
   /** Checks all replicas. Returns what is wrong, or `undefined`. */
-  look(replicas: readonly SimulatedReplica<LockState>[]): string | undefined {
+  look(replicas: readonly SimulatedReplica<ReadonlyLockState>[]): string | undefined {
     for (const replica of replicas) {
       const violation = this.#hear(replica) ?? this.#lookAt(replica)
       if (violation !== undefined) return violation
@@ -137,7 +137,7 @@ class Witness {
     return undefined
   }
 
-  #hear({ events }: SimulatedReplica<LockState>): string | undefined {
+  #hear({ events }: SimulatedReplica<ReadonlyLockState>): string | undefined {
     const news = events.filter(({ index }) => index > this.#heard)
     this.#heard = Math.max(this.#heard, ...news.map(({ index }) => index))
     const granted = new Map<string, number>()
@@ -166,7 +166,7 @@ class Witness {
     return undefined
   }
 
-  #lookAt({ index, state, nowMs }: SimulatedReplica<LockState>): string | undefined {
+  #lookAt({ index, state, nowMs }: SimulatedReplica<ReadonlyLockState>): string | undefined {
     if (index <= this.#seen) return undefined
     this.#seen = index
     assertInvariants(state, `entry ${index}`, nowMs)

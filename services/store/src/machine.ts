@@ -2,7 +2,16 @@
 // replica decides alike. Nothing here depends on HTTP.
 
 import type { Condition } from '@quorate/client'
-import { type Context, type DraftState, defineMachine, Rejection, type Replica, Table } from '@quorate/core'
+import {
+  type AnyEffects,
+  type AnyTimers,
+  type Context,
+  type DraftState,
+  declareEvents,
+  defineMachine,
+  type Replica,
+  Table,
+} from '@quorate/core'
 
 export interface Entry {
   readonly value: string
@@ -54,14 +63,19 @@ const timersPerEntryMax = 1_000
 /** Limits the memory of the state, together with `keysMax`. */
 export const bytesMax = 64 * 1024 * 1024
 
-export type RejectionCode = 'bad-request' | 'version-mismatch' | 'not-found' | 'no-lease' | 'full'
+const rejections = ['bad-request', 'version-mismatch', 'not-found', 'no-lease', 'full'] as const
+
+export type RejectionCode = (typeof rejections)[number]
 
 type Draft = DraftState<Store>
+type StoreContext = Context<AnyTimers, AnyEffects, never, RejectionCode>
 
 export const store = defineMachine({
   name: 'config-store',
   version: 1,
   initial: (): Store => ({ revision: 0, entries: new Table<Entry>(), bytes: 0 }),
+  events: declareEvents<{ expired: string }>(),
+  rejections,
   limits: () => ({ timersMax: keysMax, timersPerEntryMax }),
   timers: {
     expire(state, key: string, ctx) {
@@ -71,13 +85,13 @@ export const store = defineMachine({
   },
   reducers: {
     put(state, { key, value, condition, ttlMs }: PutInput, ctx) {
-      if (typeof value !== 'string') reject('bad-request', 'A value must be text')
+      if (typeof value !== 'string') throw ctx.rejection('bad-request', 'A value must be text')
       const before = check(state, ctx, key, condition)
       if (before === undefined && state.entries.size >= keysMax)
-        reject('full', `The store is full with ${keysMax} keys: delete some first`)
+        throw ctx.rejection('full', `The store is full with ${keysMax} keys: delete some first`)
       const bytes = state.bytes - sizeOf(key, before) + sizeOf(key, { value })
       if (bytes > bytesMax)
-        reject(
+        throw ctx.rejection(
           'full',
           `The store is full: this value would raise its size to ${bytes} bytes, and the limit is ${bytesMax}. Delete some keys first`,
         )
@@ -90,7 +104,8 @@ export const store = defineMachine({
     /** Extends a lease to `ttlMs` from now. The version stays, and watchers are not notified. */
     renew(state, { key, condition, ttlMs }: RenewInput, ctx) {
       const entry = checkPresent(state, ctx, key, condition)
-      if (entry.expiresAtMs === null) reject('no-lease', `'${key}' has no lease to renew: put it with ttlMs`)
+      if (entry.expiresAtMs === null)
+        throw ctx.rejection('no-lease', `'${key}' has no lease to renew: put it with ttlMs`)
       const expiresAtMs = lease(ctx, key, ttlMs)
       state.entries.set(key, { ...entry, expiresAtMs })
       return { version: entry.version, expiresAtMs }
@@ -128,15 +143,19 @@ function sizeOf(key: string, entry: Pick<Entry, 'value'> | undefined): number {
   return entry === undefined ? 0 : Buffer.byteLength(key) + Buffer.byteLength(entry.value)
 }
 
-function check(state: Draft, ctx: Context, key: string, condition: Condition): Entry | undefined {
+function check(state: Draft, ctx: StoreContext, key: string, condition: Condition): Entry | undefined {
   const entry = state.entries.get(key)
   if (!holds(condition, entry))
-    reject('version-mismatch', mismatch(ctx, key, condition, entry), { version: entry?.version ?? null })
+    throw ctx.rejection('version-mismatch', mismatch(ctx, key, condition, entry), {
+      version: entry?.version ?? null,
+    })
   return entry
 }
 
-function checkPresent(state: Draft, ctx: Context, key: string, condition: Condition): Entry {
-  return check(state, ctx, key, condition) ?? reject('not-found', `There is no key '${key}'`)
+function checkPresent(state: Draft, ctx: StoreContext, key: string, condition: Condition): Entry {
+  const entry = check(state, ctx, key, condition)
+  if (entry === undefined) throw ctx.rejection('not-found', `There is no key '${key}'`)
+  return entry
 }
 
 function holds(condition: Condition, entry: Entry | undefined): boolean {
@@ -155,8 +174,4 @@ function mismatch(ctx: Context, key: string, condition: Condition, entry: Entry 
 function howLong({ now, timeOfDay }: Context, { expiresAtMs }: Entry): string {
   if (expiresAtMs === null) return 'until it is deleted'
   return `until ${new Date(timeOfDay + expiresAtMs - now).toISOString()} unless it is renewed`
-}
-
-function reject(code: RejectionCode, message: string, data?: unknown): never {
-  throw new Rejection(code, message, data)
 }

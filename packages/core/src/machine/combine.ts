@@ -14,14 +14,16 @@ import {
   type MembershipFunction,
   type ReducerFunction,
 } from './application-state.ts'
-import { type EntryContext, partPrefix } from './context.ts'
+import { type EntryContext, type PartEvent, partPrefix } from './context.ts'
 import {
   type EffectsOf,
+  type EventOf,
   isVersion,
   type Machine,
   type MachineLimits,
   type StateOf,
 } from './define-machine.ts'
+import type { RejectionCodeOf } from './rejections.ts'
 import { copyOfState } from './tables/state-tables.ts'
 
 /** The parts of a combined machine, by name. */
@@ -43,7 +45,9 @@ export interface Combination<All extends Parts> {
 export type CombinedMachine<All extends Parts = Parts> = Machine<
   { readonly [Name in keyof All]: StateOf<All[Name]> },
   PrefixedAll<{ readonly [Name in keyof All]: CommandTypesOf<All[Name]> }>,
-  PrefixedAll<{ readonly [Name in keyof All]: EffectsOf<All[Name]> }>
+  PrefixedAll<{ readonly [Name in keyof All]: EffectsOf<All[Name]> }>,
+  { [Name in keyof All]: PartEvent<Name, EventOf<All[Name]>> }[keyof All],
+  RejectionCodeOf<All[keyof All]>
 > & { readonly parts: All }
 
 type CommandTypesOf<M> = M extends Machine<infer _State, infer Commands> ? Commands : never
@@ -108,6 +112,7 @@ export function combine<const All extends Parts>(combination: Combination<All>):
       return part === undefined ? input : part.machine.parseInput(own, input)
     },
     effects: new Map(all.flatMap((part) => part.prefixed(part.machine.effects))),
+    rejections: rejectionsOf(all),
     open: () => new ApplicationState(functions),
   }
   return machine as CombinedMachine<All>
@@ -195,6 +200,12 @@ class Part {
 
 const partsIn = (parts: readonly Part[], release: number): readonly Part[] =>
   parts.filter((part) => part.versionIn(release) > 0)
+
+/** Returns the codes of all parts; `null` if a part allows any code. */
+function rejectionsOf(parts: readonly Part[]): Machine['rejections'] {
+  const lists = parts.map((part) => part.machine.rejections)
+  return lists.every((codes) => codes !== null) ? Object.freeze([...new Set(lists.flat())]) : null
+}
 
 function functionsOf(machine: string, parts: readonly Part[]): MachineFunctions {
   return {

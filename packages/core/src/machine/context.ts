@@ -28,8 +28,16 @@ import type { Timer, Timers } from './timers.ts'
  * ```
  *
  * It can be destructured, as in `{ now, schedule }`. It works only until the reducer returns.
+ *
+ * A plain `Context` accepts any event and any code. To have them checked in a function outside of `defineMachine`, name
+ * them: `Context<AnyTimers, AnyEffects, LeaseEvent, 'held'>`.
  */
-export interface Context<Timers = AnyTimers, Effects = AnyEffects> {
+export interface Context<
+  Timers = AnyTimers,
+  Effects = AnyEffects,
+  Event = unknown,
+  Code extends string = string,
+> {
   /** Index of the log entry that is being applied, from 1 on. All commands of an entry have the same index. */
   readonly index: Index
   /**
@@ -110,7 +118,18 @@ export interface Context<Timers = AnyTimers, Effects = AnyEffects> {
    */
   stop(key: string): void
   /** Sends a frozen copy of an event to the readers of `replica.events()`, unless the reducer's changes are undone. */
-  emit(event: unknown): void
+  emit(event: Event): void
+  /**
+   * Returns a `Rejection` with one of the codes in the machine's `rejections`. Throw it to refuse the command.
+   *
+   * ```ts
+   * if (state.balance < amount) throw ctx.rejection('insufficient-funds', 'The balance is too low', { amount })
+   * ```
+   *
+   * @param message text for people. Default: the code
+   * @param data details for the caller
+   */
+  rejection(code: Code, message?: string, data?: unknown): Rejection<Code>
 }
 
 /** When a timer fires: after a duration, at a time of day, or again and again. */
@@ -212,9 +231,10 @@ export interface MachinePart {
   versionIn(version: number): number
 }
 
-export interface PartEvent {
-  readonly part: string
-  readonly event: unknown
+/** An event of a combined machine: the name of a part, and the event that this part emitted. */
+export interface PartEvent<Part = string, Event = unknown> {
+  readonly part: Part
+  readonly event: Event
 }
 
 /** Returns the prefix that a part's commands, timers, effects and keys have in the combined machine. */
@@ -442,6 +462,9 @@ export class EntryContext implements Context {
     if (this.#part === null) this.events.push(copy)
     else this.events.push(Object.freeze<PartEvent>({ part: this.#part.name, event: copy }))
   }
+
+  readonly rejection = (code: string, message?: string, data?: unknown): Rejection =>
+    new Rejection(code, message, data)
 
   /** Returns a name or key of the running part with the part's prefix. */
   #full(name: string): string {

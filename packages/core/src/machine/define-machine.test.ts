@@ -4,10 +4,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import * as z from 'zod'
+import type { Replica } from '../replica/replica.ts'
 import { type Commands, defineMachine, type EffectsOf, type StateOf } from './define-machine.ts'
 import type { EffectOutcome } from './effects.ts'
-import { commands, errorOf, incarnation, process, view } from './machine.test-support.ts'
+import { commands, errorOf, incarnation, process, same, view } from './machine.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
+import { type ReadonlyTable, Table } from './tables/table.ts'
 
 const bank = defineMachine({
   name: 'bank',
@@ -40,11 +42,6 @@ const bank = defineMachine({
     ctx.emit(joined)
   },
 })
-
-type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
-
-/** Compiles only when the two types are the same. */
-function same<A, B>(_: Equal<A, B>): void {}
 
 test('submit has the types of the reducers', () => {
   type Submit = Commands<typeof bank>
@@ -399,6 +396,34 @@ test('a migration that fails leaves the state unchanged', () => {
   const error = errorOf(() => replicated.apply(2, view(participants(2)), own))
   assert.match(error.message, /failed at entry 2, in migrate: no way/)
   assert.equal(replicated.snapshot(), before)
+})
+
+test('readers get tables without the methods that write', () => {
+  const shop = defineMachine({
+    name: 'shop',
+    version: 1,
+    initial: () => ({ items: new Table<{ price: number }>().indexedBy({ price: ({ price }) => price }) }),
+    reducers: { offer: ({ items }, name: string) => void items.set(name, { price: 1 }) },
+  })
+  const { items } = new ReplicatedState(shop).state
+  same<typeof items, ReadonlyTable<{ price: number }, { price: number }>>(true)
+  assert.equal([...items, ...items.where('price', 1), ...items.changesSince(items)], [])
+  const writes = [
+    // @ts-expect-error only reducers write
+    () => items.set('a', { price: 1 }),
+    // @ts-expect-error only reducers write
+    () => items.update('a', () => {}),
+    // @ts-expect-error only reducers write
+    () => items.delete('a'),
+    // @ts-expect-error only reducers write
+    () => items.clear(),
+  ]
+  for (const write of writes) assert.is(errorOf(write).code, 'BadOption')
+  void ((replica: Replica<typeof shop>) =>
+    replica.changes(
+      (state) => state.items,
+      ({ after }) => same<typeof after, { readonly price: number } | undefined>(true),
+    ))
 })
 
 test.run()

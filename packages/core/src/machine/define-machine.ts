@@ -4,6 +4,7 @@ import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import { ApplicationState, type MachineFunctions, type ReducerFunction } from './application-state.ts'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './context.ts'
+import { checkEvents, type EventDeclaration } from './declare-events.ts'
 import { refuseReturnedState } from './determinism/returned-state.ts'
 import {
   type EffectDefinition,
@@ -14,8 +15,9 @@ import {
 } from './effect-definitions.ts'
 import { isReserved } from './effects.ts'
 import { type GivenInput, inputParser, type ParsedInput, type Schema } from './input-schemas.ts'
+import { checkRejections, type ReservedRejectionCode, refuseUndeclaredCodes } from './rejections.ts'
 import type { MembershipChange } from './sessions.ts'
-import type { Table } from './tables/table.ts'
+import type { ReadonlyTable, Table } from './tables/table.ts'
 
 /**
  * Defines a replicated state machine: a state, and the commands that change it.
@@ -50,15 +52,36 @@ export function defineMachine<
   Inputs = unknown,
   Effects = unknown,
   EffectNames extends string = never,
+  Event = unknown,
+  Code extends string = string,
 >(
-  definition: MachineDefinition<State, All, Names, Timers, TimerNames, Inputs, Effects, EffectNames>,
-): Machine<ReadonlyState<State>, ReducerCommands<All, Inputs>, EffectWork<Effects>> {
+  definition: MachineDefinition<
+    State,
+    All,
+    Names,
+    Timers,
+    TimerNames,
+    Inputs,
+    Effects,
+    EffectNames,
+    Event,
+    Code
+  >,
+): Machine<
+  ReadonlyState<State>,
+  ReducerCommands<All, Inputs>,
+  EffectWork<Effects>,
+  Immutable<Event>,
+  Code | ReservedRejectionCode
+> {
   if (typeof definition !== 'object' || definition === null)
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
   refuseProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
   const { name, version, minimumVersion = version } = definition
   checkVersions(name, version, minimumVersion)
-  const functions = checkFunctions(definition)
+  checkEvents(definition.events)
+  const rejections = checkRejections(definition.rejections)
+  const functions = checkFunctions(definition, rejections)
   if (minimumVersion < version && definition.migrate === undefined)
     badOption(
       `machine '${name}' has minimumVersion ${minimumVersion}, below its version ${version}. So it needs ` +
@@ -74,6 +97,7 @@ export function defineMachine<
     since: checkSince(definition.since, version, functions),
     parseInput: inputParser(definition.inputs ?? {}, functions.reducers),
     effects: effectRules(definition.effects ?? {}),
+    rejections: rejections as readonly Code[] | null,
     open: () => new ApplicationState(functions),
   }
 }
@@ -83,7 +107,7 @@ export function defineMachine<
  *
  * ```ts
  * withdraw(state, amount: number, ctx) {
- *   if (state.balance < amount) throw new Rejection('insufficient-funds')
+ *   if (state.balance < amount) throw ctx.rejection('insufficient-funds')
  *   state.balance -= amount
  *   state.changedAt = ctx.now
  *   return state.balance
@@ -99,11 +123,14 @@ export function defineMachine<
  * - copies an object of its module before it puts the object into the state: `state.form = { ...emptyForm }`;
  * - avoids or rounds what may differ between versions of Node.js: `Math.sin`, `Math.pow`, locales, time zones.
  */
-export type Reducer<State, Input = never, Timers = AnyTimers, Effects = AnyEffects> = (
-  state: DraftState<State>,
-  input: Input,
-  context: Context<Timers, Effects>,
-) => unknown
+export type Reducer<
+  State,
+  Input = never,
+  Timers = AnyTimers,
+  Effects = AnyEffects,
+  Event = unknown,
+  Code extends string = string,
+> = (state: DraftState<State>, input: Input, context: Context<Timers, Effects, Event, Code>) => unknown
 
 /** The argument of `defineMachine`. */
 export interface MachineDefinition<
@@ -115,6 +142,8 @@ export interface MachineDefinition<
   Inputs = unknown,
   Effects = unknown,
   EffectNames extends string = string,
+  Event = unknown,
+  Code extends string = string,
 > {
   /** Identifies the machine for replicas and storages. It must never change. */
   readonly name: string
@@ -130,6 +159,16 @@ export interface MachineDefinition<
    */
   initial(version: number): State
   /**
+   * The type of the events that `ctx.emit` accepts and `replica.events()` yields: a Standard Schema, or
+   * `declareEvents<Type>()`. Only the compiler checks events. Default: any value.
+   */
+  readonly events?: EventDeclaration<Event>
+  /**
+   * The codes with which reducers reject commands, such as `['not-found', 'pool-full']`. `ctx.rejection` accepts only
+   * these. If a reducer throws a `Rejection` with another code, the command fails with `CommandFailed`. Default: any code.
+   */
+  readonly rejections?: readonly Code[]
+  /**
    * The functions that timers run (see `context.schedule`). If one throws, its changes are undone, and each replica
    * emits the warning `machine-failed`.
    *
@@ -140,7 +179,8 @@ export interface MachineDefinition<
       State,
       never,
       Record<TimerNames, AnyTimers>,
-      Record<EffectNames, AnyEffects>
+      Record<EffectNames, AnyEffects>,
+      NoInfer<Immutable<Event>>
     >
   }
   /**
@@ -152,7 +192,7 @@ export interface MachineDefinition<
   readonly effects?: Effects & {
     readonly [Name in EffectNames]: EffectDefinition<
       DraftState<State>,
-      Context<NoInfer<Timers>, Record<EffectNames, AnyEffects>>
+      Context<NoInfer<Timers>, Record<EffectNames, AnyEffects>, NoInfer<Immutable<Event>>>
     >
   }
   /**
@@ -176,7 +216,9 @@ export interface MachineDefinition<
       State,
       Name extends keyof Inputs ? ParsedInput<Inputs[Name]> : never,
       NoInfer<Timers>,
-      NoInfer<Effects>
+      NoInfer<Effects>,
+      NoInfer<Immutable<Event>>,
+      NoInfer<Code>
     >
   }
   /**
@@ -189,17 +231,25 @@ export interface MachineDefinition<
   onMembership?(
     state: DraftState<State>,
     change: MembershipChange,
-    context: OwnContext<Timers, Effects>,
+    context: OwnContext<Timers, Effects, Event>,
   ): void
   /** Migrates a state of version `from` to the next version: changes it in place, or returns a new one. */
-  // biome-ignore lint/suspicious/noExplicitAny: the state of an older version can have any type.
-  // biome-ignore lint/suspicious/noConfusingVoidType: a change in place returns nothing.
-  migrate?(state: any, from: number, context: OwnContext<Timers, Effects>): NoInfer<State> | void
+  migrate?(
+    // biome-ignore lint/suspicious/noExplicitAny: the state of an older version can have any type.
+    state: any,
+    from: number,
+    context: OwnContext<Timers, Effects, Event>,
+    // biome-ignore lint/suspicious/noConfusingVoidType: a change in place returns nothing.
+  ): NoInfer<State | ReadonlyState<State>> | void
   /** Returns the limits of a version. Omitted limits have their defaults (see `defaultMachineLimits`). */
   limits?(version: number): Partial<MachineLimits>
 }
 
-type OwnContext<Timers, Effects> = Context<NoInfer<Timers>, NoInfer<Effects>>
+type OwnContext<Timers, Effects, Event> = Context<
+  NoInfer<Timers>,
+  NoInfer<Effects>,
+  NoInfer<Immutable<Event>>
+>
 
 /** Limits of a machine. They are part of the replicated state, so all replicas have the same ones. */
 export interface MachineLimits {
@@ -231,7 +281,13 @@ export const defaultMachineLimits: MachineLimits = {
 const limitNames = [...Object.keys(defaultMachineLimits), 'timersPerEntryMax']
 
 /** A replicated state machine, made by `defineMachine` and run by `openReplica`. */
-export interface Machine<State = unknown, CommandTypes = unknown, EffectTypes = unknown> {
+export interface Machine<
+  State = unknown,
+  CommandTypes = unknown,
+  EffectTypes = unknown,
+  Event = unknown,
+  Code extends string = string,
+> {
   readonly name: string
   readonly version: number
   readonly minimumVersion: number
@@ -241,16 +297,20 @@ export interface Machine<State = unknown, CommandTypes = unknown, EffectTypes = 
   /** Returns the input as the command's schema parses it. Throws `InvalidInput` if it does not fit. */
   parseInput(command: string, input: unknown): unknown
   readonly effects: ReadonlyMap<string, EffectRules>
+  /** The codes that the machine declares, and the reserved ones. `null` if it declares none, and so allows any code. */
+  readonly rejections: readonly Code[] | null
   /** Returns a new state, which is empty until `begin` or `restore` fills it. */
   open(): ApplicationState
   readonly [stateType]?: State
   readonly [commandTypes]?: CommandTypes
   readonly [effectTypes]?: EffectTypes
+  readonly [eventType]?: Event
 }
 
 declare const stateType: unique symbol
 declare const commandTypes: unique symbol
 declare const effectTypes: unique symbol
+declare const eventType: unique symbol
 
 /** The type of `replica.state` for a machine: `StateOf<typeof counter>`. */
 export type StateOf<M> = M extends Machine<infer State, unknown> ? State : never
@@ -264,6 +324,10 @@ export type Commands<M> =
 /** For each effect of a machine, the type of a function from the effect's input to its result. */
 export type EffectsOf<M> =
   M extends Machine<infer _State, infer _Commands, infer EffectTypes> ? EffectTypes : never
+
+/** The type of the events that `replica.events()` yields. `unknown` if the machine has no `events`. */
+export type EventOf<M> =
+  M extends Machine<infer _State, infer _Commands, infer _Effects, infer Event> ? Event : never
 
 type Submit<Command> = Command extends (...input: infer Input) => infer Result
   ? (...input: Input) => Promise<Awaited<Result>>
@@ -282,14 +346,15 @@ export type ReducerCommands<All, Inputs = unknown> = {
 export type DraftState<State> =
   TableNames<State> extends never ? Draft<State> : { -readonly [Name in keyof State]: DraftPart<State[Name]> }
 
-/** The type of a state for readers: immer's `Immutable`, except that tables at the top level keep their type. */
+/** The type of a state for readers: immer's `Immutable`, with a `ReadonlyTable` for each table. */
 export type ReadonlyState<State> =
   TableNames<State> extends never
     ? Immutable<State>
     : { readonly [Name in keyof State]: ReadonlyPart<State[Name]> }
 
 type DraftPart<Part> = Part extends AnyTable ? Part : Draft<Part>
-type ReadonlyPart<Part> = Part extends AnyTable ? Part : Immutable<Part>
+type ReadonlyPart<Part> =
+  Part extends Table<infer Value, infer Keys> ? ReadonlyTable<Value, Keys> : Immutable<Part>
 
 type TableNames<State> = {
   [Name in keyof State]-?: Extract<State[Name], AnyTable> extends never ? never : Name
@@ -303,6 +368,8 @@ const definitionNames = namesOf<AnyDefinition>({
   version: true,
   minimumVersion: true,
   initial: true,
+  events: true,
+  rejections: true,
   timers: true,
   effects: true,
   inputs: true,
@@ -327,7 +394,10 @@ function checkVersions(name: string, version: number, minimumVersion: number): v
 
 export const isVersion = (version: number): boolean => Number.isSafeInteger(version) && version >= 1
 
-function checkFunctions(definition: { readonly [Option in keyof AnyDefinition]: unknown }): MachineFunctions {
+function checkFunctions(
+  definition: { readonly [Option in keyof AnyDefinition]: unknown },
+  rejections: Machine['rejections'],
+): MachineFunctions {
   const { name, initial, reducers, onMembership, migrate, limits } = definition
   const [timers, effects] = [definition.timers ?? {}, definition.effects ?? {}]
   if (typeof initial !== 'function')
@@ -351,7 +421,7 @@ function checkFunctions(definition: { readonly [Option in keyof AnyDefinition]: 
   return {
     machine: name,
     hasParts: false,
-    reducers: reducerMap(reducers),
+    reducers: reducerMap(reducers, rejections),
     timers: reducerMap(timers),
     ...effectFunctions(effects),
     initial,
@@ -360,8 +430,16 @@ function checkFunctions(definition: { readonly [Option in keyof AnyDefinition]: 
   } as unknown as MachineFunctions
 }
 
-const reducerMap = (reducers: object): ReadonlyMap<string, ReducerFunction> =>
-  new Map(Object.entries(reducers).map(([name, reducer]) => [name, refuseReturnedState(name, reducer)]))
+const reducerMap = (
+  reducers: object,
+  rejections: Machine['rejections'] = null,
+): ReadonlyMap<string, ReducerFunction> =>
+  new Map(
+    Object.entries(reducers).map(([name, reducer]) => [
+      name,
+      refuseUndeclaredCodes(name, refuseReturnedState(name, reducer), rejections),
+    ]),
+  )
 
 function checkReducer(what: string, reducer: unknown): void {
   if (typeof reducer !== 'function') badOption(`the ${what} must be a function (got ${inspect(reducer)})`)

@@ -111,3 +111,8 @@ export function errorOf(act: () => unknown): QuorateError {
   }
   throw new Error('nothing was thrown')
 }
+
+type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
+
+/** Compiles only when the two types are the same. */
+export function same<A, B>(_: Equal<A, B>): void {}

@@ -7,7 +7,7 @@ import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption, isolated, QuorateError } from '../errors.ts'
 import type { PartEvent } from '../machine/context.ts'
 import type { DrainEnd } from '../machine/nodes.ts'
-import { Table, type TableChange } from '../machine/tables/table.ts'
+import { type ReadonlyTable, Table, type TableChange } from '../machine/tables/table.ts'
 import type { Index } from '../model/entry.ts'
 import type { Member } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
@@ -218,15 +218,16 @@ export class ReplicaEvents {
 }
 
 /** An event that the machine emitted with `ctx.emit`. */
-export interface Emitted {
+export interface Emitted<Event = unknown> {
   /** Index of the log entry whose command emitted the event. Several events may have the same index. */
   readonly index: Index
   /** A frozen copy of the value given to `ctx.emit`. */
-  readonly event: unknown
+  readonly event: Event
 }
 
 /** A stream of events. It ends with `return()`, with `break` in a `for await` loop, and when the replica ends. */
-export type EmittedStream = AsyncIterableIterator<Emitted, void, void> & AsyncDisposable
+export type EmittedStream<Event = unknown> = AsyncIterableIterator<Emitted<Event>, void, void> &
+  AsyncDisposable
 
 type EventLimits = () => { readonly unreadEventsMax: number }
 
@@ -370,7 +371,7 @@ export class StateSubscriptions {
 
   /** Like `add`, for the entries of a table. If an older version of the machine lacks the table, it counts as empty. */
   addTable<Value>(
-    select: () => Table<Value> | undefined,
+    select: () => ReadonlyTable<Value> | undefined,
     listener: (change: TableChange<Value>) => void,
   ): () => void {
     let ended = false
@@ -412,7 +413,7 @@ export class StateSubscriptions {
 
 const noTable = new Table<never>()
 
-function tableOf<Value>(selected: Table<Value> | undefined): Table<Value> {
+function tableOf<Value>(selected: ReadonlyTable<Value> | undefined): ReadonlyTable<Value> {
   const table = selected ?? noTable
   if (table instanceof Table) return table
   badOption(

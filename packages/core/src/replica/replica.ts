@@ -4,11 +4,11 @@ import { nodeidsProblem, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption, QuorateError } from '../errors.ts'
 import type { CombinedMachine, Parts } from '../machine/combine.ts'
 import { partPrefix } from '../machine/context.ts'
-import type { Commands, Machine, StateOf } from '../machine/define-machine.ts'
+import type { Commands, EventOf, Machine, StateOf } from '../machine/define-machine.ts'
 import { History } from '../machine/history.ts'
 import { checkLabels } from '../machine/labels.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
-import type { Table, TableChange } from '../machine/tables/table.ts'
+import type { ReadonlyTable, TableChange } from '../machine/tables/table.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Stored } from '../ports/storage.ts'
 import { notAFunction } from './call-errors.ts'
@@ -228,7 +228,7 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * replica receives a snapshot or starts over. One change can be the result of several commands.
    */
   changes<Value>(
-    select: Selector<M, Table<Value> | undefined>,
+    select: Selector<M, ReadonlyTable<Value> | undefined>,
     listener: (change: TableChange<Value>) => void,
   ): () => void {
     if (typeof select !== 'function')
@@ -251,8 +251,8 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    *
    * @throws {QuorateError} `Overloaded`, from the iteration, if more than `limits.unreadEventsMax` events are unread
    */
-  events(): EmittedStream {
-    return this.#runtime.machineEvents.stream(this.#part)
+  events(): EmittedStream<EventOf<M>> {
+    return this.#runtime.machineEvents.stream(this.#part) as EmittedStream<EventOf<M>>
   }
 
   /**

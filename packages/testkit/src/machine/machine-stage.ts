@@ -1,4 +1,11 @@
-import type { Machine as AnyMachine, EffectOutcome, LeaveReason, Process, StateOf } from '@quorate/core'
+import type {
+  Machine as AnyMachine,
+  EffectOutcome,
+  EventOf,
+  LeaveReason,
+  Process,
+  StateOf,
+} from '@quorate/core'
 import {
   commandFailed,
   type EntryBody,
@@ -105,8 +112,8 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   /** Returns the events emitted since the last call. */
-  takeEvents(): unknown[] {
-    return this.#events.splice(0)
+  takeEvents(): EventOf<M>[] {
+    return this.#events.splice(0) as EventOf<M>[]
   }
 
   /** Keys of the effects that have not ended, in the order in which they were started. */

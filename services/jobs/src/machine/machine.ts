@@ -13,7 +13,7 @@ import { overdue } from './dependents.ts'
 import { clientName, due, jobsMax, put, remove, run, setPaused, startAfter } from './jobs.ts'
 import { announce, labelsOf, noteMembers } from './nodes.ts'
 import { addOutput } from './output.ts'
-import { reject } from './rejections.ts'
+import { reject, rejections } from './rejections.ts'
 import { startNext } from './runs.ts'
 import {
   type AttemptInput,
@@ -61,6 +61,7 @@ export const jobs = defineMachine({
   name: 'job-service',
   version: 1,
   initial: initialState,
+  rejections,
   // Each job has up to four timers, and each run one.
   limits: () => ({ timersMax: 4 * jobsMax + 100_000, timersPerEntryMax }),
   timers: { due, startAfter, startNext, beginAttempt, giveUp, overdue },

@@ -5,7 +5,7 @@ import type { Context, MembershipChange } from '@quorate/core'
 import type { JobSpec } from './job-spec.ts'
 import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
-import type { Draft, JobNode, JobsState } from './state.ts'
+import type { Draft, JobNode, ReadonlyJobsState } from './state.ts'
 
 /** Labels that a node can have, and a job can need. */
 export const label = {
@@ -40,7 +40,7 @@ export const isPresent = ({ leftAt }: JobNode): boolean => leftAt === null
 
 /** Returns the ids of the nodes that can run a job. By default, only present nodes count. */
 export function nodesFor(
-  { nodes }: Pick<JobsState, 'nodes'>,
+  { nodes }: Pick<ReadonlyJobsState, 'nodes'>,
   spec: JobSpec,
   counts: (node: JobNode) => boolean = isPresent,
 ): number[] {

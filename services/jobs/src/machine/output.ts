@@ -1,7 +1,7 @@
 // The output of runs. It is stored in pieces, so that adding to a long output is cheap. The key of a piece contains the
 // run and the position of the first character.
 
-import { type Draft, type JobsState, outputKey, type Run, runKey } from './state.ts'
+import { type Draft, outputKey, type ReadonlyJobsState, type Run, runKey } from './state.ts'
 
 /** Highest number of characters in a piece, unless more are added at once. */
 const pieceSize = 4_096
@@ -12,7 +12,7 @@ const totalSizeMax = 64 * 1024 * 1024
 
 /** Returns the output of a run from a position on. Everything before `run.output.start` was dropped. */
 export function outputOf(
-  { outputs }: Pick<JobsState, 'outputs'>,
+  { outputs }: Pick<ReadonlyJobsState, 'outputs'>,
   { id, output }: Pick<Run, 'id' | 'output'>,
   from: number = output.start,
 ): string {
@@ -21,7 +21,7 @@ export function outputOf(
 }
 
 /** Returns at most `lengthMax` characters from the end of a run's output. They are whole lines, if one fits. */
-export function lastLinesOf(state: Pick<JobsState, 'outputs'>, run: Run, lengthMax: number): string {
+export function lastLinesOf(state: Pick<ReadonlyJobsState, 'outputs'>, run: Run, lengthMax: number): string {
   const text = outputOf(state, run, run.output.end - lengthMax - 1)
   if (text.length <= lengthMax) return text
   return text.slice(text.trimEnd().indexOf('\n') + 1).slice(-lengthMax)

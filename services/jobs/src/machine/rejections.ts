@@ -2,22 +2,26 @@
 
 import { Rejection } from '@quorate/core'
 
-export type RejectionCode =
+export const rejections = [
   /** There is no such job or run. */
-  | 'not-found'
+  'not-found',
   /**
    * The job does not have the expected revision, or exists already. `data` is `{ revision }`: the job's revision, or
    * `null` if there is no such job.
    */
-  | 'revision-mismatch'
-  | 'invalid'
+  'revision-mismatch',
+  'invalid',
   /** A limit is reached. */
-  | 'full'
+  'full',
   /** The job cannot be started by hand now. */
-  | 'not-startable'
+  'not-startable',
   /** The job's `after` would lead back to the job itself. */
-  | 'cycle'
+  'cycle',
+] as const
 
+export type RejectionCode = (typeof rejections)[number]
+
+/** Like `throw ctx.rejection(…)`, for the many checks that have no context. */
 export function reject(code: RejectionCode, message: string, data?: unknown): never {
   throw new Rejection(code, message, data)
 }

@@ -1,6 +1,6 @@
 // The replicated state of the jobs. Fields that end with `Ms` are times in milliseconds since 1970.
 
-import { type DraftState, Table } from '@quorate/core'
+import { type DraftState, type ReadonlyState, Table } from '@quorate/core'
 import type { JobEvent, JobSpec } from './job-spec.ts'
 
 export interface JobsState {
@@ -181,6 +181,9 @@ export interface LockTurn {
 }
 
 export type Draft = DraftState<JobsState>
+
+/** The state for code that only reads, inside or outside of reducers. */
+export type ReadonlyJobsState = ReadonlyState<JobsState>
 
 /** Returns a key that sorts runs by id. */
 export const runKey = (id: number): string => `${id}`.padStart(12, '0')

@@ -4,7 +4,7 @@ import { isCron, nextCronTimes } from '@quorate/core'
 import { dueTimer } from '../machine/jobs.ts'
 import type { JobsReplica } from '../machine/machine.ts'
 import { policyOf } from '../machine/policy.ts'
-import type { Job, JobsState } from '../machine/state.ts'
+import type { Job, ReadonlyJobsState } from '../machine/state.ts'
 
 const searchedAtOnce = 10
 
@@ -45,7 +45,7 @@ export interface NextTime {
 /** Returns the first `limit` times when a selected job is due, in order. Leaves out times after `untilMs`. */
 export function nextTimes(
   replica: JobsReplica,
-  { jobs }: JobsState,
+  { jobs }: ReadonlyJobsState,
   {
     untilMs,
     limit,

@@ -1,12 +1,11 @@
 // The commands with which a client acquires and releases locks, and the status of its requests.
 
-import type { Context } from '@quorate/core'
 import { bytesOfRequest, checkBytes, countWork, hasBudget } from './budgets.ts'
 import { type Cycle, findCycle } from './deadlock.ts'
-import { notify } from './events.ts'
+import type { LockContext } from './events.ts'
 import { drop, grant, grantNext, isExpired, isGrantable, reentered, waitTimer } from './grant.ts'
 import { checkName, checkValue, idLengthMax, reject } from './rejections.ts'
-import { type LockState, type Request, requestKey, type Session, type Want } from './state.ts'
+import { type ReadonlyLockState, type Request, requestKey, type Session, type Want } from './state.ts'
 import { checkKind, type Draft, enqueue, holdOf, lockOf, unhold } from './tables.ts'
 
 /** Highest number of locks in one request, so that no request takes long to apply. */
@@ -56,7 +55,7 @@ export interface Deadlock {
   readonly cycle: Cycle
 }
 
-export function acquire(state: Draft, input: AcquireInput, ctx: Context): RequestStatus | Deadlock {
+export function acquire(state: Draft, input: AcquireInput, ctx: LockContext): RequestStatus | Deadlock {
   const session = checkSession(state, input.session, ctx)
   checkGeneration(state, input)
   checkInput(input)
@@ -72,7 +71,7 @@ export function acquire(state: Draft, input: AcquireInput, ctx: Context): Reques
 }
 
 /** Returns whether a request holds its locks, waits for them, or does not exist. */
-export function statusOf(state: LockState, { session, id }: RequestName): RequestStatus {
+export function statusOf(state: ReadonlyLockState, { session, id }: RequestName): RequestStatus {
   const request = state.requests.get(requestKey(session, id))
   if (request === undefined) return { status: 'none' }
   const { tokens, wants } = request
@@ -81,7 +80,7 @@ export function statusOf(state: LockState, { session, id }: RequestName): Reques
 }
 
 /** Releases what the request holds, or ends its wait. Returns whether it held its locks. */
-export function release(state: Draft, name: RequestName, ctx: Context): { readonly released: boolean } {
+export function release(state: Draft, name: RequestName, ctx: LockContext): { readonly released: boolean } {
   if (isExpired(state, name.session, ctx.now)) return { released: false }
   checkGeneration(state, name)
   const request = state.requests.get(requestKey(name.session, name.id))
@@ -89,14 +88,14 @@ export function release(state: Draft, name: RequestName, ctx: Context): { readon
   if (request.tokens === null) drop(state, ctx, request, 'cancelled')
   else {
     unhold(state, request)
-    for (const { lock } of request.wants) notify(ctx, { type: 'changed', lock })
+    for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
   }
   grantNext(state, ctx, locksOf(request))
   return { released: request.tokens !== null }
 }
 
 /** Ends a wait that has timed out. Called by the timer of the wait. */
-export function giveUp(state: Draft, { session, id }: RequestName, ctx: Context): void {
+export function giveUp(state: Draft, { session, id }: RequestName, ctx: LockContext): void {
   const request = state.requests.get(requestKey(session, id))
   if (request === undefined || request.tokens !== null) return
   if (!hasBudget(state, ctx, 'served')) {
@@ -111,7 +110,7 @@ export function giveUp(state: Draft, { session, id }: RequestName, ctx: Context)
 export const locksOf = ({ wants }: Request): string[] => wants.map(({ lock }) => lock)
 
 /** @throws {Rejection} `session-ended`: the session does not exist or has expired */
-export function checkSession(state: Draft, id: string, { now }: Context): Session {
+export function checkSession(state: Draft, id: string, { now }: LockContext): Session {
   const session = typeof id === 'string' ? state.sessions.get(id) : undefined
   if (session !== undefined && !isExpired(state, id, now)) return session
   return reject('session-ended', 'The session has ended and has lost all its locks: open another one')
@@ -148,7 +147,7 @@ const sizeOf = (want: Want): string => (want.mode === 'permits' ? `${want.count}
 function makeRequest(
   state: Draft,
   { session, id, owner, wants: given, reentrant, value }: AcquireInput,
-  { now: sinceMs }: Context,
+  { now: sinceMs }: LockContext,
 ): Request {
   const sequence = state.lastSequence + 1
   const wants = given.map(knownFields)
@@ -226,14 +225,19 @@ function checkWant(state: Draft, request: Request, want: Want): void {
     )
 }
 
-function wait(state: Draft, ctx: Context, request: Request, input: AcquireInput): RequestStatus | Deadlock {
+function wait(
+  state: Draft,
+  ctx: LockContext,
+  request: Request,
+  input: AcquireInput,
+): RequestStatus | Deadlock {
   checkQueues(state, request)
   const cycle = input.detectDeadlock ? findCycle(state, ctx, request) : null
   if (cycle !== null) return { status: 'deadlock', cycle }
   enqueue(state, request)
   const { session, id, waitMs } = input
   if (waitMs !== null) ctx.schedule(waitTimer(request), { afterMs: waitMs }, 'giveUp', { session, id })
-  for (const { lock } of request.wants) notify(ctx, { type: 'changed', lock })
+  for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
   return statusOf(state, request)
 }
 

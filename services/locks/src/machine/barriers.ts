@@ -2,13 +2,12 @@
 // other. A countdown opens when a given number of parties has counted down, or when a client opens it. Its parties need
 // not wait, and others can wait for them.
 
-import type { Context } from '@quorate/core'
 import { checkGeneration, checkRequests, checkSession, type RequestName } from './acquire.ts'
 import { bytesOfCountdown, bytesOfName, charge, checkBytes } from './budgets.ts'
-import { notify } from './events.ts'
+import type { LockContext } from './events.ts'
 import { isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
-import { type Arrival, type Barrier, type Countdown, type LockState, requestKey } from './state.ts'
+import { type Arrival, type Barrier, type Countdown, type ReadonlyLockState, requestKey } from './state.ts'
 import { countRequests, type Draft } from './tables.ts'
 
 const partiesMax = 10_000
@@ -26,7 +25,7 @@ export interface ArrivalStatus {
 }
 
 /** Arrives at a barrier. Repeating the command tells whether the barrier has opened since. */
-export function arrive(state: Draft, input: ArriveInput, ctx: Context): ArrivalStatus {
+export function arrive(state: Draft, input: ArriveInput, ctx: LockContext): ArrivalStatus {
   const session = checkSession(state, input.session, ctx)
   checkGeneration(state, input)
   checkArrival(input)
@@ -45,12 +44,12 @@ export function arrive(state: Draft, input: ArriveInput, ctx: Context): ArrivalS
     present: barrier.present + 1,
     ...(isLast ? { arrived: 0, opened: barrier.opened + 1 } : { arrived, opened: barrier.opened }),
   })
-  if (isLast) notify(ctx, { type: 'barrier-opened', barrier: input.barrier })
+  if (isLast) ctx.emit({ type: 'barrier-opened', barrier: input.barrier })
   return { isOpen: isLast }
 }
 
 /** Ends an arrival. If the barrier has not opened yet, it needs another party instead. */
-export function leave(state: Draft, name: RequestName, ctx: Context): void {
+export function leave(state: Draft, name: RequestName, ctx: LockContext): void {
   if (isExpired(state, name.session, ctx.now)) return
   checkGeneration(state, name)
   removeArrival(state, name.session, requestKey(name.session, name.id))
@@ -84,7 +83,7 @@ export interface BeginCountdownInput {
 export function beginCountdown(
   state: Draft,
   { countdown, count, client }: BeginCountdownInput,
-  { revision: id }: Context,
+  { revision: id }: LockContext,
 ): { readonly left: number } {
   checkName('countdown', countdown)
   checkName('client', client, idLengthMax)
@@ -121,7 +120,7 @@ export interface CountDownInput {
 export function countDown(
   state: Draft,
   { countdown, party, id }: CountDownInput,
-  ctx: Context,
+  ctx: LockContext,
 ): { readonly left: number } {
   checkName('party', party, idLengthMax)
   const before = state.countdowns.get(countdown)
@@ -130,16 +129,16 @@ export function countDown(
   const left = before.left - 1
   if (left === 0) forgetCountdown(state, countdown, before)
   else state.countdowns.set(countdown, { ...before, left, parties: [...before.parties, party] })
-  notify(ctx, { type: 'countdown-changed', countdown, left })
+  ctx.emit({ type: 'countdown-changed', countdown, left })
   return { left }
 }
 
 /** Opens a countdown at once. Does nothing if it does not exist. */
-export function openCountdown(state: Draft, countdown: string, ctx: Context): void {
+export function openCountdown(state: Draft, countdown: string, ctx: LockContext): void {
   const before = state.countdowns.get(countdown)
   if (before === undefined) return
   forgetCountdown(state, countdown, before)
-  notify(ctx, { type: 'countdown-changed', countdown, left: 0 })
+  ctx.emit({ type: 'countdown-changed', countdown, left: 0 })
 }
 
 function forgetCountdown(state: Draft, name: string, { left, parties, client }: Countdown): void {
@@ -148,12 +147,12 @@ function forgetCountdown(state: Draft, name: string, { left, parties, client }: 
 }
 
 /** Returns whether the barrier has opened for this arrival; `false` if there is no such arrival. */
-export function hasOpened(state: LockState, { session, id }: RequestName): boolean {
+export function hasOpened(state: ReadonlyLockState, { session, id }: RequestName): boolean {
   const arrival = state.arrivals.get(requestKey(session, id))
   return arrival !== undefined && isOpen(state, arrival)
 }
 
-const isOpen = ({ barriers }: LockState, { barrier, opened }: Arrival): boolean =>
+const isOpen = ({ barriers }: ReadonlyLockState, { barrier, opened }: Arrival): boolean =>
   (barriers.get(barrier) as Barrier).opened > opened
 
 function barrierFor({ barriers, config }: Draft, { barrier: name, parties }: ArriveInput): Barrier {

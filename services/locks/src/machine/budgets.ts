@@ -6,8 +6,8 @@
 // Work: every replica waits while a log entry is applied, so the work of one entry is limited. Timers continue the rest
 // in later entries.
 
-import type { Context } from '@quorate/core'
 import type { Config } from './config.ts'
+import type { LockContext } from './events.ts'
 import { idLengthMax, reject } from './rejections.ts'
 import type { Client, Request, Work } from './state.ts'
 import type { Draft } from './tables.ts'
@@ -74,18 +74,18 @@ const workMax = {
 
 type Kind = keyof typeof workMax
 
-const workOf = ({ work }: Draft, { index }: Context): Work =>
+const workOf = ({ work }: Draft, { index }: LockContext): Work =>
   work.index === index ? work : { index, served: 0, searched: 0 }
 
 /** Returns whether this entry may still do `more` units of work. */
-export const hasBudget = (state: Draft, ctx: Context, kind: Kind, more = 1): boolean =>
+export const hasBudget = (state: Draft, ctx: LockContext, kind: Kind, more = 1): boolean =>
   workOf(state, ctx)[kind] + more <= workMax[kind]
 
 /**
  * Adds to the work of this entry. Changes the object `state.work` instead of replacing it. Commands share an immer
  * draft until one of them puts a new object into the state. The next command then needs a new draft, which is slow.
  */
-export function countWork(state: Draft, ctx: Context, kind: Kind, done: number): void {
+export function countWork(state: Draft, ctx: LockContext, kind: Kind, done: number): void {
   Object.assign(state.work, workOf(state, ctx))
   state.work[kind] += done
 }

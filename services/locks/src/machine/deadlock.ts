@@ -6,8 +6,8 @@
 // Requests that still wait at the end would wait forever. If the new request is among them, the search looks for a
 // chain of waits from this request back to its own owner. If there is such a chain, the request is refused.
 
-import type { Context } from '@quorate/core'
 import { countWork, hasBudget } from './budgets.ts'
+import type { LockContext } from './events.ts'
 import { covers } from './grant.ts'
 import { reject } from './rejections.ts'
 import { type Lock, lockPrefix, placeKey, type Request, requestKey, type Want } from './state.ts'
@@ -47,7 +47,7 @@ export interface Cycle {
  *
  * @throws {Rejection} `too-many-waiters`: other searches have used up the work limit of this log entry
  */
-export function findCycle(state: Draft, ctx: Context, request: Request): Cycle | null {
+export function findCycle(state: Draft, ctx: LockContext, request: Request): Cycle | null {
   const hasFullBudget = hasBudget(state, ctx, 'searched', looksMax)
   const search = new Search(state, request, hasFullBudget ? looksMax : looksMin)
   const cycle = search.cycle()

@@ -1,7 +1,7 @@
 // Events that the machine emits. A server uses them to answer waiting clients. If it has missed some, it reads the
 // state instead.
 
-import type { Context } from '@quorate/core'
+import type { AnyEffects, AnyTimers, Context } from '@quorate/core'
 
 export type SessionEnd = 'closed' | 'expired' | 'ended-by-operator'
 
@@ -32,4 +32,5 @@ export type LockEvent =
   | { readonly type: 'barrier-opened'; readonly barrier: string }
   | { readonly type: 'countdown-changed'; readonly countdown: string; readonly left: number }
 
-export const notify = (ctx: Context, event: LockEvent): void => ctx.emit(event)
+/** The context of the machine's functions. Its `emit` accepts only the events above. */
+export type LockContext = Context<AnyTimers, AnyEffects, LockEvent>

@@ -2,9 +2,8 @@
 // these queues and all its locks have room for it: strictly first come, first served. Two requests that share several
 // queues have the same order in all of them, so they never wait for each other.
 
-import type { Context } from '@quorate/core'
 import { countWork, hasBudget } from './budgets.ts'
-import { notify } from './events.ts'
+import type { LockContext } from './events.ts'
 import { lockPrefix, placeKey, type Request, requestKey, type Want } from './state.ts'
 import { type Draft, dequeue, fits, hold, holdOf, lockOf } from './tables.ts'
 
@@ -19,7 +18,7 @@ export const isExpired = ({ sessions }: Draft, session: string, nowMs: number): 
  * Grants all requests that can be granted after these locks have changed. If this is too much work for one log entry, a
  * timer continues it in a later one.
  */
-export function grantNext(state: Draft, ctx: Context, changed: Iterable<string>): void {
+export function grantNext(state: Draft, ctx: LockContext, changed: Iterable<string>): void {
   const locks = new Set(changed)
   // The loop also visits locks that are added while it runs.
   for (const lock of locks) {
@@ -37,7 +36,7 @@ export function grantNext(state: Draft, ctx: Context, changed: Iterable<string>)
 }
 
 /** Grants a request, or drops it if its session has expired. Returns `false` if it must go on waiting. */
-function settle(state: Draft, ctx: Context, request: Request): boolean {
+function settle(state: Draft, ctx: LockContext, request: Request): boolean {
   if (isExpired(state, request.session, ctx.now)) drop(state, ctx, request, 'session-ended')
   else if (isGrantable(state, request, ctx.now)) grant(state, ctx, request)
   else return false
@@ -64,13 +63,13 @@ function isFirst({ queues }: Draft, lock: string, sequence: number): boolean {
 }
 
 /** Gives a request its locks, each with a new token. A reentered lock keeps the token that its owner has. */
-export function grant(state: Draft, ctx: Context, request: Request): readonly number[] {
+export function grant(state: Draft, ctx: LockContext, request: Request): readonly number[] {
   const tokens = request.wants.map((want) => reentered(state, request, want) ?? nextToken(state, ctx))
   hold(state, { ...request, sinceMs: ctx.now }, tokens)
   ctx.cancel(waitTimer(request))
   const { session, id } = request
-  notify(ctx, { type: 'granted', session, id, tokens })
-  for (const { lock } of request.wants) notify(ctx, { type: 'changed', lock })
+  ctx.emit({ type: 'granted', session, id, tokens })
+  for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
   return tokens
 }
 
@@ -78,18 +77,18 @@ export function grant(state: Draft, ctx: Context, request: Request): readonly nu
  * Returns a token above all earlier ones. If the group loses its state, `lastToken` starts over, but `ctx.revision`
  * still rises. The revision alone is not enough, because one command can grant several locks.
  */
-function nextToken(state: Draft, { revision }: Context): number {
+function nextToken(state: Draft, { revision }: LockContext): number {
   state.lastToken = Math.max(state.lastToken + 1, revision)
   return state.lastToken
 }
 
 /** Removes a waiting request and notifies its client. */
-export function drop(state: Draft, ctx: Context, request: Request, reason: DropReason): void {
+export function drop(state: Draft, ctx: LockContext, request: Request, reason: DropReason): void {
   dequeue(state, request)
   ctx.cancel(waitTimer(request))
   const { session, id } = request
-  notify(ctx, { type: 'dropped', session, id, reason })
-  for (const { lock } of request.wants) notify(ctx, { type: 'changed', lock })
+  ctx.emit({ type: 'dropped', session, id, reason })
+  for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
 }
 
 export type DropReason = 'timeout' | 'cancelled' | 'session-ended'

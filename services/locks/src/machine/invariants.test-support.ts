@@ -2,11 +2,11 @@
 // the results with the counts that the reducers keep.
 
 import { bytesOfCountdown, bytesOfName, bytesOfRequest, bytesOfValue } from './budgets.ts'
-import { type LockState, type Request, requestKey, separator } from './state.ts'
+import { type ReadonlyLockState, type Request, requestKey, separator } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
 /** The part of the state that the invariants concern. */
-type Seen = Omit<LockState, 'audit' | 'audited' | 'config'>
+type Seen = Omit<ReadonlyLockState, 'audit' | 'audited' | 'config'>
 
 const sessionOf = ({ sessions, ended }: Seen, id: string) => sessions.get(id) ?? ended.get(id)
 

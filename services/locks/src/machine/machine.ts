@@ -1,13 +1,14 @@
 // The replicated state machine of the lock service. This folder makes all decisions about locks. It knows nothing of
 // HTTP or access rights, and its only clock is cluster time.
 
-import { defineMachine, type Replica } from '@quorate/core'
+import { declareEvents, defineMachine, type Replica } from '@quorate/core'
 import { acquire, giveUp, release } from './acquire.ts'
 import { arrive, beginCountdown, countDown, leave, openCountdown } from './barriers.ts'
 import { timersMax, timersPerEntryMax } from './config.ts'
-import { notify } from './events.ts'
+import type { LockEvent } from './events.ts'
 import { grantNext } from './grant.ts'
 import { configure, endSession, forceRelease, grantWaiting, pause, takeAway } from './operators.ts'
+import { rejections } from './rejections.ts'
 import { checkLease, clearSession, closeSession, keepAlive, openSession } from './sessions.ts'
 import { initialState } from './state.ts'
 import { forgetDelay } from './tables.ts'
@@ -17,6 +18,8 @@ export const locks = defineMachine({
   name: 'lock-service',
   version: 1,
   initial: initialState,
+  events: declareEvents<LockEvent>(),
+  rejections,
   limits: () => ({ timersMax, timersPerEntryMax }),
   timers: {
     checkLease,
@@ -28,7 +31,7 @@ export const locks = defineMachine({
     continueGrants: (state, locks: readonly string[], ctx) => grantNext(state, ctx, locks),
     endDelay(state, lock: string, ctx) {
       forgetDelay(state, lock)
-      notify(ctx, { type: 'changed', lock })
+      ctx.emit({ type: 'changed', lock })
       grantNext(state, ctx, [lock])
     },
   },

@@ -1,9 +1,9 @@
 // The commands of operators. All but `configure` leave an audit record.
 
-import type { Context } from '@quorate/core'
 import { locksOf } from './acquire.ts'
 import { countWork, hasBudget } from './budgets.ts'
 import type { Config } from './config.ts'
+import type { LockContext } from './events.ts'
 import { grantNext, isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
 import { revoke, terminate } from './sessions.ts'
@@ -22,7 +22,7 @@ interface Signed {
 export function forceRelease(
   state: Draft,
   { lock, by }: Signed & { readonly lock: string },
-  ctx: Context,
+  ctx: LockContext,
 ): { readonly requests: number } {
   const { holders: requests } = lockOf(state, lock)
   if (requests === 0) reject('no-lock', `Nobody holds '${lock}'`)
@@ -40,7 +40,7 @@ interface TakeAwayInput {
 }
 
 /** Takes a lock from its holders. A timer continues work that is too much for one log entry. */
-export function takeAway(state: Draft, { lock, from, lastToken }: TakeAwayInput, ctx: Context): void {
+export function takeAway(state: Draft, { lock, from, lastToken }: TakeAwayInput, ctx: LockContext): void {
   for (const [place, key] of state.holders.range({ from, below: afterLock(lock) })) {
     if (!hasBudget(state, ctx, 'served')) {
       ctx.schedule(`force ${lock}`, { afterMs: 0 }, 'takeAway', { lock, from: place, lastToken })
@@ -60,7 +60,7 @@ export function takeAway(state: Draft, { lock, from, lastToken }: TakeAwayInput,
 export function endSession(
   state: Draft,
   { session, by }: Signed & { readonly session: string },
-  ctx: Context,
+  ctx: LockContext,
 ): void {
   if (isExpired(state, session, ctx.now)) reject('session-ended', `There is no session '${session}'`)
   record(state, ctx, by, 'end-session', { session })
@@ -71,7 +71,7 @@ export function endSession(
 export function pause(
   state: Draft,
   { paused, by }: Signed & { readonly paused: boolean },
-  ctx: Context,
+  ctx: LockContext,
 ): void {
   record(state, ctx, by, paused ? 'pause' : 'resume', {})
   state.paused = paused
@@ -86,7 +86,7 @@ const resumeTimer = 'resume'
  * Grants free locks to their waiters, in the order of the locks' names. `from` is the name to begin with. A timer
  * continues work that is too much for one log entry.
  */
-export function grantWaiting(state: Draft, from: string, ctx: Context): void {
+export function grantWaiting(state: Draft, from: string, ctx: LockContext): void {
   for (const lock of waitedFor(state, from)) {
     if (!hasBudget(state, ctx, 'served')) {
       ctx.schedule(resumeTimer, { afterMs: 0 }, 'grantWaiting', lock)
@@ -114,7 +114,7 @@ function* waitedFor({ queues }: Draft, from: string): Iterable<string> {
 
 function record(
   state: Draft,
-  { now: atMs }: Context,
+  { now: atMs }: LockContext,
   by: string,
   action: string,
   details: AuditRecord['details'],

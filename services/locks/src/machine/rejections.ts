@@ -4,24 +4,28 @@ import { Rejection } from '@quorate/core'
 import { separator } from './state.ts'
 
 /** Clients match on these codes. A rejected command has changed nothing. */
-export type RejectionCode =
-  | 'bad-request'
-  | 'session-ended'
-  | 'superseded'
-  | 'session-exists'
-  | 'no-lock'
-  | 'not-holder'
-  | 'deadlock'
-  | 'upgrade-refused'
-  | 'permits-differ'
-  | 'parties-differ'
-  | 'too-many-sessions'
-  | 'too-many-requests'
-  | 'too-many-waiters'
-  | 'too-many-locks'
-  | 'too-many-values'
-  | 'too-many-bytes'
+export const rejections = [
+  'bad-request',
+  'session-ended',
+  'superseded',
+  'session-exists',
+  'no-lock',
+  'not-holder',
+  'deadlock',
+  'upgrade-refused',
+  'permits-differ',
+  'parties-differ',
+  'too-many-sessions',
+  'too-many-requests',
+  'too-many-waiters',
+  'too-many-locks',
+  'too-many-values',
+  'too-many-bytes',
+] as const
 
+export type RejectionCode = (typeof rejections)[number]
+
+/** Like `throw ctx.rejection(…)`, for the many checks that have no context. */
 export function reject(code: RejectionCode, message: string, data?: unknown): never {
   throw new Rejection(code, message, data)
 }

@@ -1,11 +1,10 @@
 // Sessions are leases, measured in cluster time. Each session has one timer, which a renewal does not change. If the
 // timer fires before the lease ends, the timer is set again.
 
-import type { Context } from '@quorate/core'
 import { locksOf } from './acquire.ts'
 import { arrivalsOf, removeArrival } from './barriers.ts'
 import { bytesOfName, charge, checkBytes, clientOf, countWork, hasBudget } from './budgets.ts'
-import { notify, type SessionEnd } from './events.ts'
+import type { LockContext, SessionEnd } from './events.ts'
 import { drop, grantNext, isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
 import { type Request, requestKey, type Session } from './state.ts'
@@ -43,10 +42,10 @@ const timerOf = (id: string): string => `session ${id}`
 const leaseStepMs = 200
 
 /** Returns the end of a lease that begins now. The lease lasts at least `ttlMs`. */
-const leaseEnd = ({ now }: Context, ttlMs: number): number =>
+const leaseEnd = ({ now }: LockContext, ttlMs: number): number =>
   Math.ceil((now + ttlMs) / leaseStepMs) * leaseStepMs
 
-export function openSession(state: Draft, input: OpenSessionInput, ctx: Context): SessionLease {
+export function openSession(state: Draft, input: OpenSessionInput, ctx: LockContext): SessionLease {
   const { id, client } = input
   checkName('id', id, idLengthMax)
   checkName('client', client, idLengthMax)
@@ -65,7 +64,7 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: Context)
 }
 
 /** Renews sessions. Returns `null` for those that have ended. */
-export function keepAlive(state: Draft, ids: readonly string[], ctx: Context): (SessionLease | null)[] {
+export function keepAlive(state: Draft, ids: readonly string[], ctx: LockContext): (SessionLease | null)[] {
   if (ids.length > renewalsMax)
     reject('bad-request', `One command can renew at most ${renewalsMax} sessions (got ${ids.length})`)
   return ids.map((id) => {
@@ -80,12 +79,12 @@ export function keepAlive(state: Draft, ids: readonly string[], ctx: Context): (
 }
 
 /** Ends a session at its client's request. Does nothing if it has ended already. */
-export function closeSession(state: Draft, id: string, ctx: Context): void {
+export function closeSession(state: Draft, id: string, ctx: LockContext): void {
   if (!isExpired(state, id, ctx.now)) terminate(state, ctx, id, 'closed')
 }
 
 /** Called by the timer of a session. Ends the session if its lease has expired, and otherwise sets the timer again. */
-export function checkLease(state: Draft, id: string, ctx: Context): void {
+export function checkLease(state: Draft, id: string, ctx: LockContext): void {
   const session = state.sessions.get(id)
   if (session === undefined) return
   const afterMs = session.expiresAtMs - ctx.now
@@ -94,18 +93,18 @@ export function checkLease(state: Draft, id: string, ctx: Context): void {
 }
 
 /** Ends a session. Later commands for it have no effect. Its locks go to the next waiters: see `clearSession`. */
-export function terminate(state: Draft, ctx: Context, id: string, reason: SessionEnd): void {
+export function terminate(state: Draft, ctx: LockContext, id: string, reason: SessionEnd): void {
   const session = state.sessions.get(id) as Session
   state.sessions.delete(id)
   state.ended.set(id, reason === 'closed' ? { ...session, lockDelayMs: 0 } : session)
   charge(state, session.client, 0, -1)
   ctx.cancel(timerOf(id))
-  notify(ctx, { type: 'session-ended', session: id, reason })
+  ctx.emit({ type: 'session-ended', session: id, reason })
   clearSession(state, id, ctx)
 }
 
 /** Removes an ended session's requests and arrivals. A timer continues work that is too much for one log entry. */
-export function clearSession(state: Draft, id: string, ctx: Context): void {
+export function clearSession(state: Draft, id: string, ctx: LockContext): void {
   const { client, lockDelayMs } = state.ended.get(id) as Session
   for (const request of requestsOf(state, id)) {
     if (!hasBudget(state, ctx, 'served')) {
@@ -131,13 +130,13 @@ export function clearSession(state: Draft, id: string, ctx: Context): void {
   charge(state, client, -bytesOfName(id, client))
 }
 
-const clearLater = (ctx: Context, id: string): void =>
+const clearLater = (ctx: LockContext, id: string): void =>
   ctx.schedule(timerOf(id), { afterMs: 0 }, 'clearSession', id)
 
 /** Takes all locks of a request away, and notifies its client. */
 export function revoke(
   state: Draft,
-  ctx: Context,
+  ctx: LockContext,
   request: Request,
   reason: 'session-ended' | 'forced',
   lockDelayMs: number,
@@ -147,14 +146,14 @@ export function revoke(
   unhold(state, request)
   if (lockDelayMs > 0)
     for (const lock of locksOf(request)) delayLock(state, ctx, lock, ctx.now + lockDelayMs, client)
-  notify(ctx, { type: 'lost', session, id, reason })
-  for (const lock of locksOf(request)) notify(ctx, { type: 'changed', lock })
+  ctx.emit({ type: 'lost', session, id, reason })
+  for (const lock of locksOf(request)) ctx.emit({ type: 'changed', lock })
 }
 
 const permittedTtlMs = ({ config }: Draft, ttlMs: number): number =>
   Math.round(Math.min(Math.max(ttlMs, config.ttlMinMs), config.ttlMaxMs))
 
-function makeSession(state: Draft, input: OpenSessionInput, ctx: Context): Session {
+function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): Session {
   const { client, lockDelayMs } = input
   const ttlMs = input.ttlMs === null ? ctx.leaseMs : input.ttlMs
   for (const each of [ttlMs, lockDelayMs])

@@ -76,7 +76,7 @@ export const eventsOf = <Type extends LockEvent['type']>(
   stage: Stage,
   type: Type,
 ): Extract<LockEvent, { type: Type }>[] =>
-  (stage.takeEvents() as LockEvent[]).filter((event) => event.type === type) as never
+  stage.takeEvents().filter((event): event is Extract<LockEvent, { type: Type }> => event.type === type)
 
 /** Returns how many table entries `act` reads. This measures its cost independently of the speed of the host. */
 export function readsDuring(act: () => unknown): number {

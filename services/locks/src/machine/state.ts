@@ -1,6 +1,6 @@
 // The replicated state: sessions, their requests, and the locks. Everything that grows is a table.
 
-import { Table } from '@quorate/core'
+import { type ReadonlyState, Table } from '@quorate/core'
 import { type Config, defaultConfig } from './config.ts'
 
 /** A client's lease on everything that it holds and waits for. */
@@ -169,6 +169,9 @@ export interface LockState {
   /** Arrivals by `requestKey`. */
   readonly arrivals: Table<Arrival>
 }
+
+/** The state for code that only reads, inside or outside of reducers. */
+export type ReadonlyLockState = ReadonlyState<LockState>
 
 export const initialState = (): LockState => ({
   config: defaultConfig,

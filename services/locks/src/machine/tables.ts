@@ -1,8 +1,9 @@
 // Keeps the tables of requests and locks consistent. A waiting request is stored in the queues of its locks, and a
 // granted one among their holders. The record of a lock counts both. An unused lock has no record.
 
-import type { Context, DraftState } from '@quorate/core'
+import type { DraftState } from '@quorate/core'
 import { bytesOfName, bytesOfRequest, charge } from './budgets.ts'
+import type { LockContext } from './events.ts'
 import { reject } from './rejections.ts'
 import {
   holderKey,
@@ -11,6 +12,7 @@ import {
   type LockState,
   ownerKey,
   placeKey,
+  type ReadonlyLockState,
   type Request,
   requestKey,
   type Session,
@@ -143,7 +145,8 @@ const isIdle = ({ holders, waiters }: Lock): boolean => holders + waiters === 0
 
 const delayTimer = (lock: string): string => `delay ${lock}`
 
-export const lockOf = ({ locks }: Locks, name: string): Lock => locks.get(name) ?? unused
+export const lockOf = ({ locks }: Pick<ReadonlyLockState, 'locks'>, name: string): Lock =>
+  locks.get(name) ?? unused
 
 /** Returns whether the lock has room for `want` beside its present holders. */
 export function fits(lock: Lock, want: Want, nowMs: number): boolean {
@@ -178,7 +181,13 @@ function countWaiter(state: Locks, want: Want, by: 1 | -1): void {
 }
 
 /** Blocks the lock for everybody until `untilMs`. `client` lost the lock, so its memory budget pays for the record. */
-export function delayLock(state: Draft, ctx: Context, name: string, untilMs: number, client: string): void {
+export function delayLock(
+  state: Draft,
+  ctx: LockContext,
+  name: string,
+  untilMs: number,
+  client: string,
+): void {
   if (untilMs <= lockOf(state, name).delayedUntilMs) return
   forgetDelay(state, name)
   charge(state, client, bytesOfName(name))

@@ -1,10 +1,9 @@
 // Holders can publish values: texts for others to read. The value of a request is deleted when its locks are released.
 // A named value belongs to a lock, and stays until a holder of the lock deletes it.
 
-import type { Context } from '@quorate/core'
 import { checkGeneration, checkSession, type RequestName } from './acquire.ts'
 import { bytesOfRequest, bytesOfValue, charge, checkBytes } from './budgets.ts'
-import { notify } from './events.ts'
+import type { LockContext } from './events.ts'
 import { checkName, checkValue, idLengthMax, reject } from './rejections.ts'
 import { type NamedValue, type Request, requestKey, type Session, valueKey } from './state.ts'
 import { type Draft, lockOf, storeLock } from './tables.ts'
@@ -16,7 +15,7 @@ export interface ProclaimInput extends RequestName {
 }
 
 /** Changes the value of a request that holds its locks. */
-export function proclaim(state: Draft, input: ProclaimInput, ctx: Context): void {
+export function proclaim(state: Draft, input: ProclaimInput, ctx: LockContext): void {
   const before = requireHold(state, input, ctx)
   checkValue(input.value)
   const request = { ...before, value: input.value }
@@ -25,7 +24,7 @@ export function proclaim(state: Draft, input: ProclaimInput, ctx: Context): void
   checkBytes(state, client, more)
   charge(state, client, more)
   state.requests.set(requestKey(input.session, input.id), request)
-  for (const { lock } of request.wants) notify(ctx, { type: 'changed', lock })
+  for (const { lock } of request.wants) ctx.emit({ type: 'changed', lock })
 }
 
 export interface SetValueInput extends ProclaimInput {
@@ -34,7 +33,7 @@ export interface SetValueInput extends ProclaimInput {
 }
 
 /** Sets a named value of a lock that the request holds; `null` deletes it. */
-export function setValue(state: Draft, input: SetValueInput, ctx: Context): void {
+export function setValue(state: Draft, input: SetValueInput, ctx: LockContext): void {
   const { lock, name, value } = input
   const request = requireHold(state, input, ctx)
   if (!request.wants.some((want) => want.lock === lock))
@@ -46,7 +45,7 @@ export function setValue(state: Draft, input: SetValueInput, ctx: Context): void
     const { client } = state.sessions.get(input.session) as Session
     putValue(state, lock, name, { client, value })
   }
-  notify(ctx, { type: 'changed', lock })
+  ctx.emit({ type: 'changed', lock })
 }
 
 function putValue(state: Draft, lock: string, name: string, named: NamedValue): void {
@@ -71,7 +70,7 @@ function forgetValue(state: Draft, lock: string, name: string): void {
   storeLock(state, lock, { ...record, values: record.values - 1 })
 }
 
-function requireHold(state: Draft, name: ProclaimInput, ctx: Context): Request {
+function requireHold(state: Draft, name: ProclaimInput, ctx: LockContext): Request {
   const { session, id } = name
   checkSession(state, session, ctx)
   checkGeneration(state, name)

@@ -7,7 +7,7 @@ import { type HeldLease, RenewableLease } from '@quorate/core/lease'
 import { defaultGraceMs, renewalPart } from '../lifetimes.ts'
 import type { LockReplica } from '../machine/machine.ts'
 import { clientOfNode, type SessionLease } from '../machine/sessions.ts'
-import { type LockState, type Request, requestKey } from '../machine/state.ts'
+import { type ReadonlyLockState, type Request, requestKey } from '../machine/state.ts'
 import { Renewals } from './renewals.ts'
 import type { LockNode } from './waits.ts'
 
@@ -120,7 +120,7 @@ async function acquire(
   const { signal: lost } = lease
   signal.throwIfAborted()
   lost.throwIfAborted()
-  const select = ({ requests }: LockState): Request | undefined =>
+  const select = ({ requests }: ReadonlyLockState): Request | undefined =>
     requests.get(requestKey(session, request.id))
   return new Promise((resolve, reject) => {
     const look = (found: Request | undefined): void => {

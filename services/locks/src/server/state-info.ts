@@ -5,8 +5,8 @@ import { type RequestName, statusOf } from '../machine/acquire.ts'
 import { reject } from '../machine/rejections.ts'
 import {
   type Lock,
-  type LockState,
   lockPrefix,
+  type ReadonlyLockState,
   type Request,
   requestKey,
   type Session,
@@ -38,17 +38,17 @@ export function* fitting<T>(items: Iterable<T>): Iterable<T> {
 }
 
 export function* listLocks(
-  state: LockState,
+  state: ReadonlyLockState,
   locks: Iterable<readonly [name: string, lock: Lock]>,
 ): Iterable<LockInfo> {
   for (const [name, lock] of locks) yield show(state, name, lock, listedMax)
 }
 
 /** Cache of shown locks, by state, because many clients may follow the same lock. */
-const shownOf = new WeakMap<LockState, Map<string, TaggedLock>>()
+const shownOf = new WeakMap<ReadonlyLockState, Map<string, TaggedLock>>()
 
 /** Shows a lock, even if nobody uses it. */
-export function showLock(state: LockState, name: string): TaggedLock {
+export function showLock(state: ReadonlyLockState, name: string): TaggedLock {
   const shown = shownOf.get(state) ?? new Map<string, TaggedLock>()
   shownOf.set(state, shown)
   const lock = shown.get(name) ?? showTagged(state, name)
@@ -65,13 +65,13 @@ export function changeText(lock: TaggedLock): Buffer {
   return text
 }
 
-function showTagged(state: LockState, name: string): TaggedLock {
+function showTagged(state: ReadonlyLockState, name: string): TaggedLock {
   const shown = show(state, name, lockOf(state, name), shownMax)
   const tag = createHash('sha256').update(JSON.stringify(shown)).digest('base64url').slice(0, 16)
   return { ...shown, tag }
 }
 
-function show(state: LockState, name: string, lock: Lock, most: number): LockInfo {
+function show(state: ReadonlyLockState, name: string, lock: Lock, most: number): LockInfo {
   const { permits, used, waiters: waiting, delayedUntilMs } = lock
   const sharers = permits === 0 && used === 0 ? lock.holders : 0
   return {
@@ -87,7 +87,7 @@ function show(state: LockState, name: string, lock: Lock, most: number): LockInf
   }
 }
 
-function valuesOf({ values }: LockState, lock: string): Record<string, string> {
+function valuesOf({ values }: ReadonlyLockState, lock: string): Record<string, string> {
   const place = lockPrefix(lock)
   return Object.fromEntries(
     [...values.prefix(place)].map(([key, { value }]) => [key.slice(place.length), value]),
@@ -95,8 +95,8 @@ function valuesOf({ values }: LockState, lock: string): Record<string, string> {
 }
 
 function* showRequests(
-  { requests }: LockState,
-  keys: LockState['queues'],
+  { requests }: ReadonlyLockState,
+  keys: ReadonlyLockState['queues'],
   lock: string,
   limit: number,
 ): Iterable<RequestInfo> {
@@ -115,7 +115,7 @@ function showRequest(
 }
 
 /** Returns whether a present holder of the lock has this token. */
-export function isHeldWith(state: LockState, lock: string, token: number): boolean {
+export function isHeldWith(state: ReadonlyLockState, lock: string, token: number): boolean {
   for (const [, key] of state.holders.prefix(lockPrefix(lock)))
     if (showRequest(state.requests.get(key) as Request, lock).token === token) return true
   return false
@@ -128,7 +128,7 @@ export const listSession = (session: string, { client, ...rest }: Session): Sess
 })
 
 /** Shows a session with its requests. @throws {Rejection} `session-ended` */
-export function showSession(state: LockState, name: string): SessionDetails {
+export function showSession(state: ReadonlyLockState, name: string): SessionDetails {
   const session = state.sessions.get(name) ?? noSession()
   const requests = [...fitting(state.requests.prefix(requestKey(name, ''), { limit: shownMax }))]
   return {
@@ -149,7 +149,7 @@ export type ShownStatus =
   | { readonly status: 'none' }
 
 /** Shows what became of a request. @throws {Rejection} `session-ended`: the session has ended, so it holds nothing */
-export function showStatus(state: LockState, name: RequestName): ShownStatus {
+export function showStatus(state: ReadonlyLockState, name: RequestName): ShownStatus {
   if (!state.sessions.has(name.session)) noSession()
   const status = statusOf(state, name)
   if (status.status !== 'granted') return status

@@ -116,7 +116,7 @@ export class Waits {
       const events = this.#replica.events()
       this.#events = events
       try {
-        for await (const { event } of events) this.#notify(event as LockEvent)
+        for await (const { event } of events) this.#notify(event)
       } catch (error) {
         // `Overloaded` means that too many events arrived at once, and some were dropped. Start over.
         if (!(error instanceof QuorateError) || error.code !== 'Overloaded') throw error

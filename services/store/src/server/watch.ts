@@ -6,7 +6,7 @@
 
 import type { TableChange } from '@quorate/core'
 import { type EventFeed, eventText, RequestError } from '@quorate/server'
-import type { Entry, Store, StoreReplica } from '../machine.ts'
+import type { Entry, StoreReplica } from '../machine.ts'
 
 /** Highest number of watching clients. Each takes up to 1 MB of memory if it reads slowly. */
 const watchersMax = 250
@@ -15,7 +15,7 @@ const watchersMax = 250
 export class Watchers {
   readonly #all = new Set<Watcher>()
   readonly #ends: readonly (() => void)[]
-  #state: Store
+  #state: StoreReplica['state']
 
   constructor(replica: StoreReplica) {
     this.#state = replica.state
@@ -29,7 +29,7 @@ export class Watchers {
     ]
   }
 
-  get state(): Store {
+  get state(): StoreReplica['state'] {
     return this.#state
   }
 
@@ -50,7 +50,7 @@ export class Watchers {
     for (const end of this.#ends) end()
   }
 
-  #update(state: Store): void {
+  #update(state: StoreReplica['state']): void {
     const changes = state.entries.changesSince(this.#state.entries).filter(isVisible)
     this.#state = state
     if (changes.length > 0) this.#notify(changes)

@@ -62,7 +62,8 @@ export class BoxOffice {
   }
 
   get seats(): Table<Seat> {
-    return this.replicated.state.seats
+    // Tests also try the writes that the type of the state forbids.
+    return this.replicated.state.seats as Table<Seat>
   }
 
   get keys(): string[] {

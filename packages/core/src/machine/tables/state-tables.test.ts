@@ -6,7 +6,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
 import { encodeCommand } from '../commands.ts'
-import { defineMachine } from '../define-machine.ts'
+import { defineMachine, type ReadonlyState } from '../define-machine.ts'
 import { commands, errorOf, incarnation, process as member, tick, view } from '../machine.test-support.ts'
 import { ReplicatedState } from '../replicated-state.ts'
 import { type Act, type Box, BoxOffice, type Seat, seat } from './box-office.test-support.ts'
@@ -280,8 +280,8 @@ const grown = (migrate: (state: Grown, from: number) => Grown | undefined) =>
   })
 
 /** Returns a state that a single log entry has migrated from version 1 to 3. */
-function migrated(migrate: (state: Grown, from: number) => Grown | undefined): ReplicatedState<Grown> {
-  const replicated = new ReplicatedState<Grown>(grown(migrate))
+function migrated(migrate: (state: Grown, from: number) => Grown | undefined) {
+  const replicated = new ReplicatedState<ReadonlyState<Grown>>(grown(migrate))
   replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
   replicated.apply(2, view({ participants: [member(1)], version: 3 }), one)
   replicated.apply(3, commands([['sell', 'c1']]), one)
@@ -316,7 +316,7 @@ test('a migration can make, fill, rename and remove tables', () => {
 })
 
 test('a migration that puts one table at two places fails and changes nothing', () => {
-  const replicated = new ReplicatedState<Grown>(
+  const replicated = new ReplicatedState<ReadonlyState<Grown>>(
     grown((state, from) => {
       if (from === 1) state.seats = toTable(state)
       else state.places = state.seats as Table<Seat>
@@ -334,7 +334,7 @@ test('a migration that puts one table at two places fails and changes nothing', 
 
 test('if initial() uses one constant table for two properties, each property of each replica gets a copy', () => {
   const replicas = [1, 2].map(() => {
-    const replicated = new ReplicatedState<Grown>(grown(() => undefined))
+    const replicated = new ReplicatedState<ReadonlyState<Grown>>(grown(() => undefined))
     replicated.apply(1, view({ participants: [member(1)], version: 3 }), one)
     return replicated
   })

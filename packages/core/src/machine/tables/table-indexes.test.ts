@@ -3,7 +3,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
-import { defineMachine, type StateOf } from '../define-machine.ts'
+import { defineMachine, type ReadonlyState, type StateOf } from '../define-machine.ts'
 import {
   commands,
   errorOf,
@@ -269,7 +269,7 @@ const ways: readonly (readonly [string, (state: Growing) => Growing | undefined]
 
 for (const [name, migrate] of ways)
   test(`after a migration ${name}, a table has the indexes of the new version`, () => {
-    const replicated = new ReplicatedState<Growing>(growing(migrate))
+    const replicated = new ReplicatedState<ReadonlyState<Growing>>(growing(migrate))
     replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
     const { state } = replicated
     const find = (...status: string[]) =>
@@ -279,13 +279,13 @@ for (const [name, migrate] of ways)
     replicated.apply(2, view({ participants: [member(1)], version: 2 }), one)
     assert.equal(find('old', 'older!'), ['', 'a'])
     assert.is(keysOf(state.jobs.where('status', 'old')), 'a')
-    const restored = new ReplicatedState<Growing>(growing(migrate))
+    const restored = new ReplicatedState<ReadonlyState<Growing>>(growing(migrate))
     restored.restore(replicated.snapshot())
     assert.is(keysOf(restored.state.jobs.where('status', 'older!')), 'a')
   })
 
 test('a migration that uses an index fails, and the error says why', () => {
-  const replicated = new ReplicatedState<Growing>(
+  const replicated = new ReplicatedState<ReadonlyState<Growing>>(
     growing(({ jobs }) => void [...jobs.where('status', 'old')]),
   )
   replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)

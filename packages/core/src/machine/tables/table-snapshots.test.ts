@@ -325,8 +325,8 @@ test('after many changes, the hash equals that of a new table with the same entr
  * Returns the size and hash of the table alone. The digest also covers sessions, which depend on the order of
  * commands.
  */
-function fingerprint({ replicated }: BoxOffice): string {
-  const { tree: live } = internalsOf(replicated.state.seats)
+function fingerprint({ seats }: BoxOffice): string {
+  const { tree: live } = internalsOf(seats)
   return `${live.size} ${live.hash.low} ${live.hash.high}`
 }
 

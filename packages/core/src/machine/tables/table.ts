@@ -58,6 +58,10 @@ export type TableChange<Value> = { readonly key: string } & (
 /** The type of the index keys, for each index. */
 export type TableIndexKeys<Keys> = { readonly [Name in keyof Keys]: IndexKey }
 
+/** A table as readers see it, for example in `replica.state`. It lacks the methods that write. */
+export interface ReadonlyTable<Value, Keys extends TableIndexKeys<Keys> = Record<never, never>>
+  extends Omit<Table<Value, Keys>, 'set' | 'update' | 'delete' | 'clear'> {}
+
 /** Decides who can write into a table, and records the changes. */
 export interface TableOwner extends ChangeLog {
   /** Path of the table, for error messages: `state.seats`. */
@@ -92,8 +96,8 @@ export let tableFrom: (tree: TableTree, owner: TableOwner) => Table<unknown>
  *   version: 1,
  *   initial: () => ({ seats: new Table<{ holder: string }>(), sold: 0 }),
  *   reducers: {
- *     sell(state, input: { seat: string; holder: string }) {
- *       if (state.seats.has(input.seat)) throw new Rejection('taken')
+ *     sell(state, input: { seat: string; holder: string }, ctx) {
+ *       if (state.seats.has(input.seat)) throw ctx.rejection('taken')
  *       state.seats.set(input.seat, { holder: input.holder })
  *       state.sold += 1
  *     },
@@ -305,7 +309,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
    * The time depends on the number of changes, not on the size of the table. The exception is the first call after this
    * replica has received a snapshot from another one: it compares all entries.
    */
-  changesSince(earlier: Table<Value, never>): TableChange<Value>[] {
+  changesSince(earlier: ReadonlyTable<Value>): TableChange<Value>[] {
     if (!(earlier instanceof Table))
       badOption(
         `changesSince: the argument must be an earlier version of the table (got ${inspect(earlier)})`,

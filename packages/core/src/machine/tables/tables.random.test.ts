@@ -17,7 +17,7 @@ import type { Context } from '../context.ts'
 import { ChunkDecoder } from '../data/chunk-decoder.ts'
 import type { ChunkEncoder } from '../data/chunk-encoder.ts'
 import { encode } from '../data/encode.ts'
-import { defineMachine } from '../define-machine.ts'
+import { defineMachine, type ReadonlyState } from '../define-machine.ts'
 import { History, HistoryLog } from '../history.ts'
 import {
   commands,
@@ -56,7 +56,9 @@ interface Parts<Of> {
   left: Of
   right: Of
 }
-type State = Parts<Table<Value>> & { readonly left: Table<Value, Record<keyof typeof indexes, IndexKey>> }
+type State = Omit<Parts<Table<Value>>, 'left'> & {
+  readonly left: Table<Value, Record<keyof typeof indexes, IndexKey>>
+}
 type NaiveParts = Parts<Map<string, Value>>
 
 /**
@@ -312,7 +314,7 @@ function describe(outcome: CommandOutcome): string {
 }
 
 /** Returns the state with arrays in place of its tables and their indexes, for comparisons. */
-function plain({ total, left, right }: State): unknown {
+function plain({ total, left, right }: ReadonlyState<State>): unknown {
   return { total, left: [...left], right: [...right], index: keysOf(left.where('mixed', {})) }
 }
 function plainNaive({ total, left: map, right }: NaiveParts): unknown {
@@ -352,19 +354,19 @@ const seen = { changes: 0, results: 0, rejections: 0, failures: 0, restored: 0, 
 class Run {
   readonly #choose: (count: number) => number
   readonly #log: RandomLog
-  readonly #replicated = new ReplicatedState<State>(machine)
+  readonly #replicated = new ReplicatedState<ReadonlyState<State>>(machine)
   readonly #naive = new NaiveState<NaiveParts>(
     { total: 0, left: new Map(), right: new Map([['m', 1]]) },
     naiveCommands,
     60_000,
   )
   /** States that readers got earlier, and their contents at that time. */
-  readonly #kept: { readonly state: State; readonly before: unknown }[] = []
+  readonly #kept: { readonly state: ReadonlyState<State>; readonly before: unknown }[] = []
   readonly #historyLog = new HistoryLog({ entriesMax: 40, bytesMax: 1e9 }, false)
   readonly #history = new History(this.#historyLog, null, (state) => state as State)
   /** The state of the naive model after each entry, by the entry's index. */
   readonly #copies = [plainNaive(this.#naive.state)]
-  #follower = new ReplicatedState<State>(machine, { history: this.#historyLog })
+  #follower = new ReplicatedState<ReadonlyState<State>>(machine, { history: this.#historyLog })
   #capture: Capture | null = null
   #where = ''
 
@@ -406,7 +408,7 @@ class Run {
    * Checks `changesSince` with the table from before the entry, and with the follower's table. The follower has not
    * applied the entry yet. Its table shares no tree nodes with the new one, so `changesSince` must compare all entries.
    */
-  #checkChanges(before: State): void {
+  #checkChanges(before: ReadonlyState<State>): void {
     const { left } = this.#replicated.state
     for (const earlier of [before.left, this.#follower.state.left]) {
       const changes = left.changesSince(earlier)
@@ -470,7 +472,7 @@ class Run {
   /** Replaces the follower by one that is restored from the snapshot, and applies the later entries to it. */
   #restoreFollower(decoder: Capture['decoder'], since: Capture['since']): void {
     this.#checkHistory()
-    this.#follower = new ReplicatedState<State>(machine, { history: this.#historyLog })
+    this.#follower = new ReplicatedState<ReadonlyState<State>>(machine, { history: this.#historyLog })
     this.#follower.restoreFrom(decoder)
     assert.is(this.#history.first, this.#follower.index, this.#where)
     for (const [index, body] of since) this.#follower.apply(index, body, incarnation(99))

@@ -14,7 +14,7 @@ import {
 } from '@quorate/server'
 import { z } from 'zod'
 import { outputOf } from '../../machine/output.ts'
-import { type JobsState, type Run, runKey } from '../../machine/state.ts'
+import { type ReadonlyJobsState, type Run, runKey } from '../../machine/state.ts'
 import { OutputFeed } from '../output-feed.ts'
 import type { JobsNode } from '../routes.ts'
 import { outputQuery, type RunPage, runInfo, runPage, runPath, runsQuery } from '../schemas.ts'
@@ -106,7 +106,7 @@ export function runRoutes(app: Routes, node: JobsNode): void {
 }
 
 /** @throws {RequestError} `not-found` */
-function runOf({ runs }: JobsState, id: number): Run {
+function runOf({ runs }: ReadonlyJobsState, id: number): Run {
   const run = runs.get(runKey(id))
   if (run === undefined)
     throw new RequestError(404, 'not-found', `There is no run ${id}. Its record may have been deleted`)
@@ -114,7 +114,7 @@ function runOf({ runs }: JobsState, id: number): Run {
 }
 
 async function findRuns(
-  state: JobsState,
+  state: ReadonlyJobsState,
   { job, status, text, before, limit }: z.output<typeof runsQuery>,
 ): Promise<RunPage> {
   const isFound = containing(text)
