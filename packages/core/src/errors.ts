@@ -27,6 +27,12 @@ export type QuorateErrorCode =
   | 'BadOption'
   /** The input does not fit the command's schema. `cause` has the schema's issues. */
   | 'InvalidInput'
+  /** The idempotency key was already used for another command or input. */
+  | 'KeyReused'
+  /** The client's idempotency keys have reached the machine's `limits.idempotencyBytesMax`. */
+  | 'TooManyKeys'
+  /** The command reached the log after its `notAfterMs`. The outcome concerns all copies with its idempotency key. */
+  | 'TooLate'
   /** A value cannot be encoded or compared. The message names the place within the value. */
   | 'Unserializable'
   /** Encoded data is damaged, or was written by another program. */

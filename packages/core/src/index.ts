@@ -56,6 +56,7 @@ export {
   type HistoryRecord,
   type RecordOutcome,
 } from './machine/history.ts'
+export type { Idempotency } from './machine/idempotency.ts'
 export type { Schema } from './machine/input-schemas.ts'
 export type { DrainEnd } from './machine/nodes.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
@@ -87,7 +88,7 @@ export { type GroupChange, type RingChange, type RingQuorum, ViewMerger } from '
 export type * from './ports/vote-lock.ts'
 export type { Obstacle } from './protocol/output.ts'
 export type { EffectAttempt, EffectLease } from './replica/attempt.ts'
-export type { CallOptions } from './replica/call-options.ts'
+export type { CallOptions, SubmitOptions } from './replica/call-options.ts'
 export type { Tunables } from './replica/change-bounds.ts'
 export { systemClock } from './replica/clock.ts'
 export { describeObstacle, describeWarning } from './replica/describe.ts'

@@ -275,6 +275,8 @@ function limitsOf(all: readonly MachineLimits[]): MachineLimits {
     openCommandsMax: highest('openCommandsMax'),
     timersMax: highest('timersMax'),
     effectsMax: highest('effectsMax'),
+    idempotencyKeyMs: highest('idempotencyKeyMs'),
+    idempotencyBytesMax: highest('idempotencyBytesMax'),
     ...(perEntry.length > 0 && { timersPerEntryMax: Math.min(...perEntry) }),
   }
 }

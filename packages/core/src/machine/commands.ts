@@ -7,6 +7,7 @@ import { decode, Reader, read } from './data/decode.ts'
 import { encodeAll } from './data/encode.ts'
 import { tag } from './data/format.ts'
 import { unknownEnd, valueEnd } from './data/value-end.ts'
+import { withoutKey } from './idempotency.ts'
 
 const lengthBytes = 4
 
@@ -22,7 +23,7 @@ export interface Command {
 export interface CommandSource {
   /** Number of commands. It can grow: if a `done` function stops another effect, the `done` of that effect is added. */
   readonly count: number
-  /** Name of the command that was read last; `null` for a timer that was cancelled or is skipped. */
+  /** Name of the command that was read last; `null` if nothing must run, as for a cancelled timer. */
   readonly name: string | null
   readonly input: unknown
   /** For timers, the time for which the timer was scheduled. */
@@ -81,12 +82,12 @@ export class CommandBatch implements CommandSource {
   }
 }
 
-/** @throws {QuorateError} `Malformed`: a command is damaged */
+/** Yields the commands without their idempotency keys. @throws {QuorateError} `Malformed`: a command is damaged */
 export function* commandsOf(body: Pick<CommandsBody, 'commands' | 'count'>): Generator<Command> {
   const batch = new CommandBatch(body.commands, body.count)
   for (let place = 0; place < batch.count; place++) {
     batch.read(place)
-    yield { name: batch.name, input: batch.input }
+    yield withoutKey({ name: batch.name, input: batch.input })
   }
 }
 

@@ -263,6 +263,10 @@ export interface MachineLimits {
   readonly timersMax: number
   /** Highest number of open effects. A command that starts one more is rejected with `too-many-effects`. */
   readonly effectsMax: number
+  /** How long the group remembers an idempotency key without a deadline, in milliseconds of cluster time. */
+  readonly idempotencyKeyMs: number
+  /** Memory for the idempotency keys of one client and their outcomes. Beyond it, the client's new keys are refused. */
+  readonly idempotencyBytesMax: number
   /** Highest number of timers that fire in one entry. The others fire in the next entries. Default: no limit. */
   readonly timersPerEntryMax?: number
 }
@@ -274,6 +278,8 @@ export const defaultMachineLimits: MachineLimits = {
   openCommandsMax: 65_536,
   timersMax: 100_000,
   effectsMax: 100_000,
+  idempotencyKeyMs: 3_600_000,
+  idempotencyBytesMax: 64 * 1024 * 1024,
 }
 
 // `timersPerEntryMax` has no default. If a new build added one, its replicas would diverge from those of older builds,

@@ -9,7 +9,9 @@ import type { CronSchedule } from './cron.ts'
 import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { defaultMachineLimits, type Machine, type MachineLimits } from './define-machine.ts'
 import { Effects, type SavedEffects } from './effects.ts'
+import { IdempotencyKeys } from './idempotency.ts'
 import { type GroupMember, Session, SessionTable } from './sessions.ts'
+import type { TableTree } from './tables/table-tree.ts'
 import { type Timer, Timers } from './timers.ts'
 
 export interface GroupState {
@@ -29,6 +31,7 @@ export interface GroupState {
   guard: boolean
   members: readonly GroupMember[]
   readonly sessions: SessionTable
+  readonly keys: IdempotencyKeys
   readonly timers: Timers
   readonly effects: Effects
 }
@@ -47,13 +50,14 @@ export function emptyGroupState(guard: boolean): GroupState {
     guard,
     members: [],
     sessions: new SessionTable(),
+    keys: new IdempotencyKeys(),
     timers: new Timers(),
     effects: new Effects(),
   }
 }
 
 const magic = 'quorate-state'
-const format = 8
+const format = 9
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
 type SavedSession = readonly [
@@ -75,18 +79,25 @@ type SavedTimer = readonly [
   command: Uint8Array,
   cron: CronSchedule | null,
 ]
-interface SavedGroup extends Omit<GroupState, 'sessions' | 'timers' | 'effects'> {
+interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | 'effects'> {
+  readonly keys: unknown
   readonly sessions: readonly SavedSession[]
   readonly timers: readonly SavedTimer[]
   readonly scheduled: number
   readonly effects: SavedEffects
 }
 
-/** @param application result of `ApplicationState.save` for a snapshot, or the state's fingerprint for a digest */
-export function snapshotEncoder(machine: Machine, state: GroupState, application: unknown): ChunkEncoder {
+/** `keys` and `application` are the results of their `save` for a snapshot, and their fingerprints for a digest. */
+export function snapshotEncoder(
+  machine: Machine,
+  state: GroupState,
+  keys: unknown,
+  application: unknown,
+): ChunkEncoder {
   const { sessions, timers, effects, ...others } = state
   const group: SavedGroup = {
     ...others,
+    keys,
     sessions: sessions.all().map(saveSession),
     timers: timers.all().map(saveTimer),
     scheduled: timers.scheduled,
@@ -165,6 +176,7 @@ function restoreGroup(saved: SavedGroup): GroupState {
   const { sessions, timers, scheduled, effects, ...others } = saved
   return {
     ...others,
+    keys: new IdempotencyKeys(saved.keys as TableTree),
     sessions: new SessionTable(sessions.map(restoreSession)),
     timers: new Timers(timers.map(restoreTimer), scheduled),
     effects: new Effects(effects),

@@ -4,11 +4,13 @@
 // Commands stay encoded until somebody reads them.
 
 import { setImmediate as turn } from 'node:timers/promises'
+import { digestOf } from '../digest.ts'
 import type { Index } from '../model/entry.ts'
+import type { GroupId } from '../model/group.ts'
 import type { Process } from '../model/identity.ts'
 import { type Answer, notCalled, RejectedAnswer } from './answers.ts'
 import { commandsOf } from './commands.ts'
-import type { EntryContext } from './context.ts'
+import type { EntryContext, PartEvent } from './context.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
 import { isReserved } from './effects.ts'
 import { explain, type Phase } from './machine-failure.ts'
@@ -61,6 +63,8 @@ export interface HistoryEntry<State = unknown> {
   readonly state: State
   /** Everything that the entry did, in order. Decoded at each access. */
   readonly records: readonly HistoryRecord[]
+  /** Everything that the entry emitted with `ctx.emit`, in order. */
+  readonly events: readonly unknown[]
 }
 
 /** An entry that changed the selected value. */
@@ -102,6 +106,17 @@ export class History<State> {
     this.#select = select
   }
 
+  /**
+   * Identifies the log. Replicas with the same id have the same entry at each index. It changes when the group starts
+   * over, or is forced or restored. Empty before the first entry.
+   */
+  get id(): string {
+    const { groupId } = this.#log
+    if (groupId === null) return ''
+    const { number, nodeid, incarnation } = groupId.generation
+    return digestOf(`${[groupId.random, number, nodeid, incarnation]}`).toString(36)
+  }
+
   /** Index of the oldest entry whose state is known. */
   get first(): Index {
     return (this.#log.entries[0] as LoggedEntry).index
@@ -128,6 +143,13 @@ export class History<State> {
   /** Iterates over the entries before the index `before`, the newest first. Default: all entries. */
   *entries(before: Index = Number.POSITIVE_INFINITY): IterableIterator<HistoryEntry<State>> {
     for (const entry of this.#log.entries.toReversed()) if (entry.index < before) yield this.#show(entry)
+  }
+
+  /** Iterates over the entries after the index `after`, the oldest first. Do not use `await` in the loop. */
+  *since(after: Index): IterableIterator<HistoryEntry<State>> {
+    const { entries } = this.#log
+    for (let at = entries.findLastIndex(({ index }) => index <= after) + 1; at < entries.length; at++)
+      yield this.#show(entries[at] as LoggedEntry)
   }
 
   /**
@@ -184,7 +206,7 @@ export class History<State> {
     }
   }
 
-  #show({ index, timeMs, timeOfDayMs, state, calls }: LoggedEntry): HistoryEntry<State> {
+  #show({ index, timeMs, timeOfDayMs, state, calls, events }: LoggedEntry): HistoryEntry<State> {
     const [log, part] = [this.#log, this.#part]
     return {
       index,
@@ -194,6 +216,10 @@ export class History<State> {
       get records() {
         const records = log.recordsOf(calls)
         return part === null ? records : records.filter((each) => each.part === null || each.part === part)
+      },
+      get events() {
+        if (part === null) return events
+        return (events as readonly PartEvent[]).flatMap((each) => (each.part === part ? [each.event] : []))
       },
     }
   }
@@ -225,6 +251,7 @@ export class HistoryLog {
   entries: LoggedEntry[] = []
   /** Index of the last applied entry, even if it did nothing. */
   last: Index = 0
+  groupId: GroupId | null = null
   #calls: Calls[] = []
   #bytes = 0
   #dropped = 0
@@ -250,7 +277,8 @@ export class HistoryLog {
     this.entries = []
     this.#bytes = 0
     this.#calls = []
-    this.#add(replicated, 0)
+    this.groupId = replicated.groupId
+    this.#add(replicated, [], 0)
   }
 
   /** Records functions that the current entry has called. */
@@ -269,12 +297,17 @@ export class HistoryLog {
   }
 
   /** Records the applied entry, unless it did nothing. */
-  applied(replicated: ReplicatedState): void {
+  applied(replicated: ReplicatedState, events: readonly unknown[]): void {
     const before = this.entries.at(-1)?.state
     const { state, index } = replicated
     this.last = index
+    this.groupId = replicated.groupId
     if (state !== before || this.recordsOf(this.#calls).length > 0)
-      this.#add(replicated, entryBytes + newBytes(this.#calls, undefined) + newBytes(state, before))
+      this.#add(
+        replicated,
+        events,
+        entryBytes + newBytes([this.#calls, events], undefined) + newBytes(state, before),
+      )
     else this.#calls = []
   }
 
@@ -319,9 +352,13 @@ export class HistoryLog {
     this.#wakeAll()
   }
 
-  #add({ index, timeMs, timeOfDayOffsetMs, state }: ReplicatedState, bytes: number): void {
+  #add(
+    { index, timeMs, timeOfDayOffsetMs, state }: ReplicatedState,
+    events: readonly unknown[],
+    bytes: number,
+  ): void {
     const timeOfDayMs = timeMs + timeOfDayOffsetMs
-    this.entries.push({ index, timeMs, timeOfDayMs, state, calls: this.#calls, bytes })
+    this.entries.push({ index, timeMs, timeOfDayMs, state, calls: this.#calls, events, bytes })
     this.#calls = []
     this.last = index
     this.#bytes += bytes

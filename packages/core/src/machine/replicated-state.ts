@@ -7,7 +7,7 @@
 import { digestOf } from '../digest.ts'
 import { messageOf, QuorateError } from '../errors.ts'
 import type { CommandsBody, EntryBody, Index, Versions, ViewBody, VoterClock } from '../model/entry.ts'
-import { sameGroup } from '../model/group.ts'
+import { type GroupId, sameGroup } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { clocksAfter, timeOfDayOffset } from '../model/time-of-day.ts'
 import { type Answer, type CommandOutcome, outcomesOf } from './answers.ts'
@@ -28,6 +28,7 @@ import {
   snapshotEncoder,
 } from './group-state.ts'
 import type { HistoryLog } from './history.ts'
+import { KeyedCommands } from './idempotency.ts'
 import { explain, type MachineFailure } from './machine-failure.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
 import { type CronTimer, DueTimers } from './timers.ts'
@@ -99,6 +100,11 @@ export class ReplicatedState<State = unknown> {
     return this.#group.index
   }
 
+  /** Identifies the group and its generation; `null` before the first VIEW entry. */
+  get groupId(): GroupId | null {
+    return this.#group.id
+  }
+
   get timeMs(): number {
     return this.#group.timeMs
   }
@@ -113,10 +119,13 @@ export class ReplicatedState<State = unknown> {
     return timeOfDayOffset(this.#group.clocks)
   }
 
-  /** Next cluster time at which a timer is due, a lease ends or an effect can be assigned; `null` if there is none. */
+  /**
+   * Next cluster time at which a timer is due, a lease ends, an effect can be assigned, or idempotency keys must be
+   * dropped; `null` if there is none.
+   */
   get nextTimerMs(): number | null {
-    const { timers, effects } = this.#group
-    const nextMs = Math.min(timers.nextMs(this.timeOfDayOffsetMs), effects.nextMs)
+    const { timers, effects, keys } = this.#group
+    const nextMs = Math.min(timers.nextMs(this.timeOfDayOffsetMs), effects.nextMs, keys.nextMs)
     return nextMs === Number.POSITIVE_INFINITY ? null : nextMs
   }
 
@@ -197,8 +206,10 @@ export class ReplicatedState<State = unknown> {
     this.#group.seed = seed
     this.#group.revision = context.revisionMax
     if (body.type === 'commands') this.#application.noteApplied(body.commands.length)
-    this.#history?.applied(this)
-    return { outcomes: complete(own), events: context.events, failures: context.failures }
+    const outcomes = complete(own)
+    this.#group.keys.sweep(nowMs)
+    this.#history?.applied(this, context.events)
+    return { outcomes, events: context.events, failures: context.failures }
   }
 
   /** Tries a migration to the program's version, and undoes it. The group upgrades only after a success (R5.33). */
@@ -228,7 +239,7 @@ export class ReplicatedState<State = unknown> {
 
   /** Returns an encoder of a snapshot. Entries that are applied later do not change its bytes. */
   captureSnapshot(): ChunkEncoder {
-    return snapshotEncoder(this.#machine, this.#group, this.#application.save())
+    return snapshotEncoder(this.#machine, this.#group, this.#group.keys.save(), this.#application.save())
   }
 
   /** Replaces this state by that of a snapshot. If it throws, the state is as before. */
@@ -250,7 +261,8 @@ export class ReplicatedState<State = unknown> {
 
   /** Returns 53 bits that are equal for equal states. The cost grows with the changes since the last digest. */
   digest(): number {
-    return digestOf(allOf(snapshotEncoder(this.#machine, this.#group, this.#application.fingerprint())))
+    const [keys, application] = [this.#group.keys.fingerprint(), this.#application.fingerprint()]
+    return digestOf(allOf(snapshotEncoder(this.#machine, this.#group, keys, application)))
   }
 
   #begin(): void {
@@ -352,27 +364,26 @@ export class ReplicatedState<State = unknown> {
   #performCommands(body: CommandsBody, context: EntryContext): Completion {
     const last = this.#group.sessions.get(body.origin)
     const session = last?.index === body.session ? last : undefined
-    const answers = session === undefined ? none : this.#answers(session, body, context)
+    const due = session === undefined ? null : this.#dueCommands(session, body, context)
+    const answers = due === null ? none : this.#call(due, context)
     return (own) => {
       session?.confirm(body.lowest)
       const first = session?.next ?? 0
-      session?.add(answers)
+      session?.add(due?.finish(answers) ?? none)
       if (body.origin !== own) return none
       const failed = context.failures.filter(({ phase }) => phase === 'commands')
       return outcomesOf(session, body, new Map(failed.map((failure) => [first + failure.place, failure])))
     }
   }
 
-  /**
-   * Applies an entry's commands, and returns their answers. Skips commands that were already applied or come too early
-   * (R10.5).
-   */
-  #answers(session: Session, body: CommandsBody, context: EntryContext): readonly Answer[] {
-    const { from, to } = session.due(body, this.#group.limits.openCommandsMax)
-    if (from === to) return none
-    context.beginPhase('commands', this.#group.versions.machine, session.process)
+  /** Returns an entry's commands, except those that were already applied or come too early (R10.5); `null` for none. */
+  #dueCommands(session: Session, body: CommandsBody, context: EntryContext): KeyedCommands | null {
+    const { keys, limits, versions } = this.#group
+    const { from, to } = session.due(body, limits.openCommandsMax)
+    if (from === to) return null
+    context.beginPhase('commands', versions.machine, session.process)
     const batch = new CommandBatch(body.commands, body.count, from - body.first, to - body.first)
-    return this.#call(batch, context)
+    return new KeyedCommands(batch, keys, limits, context.now)
   }
 
   #performView(view: ViewBody, context: EntryContext): Completion {

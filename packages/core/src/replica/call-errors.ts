@@ -23,8 +23,8 @@ export function commandFailed(failure: MachineFailure | null): QuorateError {
   if (failure === null)
     return new QuorateError(
       'CommandFailed',
-      'The reducer threw an error. Nothing was changed. The error is not known here, because this replica has received ' +
-        'a snapshot instead of the command. Submit the command again to see the error',
+      'The reducer threw an error. Nothing was changed. The error is not known here, because the command ran before ' +
+        "this replica's snapshot, or as an earlier copy. Submit it as a new command to see the error",
       { outcome: 'unapplied' },
     )
   const { name, error: cause } = failure

@@ -3,6 +3,7 @@
 import { inspect } from 'node:util'
 import { namesOf, unknownName } from '../check-options.ts'
 import { QuorateError } from '../errors.ts'
+import { type Idempotency, idempotencyKeyLengthMax, isIdempotencyName } from '../machine/idempotency.ts'
 import type { Clock } from '../ports/clock.ts'
 
 /** Limits how long a call may take. Without a limit, the call waits as long as the replica is open. */
@@ -11,6 +12,12 @@ export interface CallOptions {
   readonly deadlineMs?: number | undefined
   /** Cancels the call. */
   readonly signal?: AbortSignal | undefined
+}
+
+/** The argument of `replica.with`. */
+export interface SubmitOptions extends CallOptions {
+  /** Key of one command, for which a remote client may ask more than once. Reads ignore it. */
+  readonly idempotency?: Idempotency | undefined
 }
 
 /** Why a call was given up. This is also the code of the call's error. */
@@ -61,6 +68,22 @@ export function checkCallOptions(call: CallOptions, known: readonly string[] = c
   if (deadlineMs !== undefined && !(typeof deadlineMs === 'number' && deadlineMs >= 0))
     bad(`deadlineMs must be a number of milliseconds, at least 0 (got ${inspect(deadlineMs)})`)
   checkSignal(signal)
+}
+
+const submitNames = namesOf<SubmitOptions>({ deadlineMs: true, signal: true, idempotency: true })
+const idempotencyNames = namesOf<Idempotency>({ client: true, key: true, notAfterMs: true })
+
+export function checkSubmitOptions(call: SubmitOptions): void {
+  checkCallOptions(call, submitNames)
+  if (call.idempotency === undefined) return
+  const { client, key, notAfterMs = 0 } = { ...call.idempotency }
+  for (const [name, text] of Object.entries({ client, key }))
+    if (!isIdempotencyName(text))
+      bad(`idempotency.${name} must have 1 to ${idempotencyKeyLengthMax} characters (got ${inspect(text)})`)
+  if (!Number.isFinite(notAfterMs))
+    bad(`idempotency.notAfterMs must be a cluster time in milliseconds (got ${inspect(notAfterMs)})`)
+  const problem = unknownName(Object.keys(call.idempotency), idempotencyNames, 'option idempotency.')
+  if (problem !== null) bad(`Options of a call: ${problem}`)
 }
 
 export function throwIfAborted({ signal }: CallOptions): void {

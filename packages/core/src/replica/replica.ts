@@ -12,7 +12,7 @@ import type { ReadonlyTable, TableChange } from '../machine/tables/table.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Stored } from '../ports/storage.ts'
 import { notAFunction } from './call-errors.ts'
-import { type CallOptions, checkCallOptions } from './call-options.ts'
+import { type CallOptions, checkSubmitOptions, type SubmitOptions } from './call-options.ts'
 import type { Tunables } from './change-bounds.ts'
 import type { DrainOptions, ResumeOptions } from './drains.ts'
 import type { EmittedStream, ReplicaEventMap, ReplicaEventName } from './events.ts'
@@ -176,10 +176,18 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * ```ts
    * await replica.with({ deadlineMs: 500 }).submit.add(5)
    * ```
+   *
+   * With `idempotency`, it is safe to submit such a command again, through any replica. Each copy gets the outcome of
+   * the first one. The command can then also fail with `KeyReused`, `TooManyKeys` or `TooLate`.
+   *
+   * ```ts
+   * await replica.with({ idempotency: { client: 'ann', key: order.id } }).submit.add(5)
+   * ```
    */
-  with(call: CallOptions): Caller<M> {
-    checkCallOptions(call)
-    const submit: Commands<M> = submitters(this.#runtime, call, this.#prefix)
+  with(options: SubmitOptions): Caller<M> {
+    checkSubmitOptions(options)
+    const submit: Commands<M> = submitters(this.#runtime, options, this.#prefix)
+    const { idempotency: _, ...call } = options
     return { submit, read: (select, own) => this.read(select, { ...call, ...own }) }
   }
 
@@ -485,7 +493,7 @@ type Submitter = (input?: unknown) => Promise<unknown>
  */
 function submitters<M extends Machine>(
   runtime: ReplicaRuntime,
-  call: CallOptions,
+  call: SubmitOptions,
   prefix: string,
 ): Commands<M> {
   const known = new Map<string | symbol, Submitter>()

@@ -31,7 +31,7 @@ import {
   noQuorum,
   withCallerStack,
 } from './call-errors.ts'
-import { type CallOptions, checkCallOptions } from './call-options.ts'
+import { type CallOptions, checkCallOptions, type SubmitOptions } from './call-options.ts'
 import { changedNames, engineBounds, type Tunables, tuneBounds } from './change-bounds.ts'
 import { CronSearch } from './cron-search.ts'
 import { Drains } from './drains.ts'
@@ -222,7 +222,7 @@ export class ReplicaRuntime {
     if (this.ended !== null) throw copyOf(this.ended)
   }
 
-  submit(name: string, input: unknown, call: CallOptions): Promise<unknown> {
+  submit(name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     forbidInMachine('replica.submit', 'each replica would submit a command of its own. Use ctx.schedule')
     return this.#answer(this.#submit(name, input, call))
   }
@@ -240,7 +240,7 @@ export class ReplicaRuntime {
     return this.options.guard ? withCallerStack(answer) : answer
   }
 
-  #submit(name: string, input: unknown, call: CallOptions): Promise<unknown> {
+  #submit(name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     if (this.ended !== null) return Promise.reject(copyOf(this.ended, 'unapplied'))
     const { machine } = this.options
     const { versions } = this.loop.replicated

@@ -2,10 +2,12 @@
 // admit it. The engine then knows it by its `request`. Once it is sent, it has a `number` in this replica's session
 // (docs/protocol.md, section 10).
 
+import { digestOf } from '../digest.ts'
 import { type Outcome, QuorateError } from '../errors.ts'
 import type { CommandOutcome } from '../machine/answers.ts'
 import { encodeCommand } from '../machine/commands.ts'
 import type { Machine } from '../machine/define-machine.ts'
+import { type KeyedInput, keyedCommand, refusalError } from '../machine/idempotency.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Input } from '../protocol/input.ts'
 import {
@@ -16,7 +18,13 @@ import {
   sessionExpired,
   withCommandName,
 } from './call-errors.ts'
-import { type CallOptions, type GiveUpReason, onGiveUp, throwIfAborted } from './call-options.ts'
+import {
+  type CallOptions,
+  type GiveUpReason,
+  onGiveUp,
+  type SubmitOptions,
+  throwIfAborted,
+} from './call-options.ts'
 
 /** Behaviour of `submit` when too many commands are open: wait until some are answered, or reject with `Overloaded`. */
 export type Overload = 'wait' | 'reject'
@@ -78,11 +86,11 @@ export class Submissions {
   }
 
   /** Submits a command. The caller has checked `call`. */
-  submit(name: string, input: unknown, call: CallOptions): Promise<unknown> {
+  submit(name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     return new Promise((resolve, reject) => {
       throwIfAborted(call)
-      const { parseInput, overload, clock } = this.#options
-      const submission = submissionOf(name, this.#encode(name, parseInput(name, input)), resolve, reject)
+      const { overload, clock } = this.#options
+      const submission = submissionOf(name, this.#prepare(name, input, call), resolve, reject)
       if (this.#queue.size === 0 && this.#fits(submission)) this.#start(submission)
       else if (overload === 'wait') this.#queue.add(submission)
       else throw overloaded(this.#admitted, this.#bytes)
@@ -93,7 +101,12 @@ export class Submissions {
   /** Submits a command of Quorate itself, for which the limits do not apply. */
   submitOwn(name: string, input: unknown, call: CallOptions = {}): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const submission = submissionOf(name, this.#encode(name, input), resolve, reject)
+      const submission = submissionOf(
+        name,
+        this.#checkSize(name, encodeCommand(name, input)),
+        resolve,
+        reject,
+      )
       this.#start(submission)
       const { clock } = this.#options
       submission.disarm = onGiveUp(clock, call, (reason, cause) => this.#giveUp(submission, reason, cause))
@@ -117,7 +130,9 @@ export class Submissions {
       const submission = this.#take(outcome.number)
       if (outcome.type === 'result') submission?.resolve(outcome.result)
       else if (outcome.type === 'rejected')
-        submission?.reject(withCommandName(outcome.rejection, submission.name))
+        submission?.reject(
+          refusalError(outcome.rejection) ?? withCommandName(outcome.rejection, submission.name),
+        )
       else if (outcome.type === 'failed') submission?.reject(commandFailed(outcome.failure))
       else if (submission !== undefined)
         throw new Error(`The open command ${outcome.number} is ${outcome.type}`)
@@ -165,8 +180,18 @@ export class Submissions {
     return count === 0 || (count < openCommandsMax && this.#bytes + command.length <= openBytesMax)
   }
 
-  #encode(name: string, input: unknown): Uint8Array {
-    const command = encodeCommand(name, input)
+  /** Parses the input, and encodes the command with its idempotency key, if it has one. */
+  #prepare(name: string, given: unknown, { idempotency }: SubmitOptions): Uint8Array {
+    const input = this.#options.parseInput(name, given)
+    if (idempotency === undefined) return this.#checkSize(name, encodeCommand(name, input))
+    const { client, key, notAfterMs = null } = idempotency
+    // A schema may add other defaults to the next copy, such as a random id.
+    const digest = digestOf(encodeCommand(name, given))
+    const keyed: KeyedInput = [client, key, notAfterMs, digest, name, input]
+    return this.#checkSize(name, encodeCommand(keyedCommand, keyed))
+  }
+
+  #checkSize(name: string, command: Uint8Array): Uint8Array {
     const { commandBytesMax } = this.#options
     if (command.length <= commandBytesMax) return command
     throw new QuorateError(

@@ -19,6 +19,7 @@ const entry = (index: number, count: number): HistoryEntry => ({
   timeMs: 0,
   timeOfDayMs: 0,
   state: {},
+  events: [],
   records: Array.from({ length: count }, () => record),
 })
 

@@ -1,0 +1,296 @@
+// Idempotency keys (R10.8). A session protects a command between its replica and the group. A key extends this to the
+// remote client, which may send the command again, through any replica. The group remembers each key with the outcome
+// of its command, and answers every copy with this outcome.
+
+import { QuorateError, type Rejection } from '../errors.ts'
+import { type Answer, failedAnswer, RejectedAnswer } from './answers.ts'
+import type { Command, CommandSource } from './commands.ts'
+import { Reader, read } from './data/decode.ts'
+import { encodeAll } from './data/encode.ts'
+import { frozenCopy } from './data/frozen-copy.ts'
+import type { MachineLimits } from './define-machine.ts'
+import { encodeEntry, TableTree } from './tables/table-tree.ts'
+
+/** Makes a command take effect only once, however often it is submitted, and through whichever replicas. */
+export interface Idempotency {
+  /** Owner of the key, in at most 255 characters. Clients cannot see or block each other's keys. */
+  readonly client: string
+  /** Names the command among those of its client, in at most 255 characters. A UUID will do. */
+  readonly key: string
+  /**
+   * Cluster time after which the group refuses the command, at most a day ahead. All copies must name the same time.
+   * The group keeps the key until shortly after it, so no copy can ever be applied as a new command.
+   *
+   * Default: none. The group then keeps the key for `limits.idempotencyKeyMs`, and takes a later copy for a new command.
+   */
+  readonly notAfterMs?: number | undefined
+}
+
+/** Name of the command that carries another command with its key. */
+export const keyedCommand = '$once'
+
+/** Input of `keyedCommand`. `digest` stands for the command as its client gave it, before a schema parsed it. */
+export type KeyedInput = readonly [
+  client: string,
+  key: string,
+  notAfterMs: number | null,
+  digest: number,
+  name: string,
+  input: unknown,
+]
+
+/** Highest length of a key, and of the name of its client. */
+export const idempotencyKeyLengthMax = 255
+
+/** A key outlives its `notAfterMs` by this time. Meanwhile, a missing key proves that the command was never applied. */
+const graceMs = 10_000
+
+/** `notAfterMs` may be at most this far ahead. Otherwise, one mistake could use up a client's bytes for ever. */
+const aheadMsMax = 86_400_000
+
+/** Estimated memory of a remembered key, without its text and its outcome. */
+const overheadBytes = 256
+
+/** An idle group drops expired keys after this delay, so that it needs at most one entry in this time for them. */
+const sweepDelayMs = 10_000
+
+/** Each entry drops this many more expired keys than it adds. More would stall the replicas. */
+const sweptPerEntry = 1_000
+
+type Remembered = readonly [expiresAtMs: number, digest: number, answer: Uint8Array]
+
+const byExpiry = { expiry: (value: unknown) => (value as Remembered)[0] }
+const everything = { from: undefined, below: undefined, reverse: false }
+
+/** The keys change only after an entry has succeeded, so there is nothing to undo. */
+const noUndo = { note: () => {} }
+
+const idOf = (client: string, key: string): string => `${client.length} ${client}${key}`
+
+function clientOf(id: string): string {
+  const start = id.indexOf(' ') + 1
+  return id.slice(start, start + Number.parseInt(id, 10))
+}
+
+const bytesOf = (id: string, [, , answer]: Remembered): number => overheadBytes + id.length + answer.length
+
+/** The keys that the group remembers. */
+export class IdempotencyKeys {
+  readonly #tree: TableTree
+  readonly #bytesByClient = new Map<string, number>()
+  #firstExpiryMs: number
+
+  /** @param saved a result of `save` */
+  constructor(saved: TableTree = new TableTree()) {
+    this.#tree = saved.indexedBy(byExpiry)
+    for (const [id, each] of this.#tree.pairs()) this.#count(id, bytesOf(id, each as Remembered))
+    this.#firstExpiryMs = this.#first()?.[1][0] ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Cluster time at which an entry is needed to drop expired keys. */
+  get nextMs(): number {
+    return this.#firstExpiryMs + sweepDelayMs
+  }
+
+  get(id: string): Remembered | undefined {
+    return this.#tree.get(id) as Remembered | undefined
+  }
+
+  bytesOf(client: string): number {
+    return this.#bytesByClient.get(client) ?? 0
+  }
+
+  add(id: string, remembered: Remembered, nowMs: number): void {
+    this.#tree.set(encodeEntry(id, remembered), noUndo)
+    this.#count(id, bytesOf(id, remembered))
+    this.#firstExpiryMs = Math.min(this.#firstExpiryMs, remembered[0])
+    this.sweep(nowMs, 1)
+  }
+
+  /** Drops up to `most` keys that have expired. */
+  sweep(nowMs: number, most: number = sweptPerEntry): void {
+    for (let left = most; left > 0 && this.#firstExpiryMs < nowMs; left--) {
+      const [id, remembered] = this.#first() as [string, Remembered]
+      this.#tree.delete(id, noUndo)
+      this.#count(id, -bytesOf(id, remembered))
+      this.#firstExpiryMs = this.#first()?.[1][0] ?? Number.POSITIVE_INFINITY
+    }
+  }
+
+  /** Returns the keys for a snapshot. Later changes do not affect the result. */
+  save(): TableTree {
+    return this.#tree.snapshot()
+  }
+
+  /** Returns a small value that is equal for equal keys. */
+  fingerprint(): unknown {
+    const { size, hash } = this.#tree
+    return [size, hash.low, hash.high]
+  }
+
+  #first(): [string, Remembered] | undefined {
+    return this.#tree.indexedPairs('expiry', everything).next().value
+  }
+
+  #count(id: string, change: number): void {
+    const client = clientOf(id)
+    const bytes = this.bytesOf(client) + change
+    if (bytes === 0) this.#bytesByClient.delete(client)
+    else this.#bytesByClient.set(client, bytes)
+  }
+}
+
+/** The first command of an entry with a key that the group does not know. */
+interface FirstCopy {
+  readonly place: number
+  readonly digest: number
+  readonly expiresAtMs: number
+}
+
+/** The fate of a command with a key: it runs, it gets the answer of another command of its entry, or it gets `answer`. */
+type Verdict = 'runs' | { readonly copyOf: number } | { readonly answer: Answer }
+
+/**
+ * The commands of an entry, as the machine sees them. It gets a command with a key like any other, but only the first
+ * copy. `finish` then supplies the answers to the other copies.
+ */
+export class KeyedCommands implements CommandSource {
+  readonly count: number
+  name: string | null = null
+  input: unknown
+  readonly #commands: CommandSource
+  readonly #keys: IdempotencyKeys
+  readonly #limits: MachineLimits
+  readonly #nowMs: number
+  /** By place. A command can be read several times, and must get the same verdict each time. */
+  readonly #verdicts = new Map<number, Verdict>()
+  readonly #firstCopies = new Map<string, FirstCopy>()
+
+  constructor(commands: CommandSource, keys: IdempotencyKeys, limits: MachineLimits, nowMs: number) {
+    this.count = commands.count
+    this.#commands = commands
+    this.#keys = keys
+    this.#limits = limits
+    this.#nowMs = nowMs
+  }
+
+  read(place: number): void {
+    this.#commands.read(place)
+    const { name, input } = this.#commands
+    this.name = name
+    this.input = input
+    if (name !== keyedCommand) return
+    const verdict = this.#verdicts.get(place) ?? this.#judge(place, input)
+    this.#verdicts.set(place, verdict)
+    if (verdict === 'runs') Object.assign(this, withoutKey({ name, input }))
+    else this.name = null
+  }
+
+  encoded(): Uint8Array {
+    return this.#commands.encoded()
+  }
+
+  /** Remembers the new keys with the machine's `answers`. Returns the answers to all commands. */
+  finish(answers: readonly Answer[]): readonly Answer[] {
+    if (this.#verdicts.size === 0) return answers
+    for (const [id, { place, digest, expiresAtMs }] of this.#firstCopies)
+      this.#keys.add(id, [expiresAtMs, digest, encodeAnswer(answers[place])], this.#nowMs)
+    return answers.map((answer, place) => {
+      const verdict = this.#verdicts.get(place) ?? 'runs'
+      if (verdict === 'runs') return answer
+      return 'copyOf' in verdict ? answers[verdict.copyOf] : verdict.answer
+    })
+  }
+
+  #judge(place: number, input: unknown): Verdict {
+    if (!isKeyedInput(input)) return { answer: failedAnswer }
+    const [client, key, notAfterMs, digest] = input
+    const id = idOf(client, key)
+    const remembered = this.#keys.get(id)
+    if (remembered !== undefined)
+      return remembered[1] === digest ? { answer: decodeAnswer(remembered[2]) } : refuse('$reused')
+    const first = this.#firstCopies.get(id)
+    if (first !== undefined) return first.digest === digest ? { copyOf: first.place } : refuse('$reused')
+    const lateMs = this.#nowMs - (notAfterMs ?? this.#nowMs)
+    if (lateMs > 0) return refuse(lateMs > graceMs ? '$forgotten' : '$late')
+    if (-lateMs > aheadMsMax) return refuse('$early')
+    // Keys count from the next entry on, because the sizes of their outcomes are not known yet.
+    if (this.#keys.bytesOf(client) >= this.#limits.idempotencyBytesMax) return refuse('$full')
+    const expiresAtMs =
+      notAfterMs === null ? this.#nowMs + this.#limits.idempotencyKeyMs : notAfterMs + graceMs
+    this.#firstCopies.set(id, { place, digest, expiresAtMs })
+    return 'runs'
+  }
+}
+
+/** Returns the command that `keyedCommand` carries. Other commands are returned as they are. */
+export function withoutKey(command: Command): Command {
+  const { name, input } = command
+  return name === keyedCommand && isKeyedInput(input) ? { name: input[4], input: input[5] } : command
+}
+
+export const isIdempotencyName = (name: unknown): boolean =>
+  typeof name === 'string' && name !== '' && name.length <= idempotencyKeyLengthMax
+
+/** Every process that Corosync admits can submit any input (R14.10). */
+function isKeyedInput(input: unknown): input is KeyedInput {
+  if (!Array.isArray(input)) return false
+  const [client, key, notAfterMs, digest, name] = input
+  const hasTime = notAfterMs === null || Number.isFinite(notAfterMs)
+  const hasCommand = Number.isFinite(digest) && typeof name === 'string' && name !== keyedCommand
+  return isIdempotencyName(client) && isIdempotencyName(key) && hasTime && hasCommand
+}
+
+/** Writes the values side by side. In an array, a value of the highest permitted depth would be too deep. */
+function encodeAnswer(answer: Answer): Uint8Array {
+  if (answer === failedAnswer) return encodeAll(['failed'])
+  if (answer instanceof RejectedAnswer)
+    return encodeAll(['rejected', answer.code, answer.message, answer.data])
+  return encodeAll(['result', answer])
+}
+
+function decodeAnswer(bytes: Uint8Array): Answer {
+  const reader = new Reader(bytes)
+  const kind = read(reader)
+  const next = (): unknown => frozenCopy(read(reader), 'A remembered answer')
+  if (kind === 'failed') return failedAnswer
+  return kind === 'result' ? next() : new RejectedAnswer(`${next()}`, `${next()}`, next())
+}
+
+/** The group's refusals. Sessions keep them as rejections with these codes. */
+const refusals = {
+  $reused: [
+    'KeyReused',
+    'unapplied',
+    'This idempotency key was already used for another command or input. Use a new key for each command',
+  ],
+  $late: [
+    'TooLate',
+    'unapplied',
+    'The deadline of the command has passed. It was not applied, and never will be',
+  ],
+  $forgotten: [
+    'TooLate',
+    'unknown',
+    'The deadline of the command passed long ago. The group no longer knows whether it applied an earlier copy',
+  ],
+  $early: [
+    'InvalidInput',
+    'unapplied',
+    'The deadline of the command must be a cluster time that is at most a day ahead',
+  ],
+  $full: [
+    'TooManyKeys',
+    'unapplied',
+    'The idempotency keys of this client have reached limits.idempotencyBytesMax. Try again when some have expired',
+  ],
+} as const
+
+const refuse = (code: keyof typeof refusals): Verdict => ({ answer: new RejectedAnswer(code, '', undefined) })
+
+/** Returns the error for the caller if a rejection stands for a refusal of the group; otherwise `null`. */
+export function refusalError({ code }: Rejection): QuorateError | null {
+  if (!Object.hasOwn(refusals, code)) return null
+  const [errorCode, outcome, message] = refusals[code as keyof typeof refusals]
+  return new QuorateError(errorCode, message, { outcome })
+}
