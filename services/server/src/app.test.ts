@@ -38,6 +38,7 @@ const routes = [
   '/status/events',
   '/status/history',
   '/status/replica',
+  '/time',
   '/value',
 ]
 

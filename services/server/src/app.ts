@@ -24,6 +24,7 @@ import { drainRoutes } from './drains.ts'
 import { answerFailures, answerUnparsable, endLines, jsonLine, RequestError } from './failures.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
 import { measure, monitoringRoutes } from './health-and-metrics.ts'
+import { timeRoute } from './idempotency.ts'
 import { bodyBytesMax } from './limits.ts'
 import { logRoutes } from './log/routes.ts'
 import { forceRoute } from './operator-socket.ts'
@@ -101,6 +102,7 @@ export async function openApp<M extends Machine>(
   forceRoute(app, node.replica)
   backupRoute(app, node)
   statusRoutes(app, node, status)
+  timeRoute(app, node)
   drainRoutes(app, node)
   logRoutes(app, node)
   pageRoutes(app)

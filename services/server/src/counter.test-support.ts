@@ -6,6 +6,7 @@ import { allow } from './access.ts'
 import { DevGroup, type DevOptions } from './dev-group.ts'
 import { eventText } from './event-streams.ts'
 import { answerRejections } from './failures.ts'
+import { idempotencyHeaders } from './idempotency.ts'
 import { events, failures, hold, type Routes, stale, strict } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
 
@@ -39,12 +40,13 @@ export async function counterRoutes(app: Routes, node: CounterNode): Promise<voi
     {
       schema: {
         summary: 'Increases the counter',
+        headers: idempotencyHeaders,
         body: strict({ by: z.number().int() }),
         response: { 200: value, ...failures },
       },
       ...allow('client'),
     },
-    async ({ body }) => ({ value: await node.submit.add(body.by) }),
+    async (request) => ({ value: await node.submitFor(request).add(request.body.by) }),
   )
   app.get(
     '/value',

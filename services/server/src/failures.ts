@@ -64,10 +64,25 @@ interface Failure {
   readonly headers?: Readonly<Record<string, string>>
   readonly code: string
   readonly message: string
-  /** Whether the command may have been applied. */
+  /**
+   * Whether the command may have been applied. With the status 503 or 504, it concerns this request. Otherwise, it
+   * concerns all requests with the same idempotency key.
+   */
   readonly outcome?: 'unapplied' | 'unknown'
   /** Further fields, with any names. */
   readonly details?: object
+}
+
+/** Requests whose command was submitted with an idempotency key. If it is rejected, so are all its copies. */
+export const keyedRequests = new WeakSet<FastifyRequest>()
+
+/** Errors for which the client is to blame. */
+const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'> } = {
+  InvalidInput: { status: 400, code: 'bad-request' },
+  Unserializable: { status: 400, code: 'bad-request' },
+  TooLate: { status: 410, code: 'too-late' },
+  KeyReused: { status: 422, code: 'key-reused' },
+  TooManyKeys: { status: 429, code: 'too-many-keys', headers: retry },
 }
 
 function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: () => boolean): Failure {
@@ -76,9 +91,15 @@ function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: ()
     const { status, headers, details } = error
     return { status, headers, code, message, details }
   }
-  if (error instanceof Rejection)
-    return { status: statusCode ?? 409, code, message, details: error.data as object }
-  if (code === 'InvalidInput') return { status: 400, code: 'bad-request', message }
+  if (error instanceof Rejection) {
+    const rejected = { status: statusCode ?? 409, code, message, details: error.data as object }
+    return keyedRequests.has(request) ? { ...rejected, outcome: 'unapplied' } : rejected
+  }
+  const refusal = error instanceof QuorateError ? refusals[error.code] : undefined
+  if (refusal !== undefined) {
+    const { outcome } = error as unknown as QuorateError
+    return { ...refusal, message, ...(code === 'TooLate' && outcome && { outcome }) }
+  }
   if (error instanceof QuorateError && code !== 'CommandFailed') return unavailable(error, hasMajority())
   if (statusCode !== undefined && statusCode < 500) return ofFramework(error, request.routeOptions.bodyLimit)
   request.log.error(error)
@@ -130,7 +151,7 @@ function unavailable({ code, message, outcome = 'unapplied' }: QuorateError, has
 }
 
 const unknown =
-  'The group did not answer in time. The request may have been applied, or may be applied later. If applying it twice would do harm, check its effect before you send it again'
+  'The group did not answer in time. The request may have been applied, or may be applied later. If it has an Idempotency-Key, send it again. Otherwise, check its effect first'
 
 /** Messages for HTTP clients. The errors' own messages are for programmers. */
 const hints: { readonly [Code in QuorateErrorCode]?: string } = {

@@ -3,6 +3,7 @@
 import { type ConfigMap, liveConfig, replicatedConfig } from '@quorate/cmap-config'
 import {
   type Commands,
+  type Idempotency,
   type Machine,
   type PartNames,
   type PartOf,
@@ -10,9 +11,11 @@ import {
   type Replica,
   type StateOf,
 } from '@quorate/core'
+import type { FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { EventStreams } from './event-streams.ts'
+import { readIdempotency } from './idempotency.ts'
 import type { HttpLimits } from './limits.ts'
 import { describeObstacle } from './operator-messages.ts'
 import type { Polls } from './polls.ts'
@@ -100,9 +103,24 @@ export class ServiceNode<M extends Machine = Machine> {
    * @throws {QuorateError} `NoQuorum`: this node has had no majority for longer than `limits.deadlineMs`
    */
   get submit(): Commands<M> {
+    return this.#submit(undefined)
+  }
+
+  /**
+   * Like `submit`, for the one command that a request stands for. If the request has an `Idempotency-Key`, the command
+   * is applied only once, and each copy of the request gets its outcome. So the command's input must follow from the
+   * request alone, and the route's answer from the command's outcome. Give the route the schema `idempotencyHeaders`.
+   *
+   * @throws {RequestError} `bad-request`: the key or the deadline is malformed
+   */
+  submitFor(request: FastifyRequest): Commands<M> {
+    return this.#submit(readIdempotency(request))
+  }
+
+  #submit(idempotency: Idempotency | undefined): Commands<M> {
     const { majority, load } = this.#host
     majority.check()
-    return load.timed(this.replica.with({ deadlineMs: this.limits.deadlineMs }).submit)
+    return load.timed(this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency }).submit)
   }
 
   /** Linearizable read: `select` sees every command that was confirmed before this call. */

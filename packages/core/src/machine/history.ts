@@ -136,7 +136,7 @@ export class History<State> {
    */
   at(index: Index): State | undefined {
     if (index > this.last) return undefined
-    const entry = this.#log.entries.findLast((each) => each.index <= index)
+    const entry = this.#log.entries[this.#log.placeAfter(index) - 1]
     return entry && this.#select(entry.state)
   }
 
@@ -148,7 +148,7 @@ export class History<State> {
   /** Iterates over the entries after the index `after`, the oldest first. Do not use `await` in the loop. */
   *since(after: Index): IterableIterator<HistoryEntry<State>> {
     const { entries } = this.#log
-    for (let at = entries.findLastIndex(({ index }) => index <= after) + 1; at < entries.length; at++)
+    for (let at = this.#log.placeAfter(after); at < entries.length; at++)
       yield this.#show(entries[at] as LoggedEntry)
   }
 
@@ -270,6 +270,17 @@ export class HistoryLog {
   /** Number of entries, including those that were dropped. */
   get count(): number {
     return this.#dropped + this.entries.length
+  }
+
+  /** Returns the place in `entries` of the first entry after an index; their length if there is none. */
+  placeAfter(index: Index): number {
+    let [low, high] = [0, this.entries.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((this.entries[middle] as LoggedEntry).index <= index) low = middle + 1
+      else high = middle
+    }
+    return low
   }
 
   restart(replicated: ReplicatedState): void {

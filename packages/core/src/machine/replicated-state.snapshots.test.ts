@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { ChunkDecoder } from './data/chunk-decoder.ts'
-import { decode } from './data/decode.ts'
+import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { encode } from './data/encode.ts'
 import { joined } from './data/values.test-support.ts'
 import { defineMachine } from './define-machine.ts'
@@ -87,9 +87,11 @@ test('a wrong snapshot causes the same error in chunks as in one piece, and leav
   newer.apply(1, view({ participants: [process(1)], version: 2 }), one)
   const further = new Ledger()
   further.submit(['add', 5])
-  const [magic, format, name, version, group] = decode(further.replicated.snapshot()) as unknown[]
+  const whole = new ChunkDecoder()
+  whole.add(further.replicated.snapshot())
+  const head = (whole.finish() as unknown[]).slice(0, -1)
   const refused = [
-    encode([magic, format, name, version, group, 'no state']),
+    new ChunkEncoder([...head, 'no state']).next(Number.MAX_SAFE_INTEGER).bytes,
     new ReplicatedState(other('other', 1)).snapshot(),
     newer.snapshot(),
     ledger.replicated.snapshot().subarray(0, -1),

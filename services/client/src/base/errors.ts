@@ -54,11 +54,14 @@ export function failureOf({ body }: Answer): Failure | null {
 
 /** Returns the body of an answer. @throws {ServiceError} the answer reports a failure, or is unexpected */
 export function resultOf<T>(answer: Answer): T {
-  const failure = failureOf(answer)
-  // Some routes answer 409 with a result instead of an error. A success without a body has the status 204.
-  const hasResult = answer.body !== null && (answer.status < 300 || answer.status === 409)
-  if (failure === null && (hasResult || answer.status === 204)) return answer.body as T
+  if (hasResult(answer)) return answer.body as T
   throw errorOf(answer)
+}
+
+/** Some routes answer 409 with a result instead of an error. A success without a body has the status 204. */
+export function hasResult(answer: Answer): boolean {
+  const { status, body } = answer
+  return failureOf(answer) === null && (status === 204 || (body !== null && (status < 300 || status === 409)))
 }
 
 /**
@@ -74,11 +77,17 @@ export function describe(answer: Answer): string {
   return failure === null ? `status ${answer.status}` : `${failure.code}, ${failure.message}`
 }
 
-export function errorOf(answer: Answer): ServiceError {
-  const { code, message, ...details } = failureOf(answer) ?? { code: unknownError, message: '' }
-  if (!['internal', unknownError].includes(code)) return new ServiceError(code, message, { details })
-  const outcome = answer.status < 500 ? 'unapplied' : 'unknown'
+/** @param mayBeDone whether an earlier copy of the request had no answer */
+export function errorOf(answer: Answer, mayBeDone = false): ServiceError {
+  const {
+    code,
+    message,
+    outcome: told,
+    ...details
+  } = failureOf(answer) ?? { code: unknownError, message: '' }
+  const outcome = told === 'unknown' || (told === undefined && mayBeDone) ? 'unknown' : 'unapplied'
+  if (!['internal', unknownError].includes(code)) return new ServiceError(code, message, { outcome, details })
   const hint = code === unknownError ? '. Is this the address of a node?' : ''
   const text = `${answer.node.url} answered: ${describe(answer)}${hint}`
-  return new ServiceError('unexpected-answer', text, { outcome })
+  return new ServiceError('unexpected-answer', text, { outcome: answer.status < 500 ? outcome : 'unknown' })
 }

@@ -39,6 +39,7 @@ const routes = `
   GET /status/events
   GET /status/history
   GET /status/replica
+  GET /time
   POST /barriers/{barrier}/arrivals
   POST /countdowns/{countdown}/parties
   POST /force

@@ -1,0 +1,114 @@
+// Sends a command so that the group applies it only once, although the client repeats it until a node answers. Each
+// command gets an idempotency key, and a deadline in cluster time. The group remembers the key until after the deadline,
+// and refuses copies that come later (R10.8 of docs/protocol.md).
+
+import { refuseField } from './encode.ts'
+import { errorOf, failureOf, hasResult, resultOf, ServiceError } from './errors.ts'
+import type { Answer } from './node.ts'
+import type { Nodes, Patience, Request } from './nodes.ts'
+
+export interface OnceOptions {
+  /** Ends the attempts. The call then throws the signal's reason, and the command may still be applied. */
+  readonly signal?: AbortSignal | undefined
+  /**
+   * Names the command, in 1 to 255 ASCII characters without spaces. A later call with this key gets the first outcome,
+   * even in another process, for as long as the group remembers the key: by default for an hour. Default: a random key,
+   * which protects only the attempts of this call.
+   */
+  readonly idempotencyKey?: string | undefined
+}
+
+/**
+ * Range of the time from a call to its deadline, in milliseconds. Each node is asked at least once, even by an impatient
+ * client. The upper limit keeps the keys of a very patient client from filling its share of the group's memory.
+ */
+const lifetimeMs = { least: 10_000, most: 600_000 }
+
+/**
+ * Sends a request until an answer says what became of its command. The route must use `ServiceNode.submitFor`.
+ *
+ * @throws {ServiceError} `unavailable`: no node could answer; or a node has refused the request, and the group may have
+ * applied an earlier copy. The outcome is then `unknown`
+ */
+export async function askOnce(
+  nodes: Nodes,
+  request: Request,
+  { signal, idempotencyKey }: OnceOptions = {},
+): Promise<Answer> {
+  const patience = { signal, untilMs: performance.now() + nodes.deadlineMs }
+  if (idempotencyKey !== undefined) {
+    if (typeof idempotencyKey !== 'string' || !/^[!-~]{1,255}$/.test(idempotencyKey))
+      refuseField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', idempotencyKey)
+    return settle(await send(nodes, request, { 'idempotency-key': idempotencyKey }, patience))
+  }
+  const sendAsNew = async (): Promise<Sent> => {
+    const aheadMs = await clusterTimeAheadMs(nodes, patience)
+    const leftMs = Math.min(Math.max(patience.untilMs - performance.now(), lifetimeMs.least), lifetimeMs.most)
+    const deadline = `${Math.ceil(performance.now() + aheadMs + leftMs)}`
+    return send(nodes, request, { 'idempotency-key': randomKey(), 'quorate-deadline': deadline }, patience)
+  }
+  const first = await sendAsNew()
+  if (!isLateAndUnapplied(first)) return settle(first)
+  // Cluster time has moved otherwise than this host's clock, for example while the host was suspended.
+  readings.delete(nodes)
+  return settle(await sendAsNew())
+}
+
+interface Sent {
+  readonly answer: Answer
+  /** Whether a node may have received an earlier copy of the request. */
+  readonly mayBeDone: boolean
+}
+
+async function send(
+  nodes: Nodes,
+  request: Request,
+  headers: Readonly<Record<string, string>>,
+  patience: Patience,
+): Promise<Sent> {
+  let mayBeDone = false
+  const unanswered = (): void => {
+    mayBeDone = true
+  }
+  const keyed = { ...request, headers: { ...request.headers, ...headers }, stays: true, unanswered }
+  const answer = await nodes.ask(() => keyed, patience)
+  return { answer, mayBeDone }
+}
+
+function isLateAndUnapplied({ answer, mayBeDone }: Sent): boolean {
+  const failure = failureOf(answer)
+  const isLate = answer.status === 410 && failure?.code === 'too-late'
+  return isLate && (!mayBeDone || failure['outcome'] === 'unapplied')
+}
+
+/** A refusal without an outcome, such as `unauthorized`, says nothing about earlier copies. */
+function settle({ answer, mayBeDone }: Sent): Answer {
+  if (mayBeDone && !hasResult(answer) && failureOf(answer)?.['outcome'] === undefined)
+    throw errorOf(answer, true)
+  return answer
+}
+
+/** Returns 120 random bits. Browsers lack `crypto.randomUUID` on pages that were loaded without TLS. */
+const randomKey = (): string => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(15))))
+
+/** How far cluster time was ahead of `performance.now()`, and when. */
+const readings = new WeakMap<Nodes, { readonly aheadMs: number; readonly atMs: number }>()
+
+/** A reading is used for this long, in milliseconds. */
+const readingMs = 60_000
+
+/** Returns cluster time minus `performance.now()`. A wrong value is safe: the group then only refuses the command. */
+async function clusterTimeAheadMs(nodes: Nodes, patience: Patience): Promise<number> {
+  const known = readings.get(nodes)
+  if (known !== undefined && performance.now() - known.atMs < readingMs) return known.aheadMs
+  const answer = await nodes
+    .ask(() => ({ method: 'GET', path: '/time', stays: true }), patience)
+    .catch((error) => {
+      // The command itself has not been sent.
+      throw error instanceof ServiceError ? new ServiceError(error.code, error.message) : error
+    })
+  const atMs = performance.now()
+  const aheadMs = resultOf<{ readonly nowMs: number }>(answer).nowMs - atMs
+  readings.set(nodes, { aheadMs, atMs })
+  return aheadMs
+}
