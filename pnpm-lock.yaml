@@ -35,6 +35,9 @@ importers:
       '@quorate/jobs':
         specifier: workspace:*
         version: link:services/jobs
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:packages/lease
       '@quorate/leased-process':
         specifier: workspace:*
         version: link:packages/leased-process
@@ -152,6 +155,9 @@ importers:
 
   packages/core:
     dependencies:
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../lease
       '@standard-schema/spec':
         specifier: 1.1.0
         version: 1.1.0
@@ -189,6 +195,8 @@ importers:
         specifier: workspace:*
         version: link:../corosync-ffi
 
+  packages/lease: {}
+
   packages/leased-process: {}
 
   packages/storage:
@@ -223,6 +231,9 @@ importers:
 
   services/client:
     dependencies:
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
       eventsource-parser:
         specifier: 3.1.1
         version: 3.1.1
@@ -235,6 +246,9 @@ importers:
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
       '@quorate/leased-process':
         specifier: workspace:*
         version: link:../../packages/leased-process
@@ -259,6 +273,9 @@ importers:
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
       '@quorate/server':
         specifier: workspace:*
         version: link:../server

@@ -1,6 +1,6 @@
 // Every seeded fault fits the sources that it changes.
 
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import { changesOf, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
@@ -30,6 +30,7 @@ test('each seeded fault replaces a text that occurs once, and the result compile
     },
     include: ['**/*.ts'],
   }
+  symlinkSync(join(root, 'packages/core/node_modules'), join(folder, 'node_modules'))
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config))
   await run(tool('tsc'), ['-p', folder])

@@ -1,5 +1,6 @@
 // The package's public API: for applications, and for packages that implement a transport or a storage.
 
+export type { HeldLease } from '@quorate/lease'
 export {
   type Outcome,
   QuorateError,
@@ -9,7 +10,6 @@ export {
 } from './errors.ts'
 export { MemoryNetwork, type MemoryNetworkOptions } from './in-process/memory-network.ts'
 export { MemoryDisk } from './in-process/memory-storage.ts'
-export type { HeldLease } from './lease.ts'
 export {
   type Combination,
   type CombinedMachine,

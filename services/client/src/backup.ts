@@ -1,6 +1,5 @@
 // Downloads a backup of a running group.
 
-import { Readable } from 'node:stream'
 import { errorOf, ServiceError } from './base/errors.ts'
 import { Nodes, type NodesOptions } from './base/nodes.ts'
 
@@ -26,9 +25,9 @@ export async function* downloadBackup({
   const nodes = new Nodes(urls, options)
   try {
     const answer = await nodes.ask(() => ({ method: 'GET', path: '/backup' }), { signal })
-    if (!(answer.body instanceof Readable)) throw errorOf(answer)
+    if (answer.stream === undefined) throw errorOf(answer)
     try {
-      yield* answer.body
+      yield* answer.stream
     } catch (cause) {
       signal?.throwIfAborted()
       const message = `The backup from ${answer.node.url} was interrupted before its end. Try again. If it fails again, see the log of that node`

@@ -1,7 +1,7 @@
 // One attempt to perform an effect. It runs the handler and determines the outcome.
 
+import { type HeldLease, Lease } from '@quorate/lease'
 import { messageOf, QuorateError, Rejection } from '../errors.ts'
-import { type HeldLease, Lease } from '../lease.ts'
 import { decode } from '../machine/data/decode.ts'
 import { frozenCopy } from '../machine/data/frozen-copy.ts'
 import type { EffectRules } from '../machine/effect-definitions.ts'

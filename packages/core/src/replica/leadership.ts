@@ -2,8 +2,8 @@
 // as an effect that never ends (R14.8). Like every effect, it has a lease and a fencing token. It moves away from a
 // process that hangs.
 
+import { Lease } from '@quorate/lease'
 import { messageOf } from '../errors.ts'
-import { Lease } from '../lease.ts'
 import type { EffectRules } from '../machine/effect-definitions.ts'
 import { type Effects, leadership, reservedKey } from '../machine/effects.ts'
 import type { Incarnation } from '../model/identity.ts'

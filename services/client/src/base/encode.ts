@@ -1,15 +1,21 @@
 // Encodes what a caller gives to a client. URLs, UTF-8 and JSON silently change some values, such as NaN into null. The
 // service would then do something that nobody has asked for, so the functions here refuse these values.
 
-import { inspect } from 'node:util'
 import { ServiceError } from './errors.ts'
 
 /** @throws {ServiceError} `bad-request` */
 export function refuseField(field: string, rule: string, given: unknown): never {
-  throw new ServiceError(
-    'bad-request',
-    `${field} must ${rule} (got ${inspect(given, { maxStringLength: 100 })})`,
-  )
+  throw new ServiceError('bad-request', `${field} must ${rule} (got ${show(given)})`)
+}
+
+/** Describes a value for an error message. */
+function show(given: unknown): string {
+  if (typeof given === 'string')
+    return `'${JSON.stringify(given.slice(0, 100)).slice(1, -1)}${given.length > 100 ? '…' : ''}'`
+  if (typeof given === 'bigint') return `${given}n`
+  if (typeof given === 'function') return 'a function'
+  if (typeof given !== 'object' || given === null) return String(given)
+  return Array.isArray(given) ? 'a list' : 'an object'
 }
 
 /** Returns a text that UTF-8 can express. @throws {ServiceError} `bad-request`: it is anything else */

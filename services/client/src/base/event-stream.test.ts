@@ -1,10 +1,11 @@
 // Tests which events a client receives from a stream.
 
 import { createServer } from 'node:http'
+import { text } from 'node:stream/consumers'
 import { test } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { follow } from './event-stream.ts'
-import { Nodes } from './nodes.ts'
+import { Nodes, type Request } from './nodes.ts'
 import { listen } from './stand-in.test-support.ts'
 
 const eventText = (name: string, data: unknown): string => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
@@ -81,6 +82,82 @@ test('a refused stream is opened on another node, but other requests stay with t
   is(error.code, 'too-many-streams')
   onlyFull.close()
   for (const server of servers) server.close()
+})
+
+test('each stream gets a new request, which can name the id of the last event', async () => {
+  const server = createServer(async (request, response) => {
+    const id = Number(await text(request)) + 1
+    const data = JSON.stringify([request.method, request.headers['content-type']])
+    response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8' })
+    response.end(`:\r\n\r\nid: ${id}\r\ndata: ${data}\r\n\r\n`)
+  })
+  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
+  const seen: unknown[] = []
+  let body = '0'
+  const request = (): Request => ({ method: 'POST', path: '/', headers: { 'content-type': 'a/b' }, body })
+  const onOpen = (): unknown => seen.push('open')
+  for await (const { id, data } of follow<string[]>(nodes, request, new AbortController().signal, {
+    onOpen,
+  })) {
+    body = `${id}`
+    if (seen.push(`${id} ${data}`) > 2) break
+  }
+  equal(seen, ['open', '1 POST,a/b', 'open', '2 POST,a/b'])
+  nodes.close()
+  server.close()
+})
+
+test('the other nodes are asked only after the refusals that the caller names', async () => {
+  const refusal = JSON.stringify({ error: { code: 'too-old', message: '' } })
+  const servers = [
+    createServer((_, response) => void response.writeHead(410).end(refusal)),
+    createServer((_, response) => {
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('resumed', null))
+    }),
+  ]
+  const nodes = new Nodes(await Promise.all(servers.map(listen)), { answerMs: 60_000 })
+  const first = (tryOthersOn: string[]): Promise<unknown> =>
+    follow(nodes, '/', new AbortController().signal, { tryOthersOn })
+      .next()
+      .then(
+        ({ value }) => value.event,
+        ({ code }) => code,
+      )
+  equal([await first([]), await first(['too-old'])], ['too-old', 'resumed'])
+  nodes.close()
+  for (const server of servers) server.close()
+})
+
+test('a stream that falls silent is opened again', async () => {
+  let requests = 0
+  const server = createServer((_, response) => {
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('count', ++requests))
+  })
+  const nodes = new Nodes([await listen(server)], { answerMs: 60_000, silenceMs: 50 })
+  for await (const { data } of follow<number>(nodes, '/', new AbortController().signal)) if (data > 1) break
+  nodes.close()
+  server.close()
+})
+
+test('while no node has a majority, streams are opened less and less often', async () => {
+  const server = createServer((_, response) => {
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('no-quorum', {}))
+  })
+  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
+  const end = new AbortController()
+  const timesMs: number[] = []
+  const onOpen = (): void => {
+    if (timesMs.push(performance.now()) === 3) end.abort('enough')
+  }
+  is(
+    await follow(nodes, '/', end.signal, { onOpen })
+      .next()
+      .catch((reason) => reason),
+    'enough',
+  )
+  ok(Number(timesMs[2]) - Number(timesMs[1]) > 350)
+  nodes.close()
+  server.close()
 })
 
 test.run()

@@ -2,79 +2,90 @@
 // can be missed. The events `current` and `missed` tell the caller to check the state for such changes.
 //
 // Most streams begin with an event. If a stream ends without any event, a proxy may have held its events back. The
-// caller then gets `missed`.
+// caller then gets `missed`, whose data is `{}`.
 
-import { Readable } from 'node:stream'
+import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { errorOf } from './errors.ts'
 import type { Node } from './node.ts'
-import { type Nodes, type Patience, pause } from './nodes.ts'
+import { type Nodes, type Patience, pause, type Request } from './nodes.ts'
 
-export interface ServiceEvent {
+export interface ServiceEvent<Data = Readonly<Record<string, unknown>>> {
   readonly event: string
-  readonly data: Readonly<Record<string, unknown>>
+  /** The parsed JSON. */
+  readonly data: Data
+  /** The id that this event carries, if it has one. */
+  readonly id: string | undefined
   /** True for the first event of a stream. The previous event may have come from another node. */
   readonly isFirst: boolean
   readonly node: Node
 }
 
-type ReceivedEvent = Pick<ServiceEvent, 'event' | 'data'>
+export interface FollowOptions {
+  /**
+   * When to give up if no node answers at the start. Default: after `nodes.deadlineMs`. Once there was a stream, there
+   * is no limit: a caller must not fail because a node restarts, or because a host has died.
+   */
+  readonly untilMs?: number
+  /** Codes of refusals after which the other nodes are asked, besides `too-many-streams`. */
+  readonly tryOthersOn?: readonly string[]
+  /** Called whenever a stream begins, before its first event. */
+  onOpen?(): void
+}
 
-const retryMs = 200
+/** Pause between two streams. It doubles, up to `most`, while the nodes report that they have no majority. */
+const retryMs = { first: 200, most: 1_000 }
 
 /**
  * Yields events until the signal fires.
  *
- * @param path path of the stream. If it is a function, it is called for each new stream
- * @param patience when to give up if no node answers at the start. Default: after `nodes.deadlineMs`. Once there was a
- *   stream, there is no limit: a caller must not fail because a node restarts, or because a host has died
+ * @param request the path of the stream, or a function that creates the request for each attempt to open one
  * @throws {ServiceError} the service refuses the stream, no node answers at the start, or the client was closed
  * @throws the signal's reason
  */
-export async function* follow(
+export async function* follow<Data = ServiceEvent['data']>(
   nodes: Nodes,
-  path: string | (() => string),
+  request: string | (() => Request),
   signal: AbortSignal,
-  patience: Pick<Patience, 'untilMs'> = {},
-): AsyncGenerator<ServiceEvent> {
+  { untilMs, tryOthersOn = [], onOpen }: FollowOptions = {},
+): AsyncGenerator<ServiceEvent<Data>> {
+  const next = typeof request === 'string' ? (): Request => ({ method: 'GET', path: request }) : request
+  let patience: Patience = { signal, ...(untilMs !== undefined && { untilMs }) }
+  let pauseMs = retryMs.first
   for (let last: Node | undefined; ; ) {
-    const streamPath = typeof path === 'string' ? path : path()
-    const limit = last === undefined ? patience : { untilMs: Number.POSITIVE_INFINITY }
-    const answer = await nodes.openStream(streamPath, { signal, ...limit }, last)
-    const { node, body } = answer
-    if (!(body instanceof Readable)) throw errorOf(answer)
+    const answer = await nodes.openStream(next, patience, { last, tryOthersOn })
+    const { node, stream } = answer
+    if (stream === undefined) throw errorOf(answer)
     last = node
-    let [isSilent, isFirst] = [true, true]
-    for await (const event of eventsOf(body)) {
-      isSilent = false
+    patience = { signal, untilMs: Number.POSITIVE_INFINITY }
+    onOpen?.()
+    let [isFirst, hasMajority] = [true, true]
+    for await (const { event = 'message', data, id } of parseEvents(stream)) {
       // This node has lost its majority. Another node may have one.
-      if (event.event === 'no-quorum') break
-      yield { ...event, isFirst, node }
+      hasMajority = event !== 'no-quorum'
+      if (!hasMajority) break
+      yield { event, data: JSON.parse(data), id, isFirst, node }
       isFirst = false
     }
     signal.throwIfAborted()
     nodes.leave(node, 'its event stream has ended')
-    if (isSilent) yield { event: 'missed', data: {}, isFirst, node }
-    await pause(retryMs, signal)
+    if (isFirst && hasMajority) yield { event: 'missed', data: {} as Data, id: undefined, isFirst, node }
+    if (hasMajority || !isFirst) pauseMs = retryMs.first
+    await pause(pauseMs, signal)
+    pauseMs = Math.min(2 * pauseMs, retryMs.most)
   }
 }
 
 /** Yields the events of one stream, until its connection ends for any reason. */
-async function* eventsOf(stream: AsyncIterable<string>): AsyncGenerator<ReceivedEvent> {
-  let text = ''
+async function* parseEvents(stream: AsyncIterable<Uint8Array>): AsyncGenerator<EventSourceMessage> {
+  const decoder = new TextDecoder()
+  const events: EventSourceMessage[] = []
+  const parser = createParser({ onEvent: (event) => events.push(event) })
   try {
     for await (const part of stream) {
-      const blocks = (text + part).split('\n\n')
-      text = blocks.pop() ?? ''
-      for (const block of blocks) yield* eventOf(block)
+      parser.feed(decoder.decode(part, { stream: true }))
+      yield* events.splice(0)
     }
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ECONNRESET') throw error
+  } catch {
+    // The connection has failed. The caller opens another stream, as after a regular end.
   }
-}
-
-/** Parses one block of a stream. Comments, which only keep the connection alive, yield nothing. */
-function* eventOf(block: string): Generator<ReceivedEvent> {
-  // Without the flag `s`, a dot does not match U+2028 and U+2029, which JSON does not escape.
-  const [, event, data] = /^event: (.*)\ndata: (.*)$/s.exec(block) ?? []
-  if (event !== undefined && data !== undefined) yield { event, data: JSON.parse(data) }
 }

@@ -1,23 +1,22 @@
 // Talks to one node of the service over HTTP. An attempt ends with an answer, or with `NoAnswer`.
 
-import { setMaxListeners } from 'node:events'
-import { Agent, type ClientRequest, type RequestOptions, request } from 'node:http'
-import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
-import { urlToHttpOptions } from 'node:url'
+import { allowManyListeners } from '@quorate/lease'
+import { openTransport } from '#transport'
 import { checkDuration, encodeJson } from './encode.ts'
-import { reasonOf } from './errors.ts'
 import { parseJson } from './json.ts'
 import { protectNames } from './names.ts'
-import { systemTrust } from './system-trust.ts'
+import {
+  type Exchange,
+  type Message,
+  NoAnswer,
+  type Reply,
+  type Transport,
+  type TransportOptions,
+} from './transport.ts'
 
-interface Credentials {
+export interface NodeOptions extends TransportOptions {
   /** Access token, sent with each request. */
   readonly token?: string | undefined
-  /** Certificates of the CAs of the nodes, in PEM. Default: those that the system trusts. */
-  readonly ca?: string | Buffer | undefined
-}
-
-export interface NodeOptions extends Credentials {
   /**
    * How long an event stream or a backup may be silent before it is given up, in milliseconds. Default: 15,000, which is three
    * times the service's heartbeat interval.
@@ -29,8 +28,9 @@ export interface Attempt {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** Path with its query. Encode the names in it with `encodeName`. */
   readonly path: string
+  /** The names must be in lower case. */
   readonly headers?: Readonly<Record<string, string>> | undefined
-  /** An object is sent as JSON, and a string as text. */
+  /** An object is sent as JSON. A string is sent as it is: as plain text, unless `headers` has a `content-type`. */
   readonly body?: object | string | undefined
   /** How long to wait for the answer, and then for each further part of it, in milliseconds. */
   readonly answerMs: number
@@ -42,36 +42,13 @@ export interface Attempt {
 export interface Answer {
   readonly node: Node
   readonly status: number
-  /**
-   * The parsed JSON, or `null` if there is none. For plain text, the text. For an event stream or a backup, the stream
-   * itself.
-   */
+  /** The parsed JSON, or `null` if there is none. For plain text, the text. */
   readonly body: unknown
+  /** The bytes of an event stream or a backup. Reading them throws if the connection fails or falls silent. */
+  readonly stream?: AsyncIterable<Uint8Array>
 }
 
-/** The outcome of an attempt that has ended without an answer. */
-export class NoAnswer {
-  readonly message: string
-  /** Whether the node may have received the request. */
-  readonly mayBeDone: boolean
-  /** Whether the host has refused the connection, because the node does not run. */
-  readonly isRefused: boolean
-
-  constructor(message: string, mayBeDone: boolean, isRefused = false) {
-    this.message = message
-    this.mayBeDone = mayBeDone
-    this.isRefused = isRefused
-  }
-}
-
-/**
- * Idle connections are closed after this time, in milliseconds. If the server announces a shorter time, Node.js closes
- * them a second before the server does. So no request is sent on a connection that the server is closing. Without
- * `idleMs`, Node.js would ignore the time that the server announces.
- */
-const idleMs = 60_000
-
-/** Longest time to wait for a node. Timers of Node.js fire at once if they are set to more than 24 days. */
+/** Longest time to wait for a node. Timers fire at once if they are set to more than 24 days. */
 export const dayMs = 86_400_000
 
 /** Content type of the answer to `GET /backup`. */
@@ -79,14 +56,10 @@ export const backupType = 'application/vnd.quorate.backup'
 
 export class Node {
   readonly url: string
-  readonly #request: (options: RequestOptions) => ClientRequest
-  readonly #agent: Agent
-  /** The socket's event after which a request can be sent. */
-  readonly #connected: 'connect' | 'secureConnect'
+  readonly #transport: Transport
   readonly #headers: Readonly<Record<string, string>>
   readonly #silenceMs: number
-  /** The open requests. The value is true if the request continues when the client switches to another node. */
-  readonly #open = new Map<ClientRequest, boolean>()
+  readonly #open = new Set<OpenAttempt>()
 
   /**
    * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
@@ -95,101 +68,117 @@ export class Node {
    */
   constructor(url: string, { token, ca, silenceMs = 15_000 }: NodeOptions = {}) {
     checkDuration('silenceMs', silenceMs, 1, dayMs)
-    const { protocol, hostname, port, path } = urlToHttpOptions(new URL(url))
-    const isSecure = protocol === 'https:'
-    const isFile = protocol === 'unix:'
-    const place = isFile ? { socketPath: decodeURIComponent(`${path}`) } : { hostname, port }
-    const options = { keepAlive: true, scheduling: 'lifo', timeout: idleMs } as const
-    const agent = isSecure
-      ? new TlsAgent({ ...options, ...(ca ? { ca } : { secureContext: systemTrust() }) })
-      : new Agent(options)
-    const prefix = isFile ? '' : `${path}`.replace(/\/$/, '')
     this.url = url
-    this.#agent = agent
+    this.#transport = openTransport(url, { ca })
     this.#silenceMs = silenceMs
-    this.#connected = isSecure ? 'secureConnect' : 'connect'
     this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
-    this.#request = ({ path, ...more }) =>
-      (isSecure ? tlsRequest : request)({
-        agent,
-        ...place,
-        path: `${prefix}${protectNames(`${path}`)}`,
-        ...more,
-      })
   }
 
-  attempt(attempt: Attempt): Promise<Answer | NoAnswer> {
-    return new Promise((resolve) => {
-      const sent = this.#send(attempt, resolve)
-      const { answerMs } = attempt
-      const timer = setTimeout(() => sent.destroy(new Error(`no answer in ${answerMs} ms`)), answerMs)
-      sent.on('close', () => clearTimeout(timer))
-      sent.on('response', (response) => {
-        const { statusCode: status = 0, headers } = response
-        const isBackup = headers['content-type'] === backupType
-        if (!isBackup) response.setEncoding('utf8')
-        if (isBackup || headers['content-type'] === 'text/event-stream') {
-          clearTimeout(timer)
-          response.setTimeout(this.#silenceMs, () => sent.destroy(new Error('no sign of life')))
-          return resolve({ node: this, status, body: response })
-        }
-        let text = ''
-        response.on('data', (part: string) => {
-          timer.refresh()
-          text += part
-        })
-        const isText = headers['content-type']?.startsWith('text/plain')
-        response.on('end', () => resolve({ node: this, status, body: isText ? text : parseJson(text) }))
-        response.on('error', (error) => resolve(new NoAnswer(error.message, true)))
-      })
-    })
+  async attempt(attempt: Attempt): Promise<Answer | NoAnswer> {
+    const open = new OpenAttempt(this.#transport.send(this.#encode(attempt)), attempt, this.#open)
+    const wait = (): void => open.wait(attempt.answerMs)
+    wait()
+    const reply = await open.reply
+    if (reply instanceof NoAnswer) {
+      open.forget()
+      return reply
+    }
+    const { status, type } = reply
+    if (type === backupType || type.startsWith('text/event-stream')) {
+      open.wait(this.#silenceMs)
+      return { node: this, status, body: null, stream: this.#read(reply, open) }
+    }
+    try {
+      const text = await reply.readText(wait)
+      // After an abort, the text may be incomplete.
+      if (open.reason !== null) return new NoAnswer(open.reason.message, true)
+      return { node: this, status, body: type.startsWith('text/plain') ? text : parseJson(text) }
+    } catch (error) {
+      return new NoAnswer((open.reason ?? (error as Error)).message, true)
+    } finally {
+      open.forget()
+    }
   }
 
   /** Aborts all attempts, except those with `stays`. */
   abortAttempts(): void {
-    for (const [sent, stays] of this.#open)
-      if (!stays) sent.destroy(new Error('another request to this node has failed'))
+    for (const open of this.#open) if (!open.stays) open.abort('another request to this node has failed')
   }
 
   close(): void {
-    for (const sent of this.#open.keys()) sent.destroy(new Error('the client was closed'))
-    this.#agent.destroy()
+    for (const open of this.#open) open.abort('the client was closed')
+    this.#transport.close()
   }
 
-  #send(
-    { method, path, headers, body, stays = false, signal }: Attempt,
-    failed: (outcome: NoAnswer) => void,
-  ): ClientRequest {
+  #encode({ method, path, headers, body }: Attempt): Message {
     const isText = typeof body === 'string'
     const type = body !== undefined && { 'content-type': isText ? 'text/plain' : 'application/json' }
-    const text = isText || body === undefined ? body : encodeJson(body)
-    const sent = this.#request({ method, path, headers: { ...this.#headers, ...type, ...headers } })
-    const end = (): void => void sent.destroy(new Error('the request was aborted'))
-    let isConnected = false
-    this.#open.set(sent, stays)
-    if (signal !== undefined) {
-      // Many requests can share a signal.
-      setMaxListeners(0, signal)
-      signal.addEventListener('abort', end)
+    return {
+      method,
+      path: protectNames(path),
+      headers: { ...this.#headers, ...type, ...headers },
+      body: isText || body === undefined ? body : encodeJson(body),
     }
-    sent.on('socket', (socket) => {
-      const connected = (): void => {
-        isConnected = true
-      }
-      if (sent.reusedSocket) return connected()
-      socket.once(this.#connected, connected)
-      // Node.js removes its own `error` listener once an answer is complete. Without this one, an abort at that moment
-      // would end the process.
-      socket.on('error', () => {})
-    })
-    sent.on('error', (error: NodeJS.ErrnoException) =>
-      failed(new NoAnswer(reasonOf(error), isConnected, error.code === 'ECONNREFUSED')),
-    )
-    sent.on('close', () => {
-      signal?.removeEventListener('abort', end)
-      this.#open.delete(sent)
-    })
-    sent.end(text)
-    return sent
   }
+
+  async *#read({ parts }: Reply, open: OpenAttempt): AsyncGenerator<Uint8Array> {
+    try {
+      for await (const part of parts) {
+        // The time that the caller takes does not count as silence of the node.
+        open.stopWaiting()
+        yield part
+        open.wait(this.#silenceMs)
+      }
+    } finally {
+      open.abort('the stream is no longer read')
+    }
+  }
+}
+
+/** An attempt in flight, with its timer and its listener. */
+class OpenAttempt {
+  readonly reply: Exchange['reply']
+  readonly stays: boolean
+  /** The reason why this client has aborted the attempt; `null` unless it has. */
+  reason: Error | null = null
+  readonly #exchange: Exchange
+  readonly #signal: AbortSignal | undefined
+  readonly #all: Set<OpenAttempt>
+  #timer: ReturnType<typeof setTimeout> | undefined
+
+  /** @param all contains this attempt until it has ended */
+  constructor(exchange: Exchange, { stays = false, signal }: Attempt, all: Set<OpenAttempt>) {
+    this.reply = exchange.reply
+    this.stays = stays
+    this.#exchange = exchange
+    this.#signal = signal
+    this.#all = all.add(this)
+    if (signal !== undefined) allowManyListeners(signal)
+    signal?.addEventListener('abort', this.#onSignal)
+  }
+
+  /** Aborts the attempt after `ms`, unless this is called again before. */
+  wait(ms: number): void {
+    this.stopWaiting()
+    if (this.reason === null) this.#timer = setTimeout(() => this.abort(`no answer in ${ms} ms`), ms)
+  }
+
+  stopWaiting(): void {
+    clearTimeout(this.#timer)
+  }
+
+  abort(message: string): void {
+    this.reason ??= new Error(message)
+    this.forget()
+    this.#exchange.abort(this.reason)
+  }
+
+  /** Frees the timer and the listener of an attempt that has ended. */
+  forget(): void {
+    this.stopWaiting()
+    this.#signal?.removeEventListener('abort', this.#onSignal)
+    this.#all.delete(this)
+  }
+
+  readonly #onSignal = (): void => this.abort('the request was aborted')
 }

@@ -2,10 +2,11 @@
 // that a node has not answered is sent again to another node. So each request must be harmless when it is applied
 // twice, or be marked `once`.
 
-import { setTimeout as sleep } from 'node:timers/promises'
+import { allowManyListeners } from '@quorate/lease'
 import { checkDuration } from './encode.ts'
 import { describe, failureOf, ServiceError } from './errors.ts'
-import { type Answer, type Attempt, dayMs, NoAnswer, Node, type NodeOptions } from './node.ts'
+import { type Answer, type Attempt, dayMs, Node, type NodeOptions } from './node.ts'
+import { NoAnswer } from './transport.ts'
 
 export interface Request extends Pick<Attempt, 'method' | 'path' | 'headers' | 'body' | 'stays'> {
   /** How long the service may delay the answer while there is no news. Default: not at all. */
@@ -26,6 +27,13 @@ export interface Patience {
   readonly untilMs?: number
   /** True if applying the request twice does harm. Such a request is sent again only if it was surely not applied. */
   readonly once?: boolean
+}
+
+/** Guides the choice of a node for an event stream. */
+interface Choice {
+  /** Node whose stream has just ended. It is asked after all others. */
+  readonly last: Node | undefined
+  readonly tryOthersOn: readonly string[]
 }
 
 /** Pause after all nodes have failed to answer. It doubles each time, up to `most`. */
@@ -108,18 +116,16 @@ export class Nodes {
   }
 
   /**
-   * Opens an event stream. If the present node already serves too many streams, asks the others. The client's other
-   * requests stay with the present node.
-   *
-   * @param last node whose stream has just ended. It is asked after all others
+   * Opens an event stream. If the present node refuses it with `too-many-streams` or a code in `tryOthersOn`, asks the
+   * others. If none serves it, returns the first refusal. The client's other requests stay with the present node.
    */
-  async openStream(path: string, patience: Patience, last?: Node): Promise<Answer> {
-    const request = { method: 'GET', path } as const
-    const refusal = await this.ask(() => request, patience)
-    if (failureOf(refusal)?.code !== 'too-many-streams') return refusal
-    const next = this.#nodes.indexOf(last ?? refusal.node) + 1
-    for (const node of [...this.#nodes.slice(next), ...this.#nodes.slice(0, next)]) {
-      const answer = await this.attempt(node, request, patience.signal)
+  async openStream(next: () => Request, patience: Patience, { last, tryOthersOn }: Choice): Promise<Answer> {
+    const refusal = await this.ask(next, patience)
+    const code = failureOf(refusal)?.code ?? ''
+    if (code !== 'too-many-streams' && !tryOthersOn.includes(code)) return refusal
+    const first = this.#nodes.indexOf(last ?? refusal.node) + 1
+    for (const node of [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]) {
+      const answer = await this.attempt(node, next(), patience.signal)
       patience.signal?.throwIfAborted()
       if (!(answer instanceof NoAnswer) && failureOf(answer) === null) return answer
     }
@@ -173,10 +179,16 @@ const unavailable = (message: string, mayBeDone: boolean): ServiceError =>
 const isUnavailable = ({ status }: Answer): boolean => [502, 503, 504].includes(status)
 
 /** Resolves after `ms`, or earlier when the signal fires. */
-export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  try {
-    await sleep(ms, undefined, signal && { signal })
-  } catch (error) {
-    if (!signal?.aborted) throw error
-  }
+export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return Promise.resolve()
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer)
+      signal?.removeEventListener('abort', end)
+      resolve()
+    }
+    const timer = setTimeout(end, Math.max(0, ms))
+    if (signal !== undefined) allowManyListeners(signal)
+    signal?.addEventListener('abort', end)
+  })
 }

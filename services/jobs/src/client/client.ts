@@ -1,7 +1,16 @@
 // The client of the job service. It uses the service only through HTTP.
 
 import type { Condition, NodesOptions } from '@quorate/client'
-import { encodeName, encodeQuery, follow, headersOf, Nodes, orNull, resultOf } from '@quorate/client/base'
+import {
+  encodeName,
+  encodeQuery,
+  follow,
+  headersOf,
+  Nodes,
+  orNull,
+  type Request,
+  resultOf,
+} from '@quorate/client/base'
 import type { JobSpec } from '../machine/job-spec.ts'
 import type {
   Changed,
@@ -164,8 +173,8 @@ export class JobClient implements AsyncDisposable {
    */
   async *follow(run: number, signal: AbortSignal = new AbortController().signal): AsyncGenerator<RunEvent> {
     let from = 0
-    const path = (): string => `/runs/${run}/output/events?from=${from}`
-    for await (const { event, data } of follow(this.#nodes, path, signal)) {
+    const request = (): Request => ({ method: 'GET', path: `/runs/${run}/output/events?from=${from}` })
+    for await (const { event, data } of follow(this.#nodes, request, signal)) {
       if (event === 'output') {
         const { text, end } = data as { text: string; end: number }
         const missed = end - text.length - from

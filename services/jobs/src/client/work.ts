@@ -5,7 +5,7 @@
 // application or the node is cut off.
 
 import { encodeQuery, failureOf, follow, NoAnswer, type Node, type Nodes, pause } from '@quorate/client/base'
-import { Lease, RenewableLease } from '@quorate/core/lease'
+import { Lease, RenewableLease } from '@quorate/lease'
 import type { HandlerRun, RunLease } from '../runner/applications.ts'
 import { Output } from '../runner/output.ts'
 

@@ -2,7 +2,7 @@
 
 import { reasonOf } from '@quorate/client/base'
 import { type EffectAttempt, Rejection } from '@quorate/core'
-import { Lease } from '@quorate/core/lease'
+import { Lease } from '@quorate/lease'
 import { LeasedProcessError } from '@quorate/leased-process'
 import { msOf } from '../machine/job-spec.ts'
 import type { JobsReplica } from '../machine/machine.ts'

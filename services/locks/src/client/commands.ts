@@ -14,7 +14,7 @@ import {
   type Request,
   resultOf,
 } from '@quorate/client/base'
-import type { RenewableLease } from '@quorate/core/lease'
+import type { RenewableLease } from '@quorate/lease'
 
 /** How long a node may delay its answer while nothing changes. The client then asks again. */
 export const holdMs = 15_000

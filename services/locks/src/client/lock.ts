@@ -2,7 +2,7 @@
 
 import { ServiceError } from '@quorate/client'
 import { checkDuration, encodeName } from '@quorate/client/base'
-import { type HeldLease, Lease } from '@quorate/core/lease'
+import { type HeldLease, Lease } from '@quorate/lease'
 import { type Commands, Either, holdMs } from './commands.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */

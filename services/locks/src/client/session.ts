@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { ServiceError } from '@quorate/client'
 import { checkDuration, type Nodes, resultOf } from '@quorate/client/base'
-import { RenewableLease } from '@quorate/core/lease'
+import { RenewableLease } from '@quorate/lease'
 import { defaultGraceMs, type Outage, shortSessionWarning } from '../lifetimes.ts'
 import { type ArriveOptions, arrive } from './barriers.ts'
 import { Commands } from './commands.ts'

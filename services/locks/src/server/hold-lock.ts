@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { pause } from '@quorate/client/base'
 import { Rejection } from '@quorate/core'
-import { type HeldLease, RenewableLease } from '@quorate/core/lease'
+import { type HeldLease, RenewableLease } from '@quorate/lease'
 import { defaultGraceMs, renewalPart } from '../lifetimes.ts'
 import type { LockReplica } from '../machine/machine.ts'
 import { clientOfNode, type SessionLease } from '../machine/sessions.ts'

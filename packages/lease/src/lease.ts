@@ -1,5 +1,5 @@
 // A lease as its holder sees it: the right to do something for a limited time. Effects, leadership, lock sessions and
-// the handlers of jobs all use this class. It is also the entry point `@quorate/core/lease`, which loads no replica.
+// the handlers of jobs all use this class.
 //
 //   granted or renewed      `signal` fires      `expiresAtNs`: others may take over
 //   |--- work --------------|--- graceMs -------|
@@ -7,9 +7,7 @@
 // A timer is not enough to end a lease. After a pause of the process, the holder may continue before the timer fires.
 // So a lease reads the clock whenever somebody asks.
 
-import { setMaxListeners } from 'node:events'
-import type { CancelTimer, Clock } from './ports/clock.ts'
-import { systemClock } from './replica/clock.ts'
+import { allowManyListeners } from './listeners.ts'
 
 /** A lease as its holder sees it. `spawnLeased` of `@quorate/leased-process` accepts it. */
 export interface HeldLease {
@@ -33,6 +31,23 @@ export interface Expiry {
   readonly graceMs: number
   /** Returns the reason with which the signal fires if the lease runs out. */
   reason(): Error
+}
+
+/** The part of a replica's clock that a lease needs. */
+interface Clock {
+  /** Milliseconds since an arbitrary moment. */
+  monotonicMs(): number
+  /** Calls `fire` once after `delayMs`, or earlier. Returns a function that cancels this. */
+  setTimer(delayMs: number, fire: () => void): () => void
+}
+
+const systemClock: Clock = {
+  monotonicMs: () => performance.now(),
+  setTimer(delayMs, fire) {
+    // A timer fires at once if it is set to more than 24 days.
+    const timer = setTimeout(fire, Math.min(Math.ceil(delayMs), 2 ** 31 - 1))
+    return () => clearTimeout(timer)
+  },
 }
 
 /** Options of a {@link Lease}. */
@@ -66,7 +81,7 @@ export class Lease implements HeldLease, Disposable {
   #isFollowed = true
   /** Time by which the holder must have stopped; infinite until the signal fires. */
   #stopByMs = Number.POSITIVE_INFINITY
-  #cancelTimer: CancelTimer = () => {}
+  #cancelTimer = (): void => {}
 
   constructor(options: LeaseOptions) {
     this.#options = options
@@ -150,8 +165,7 @@ const endlessMs = 2 ** 40
 
 /** Makes a signal call `check` before it says whether it has fired, or why. */
 function checkedSignal(signal: AbortSignal, check: () => void): AbortSignal {
-  // Each child process and each request adds a listener, and Node.js warns if there are many.
-  setMaxListeners(0, signal)
+  allowManyListeners(signal)
   const checked = (name: keyof AbortSignal): PropertyDescriptor => ({
     get() {
       check()

@@ -1,0 +1,57 @@
+// Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have arrived.
+
+import { type Message, NoAnswer, type Reply, type Transport } from './transport.ts'
+
+/** @throws {TypeError} `url` is not a URL of HTTP or HTTPS */
+export function openTransport(url: string): Transport {
+  const { protocol, origin, pathname } = new URL(url)
+  if (!['http:', 'https:'].includes(protocol))
+    throw new TypeError(`In a browser, the URL of a node must begin with http: or https: (got '${url}')`)
+  const root = origin + pathname.replace(/\/$/, '')
+  return {
+    send(message) {
+      const end = new AbortController()
+      return { reply: send(root, message, end.signal), abort: (reason) => end.abort(reason) }
+    },
+    // The browser owns the connections.
+    close() {},
+  }
+}
+
+function send(
+  root: string,
+  { path, body, ...message }: Message,
+  signal: AbortSignal,
+): Promise<Reply | NoAnswer> {
+  // A redirect would turn a command into a GET, whose success would count as that of the command.
+  const options = { ...message, body: body ?? null, signal, cache: 'no-store', redirect: 'manual' } as const
+  // This throws at once if a header is not valid. Such a request must not count as one without an answer.
+  const request = new Request(root + path, options)
+  return fetch(request).then(
+    ({ status, headers, body }) => ({
+      status,
+      type: headers.get('content-type') ?? '',
+      parts: readParts(body),
+      readText: (onPart) => readText(readParts(body), onPart),
+    }),
+    (error: Error) => new NoAnswer(error.message, true),
+  )
+}
+
+/** Safari cannot iterate over a `ReadableStream`. */
+async function* readParts(body: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array> {
+  if (body === null) return
+  const reader = body.getReader()
+  for (let part = await reader.read(); !part.done; part = await reader.read()) yield part.value
+}
+
+async function readText(parts: AsyncIterable<Uint8Array>, onPart: () => void): Promise<string> {
+  // By default, a decoder drops U+FEFF at the beginning of a text.
+  const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+  let text = ''
+  for await (const part of parts) {
+    onPart()
+    text += decoder.decode(part, { stream: true })
+  }
+  return text + decoder.decode()
+}

@@ -1,0 +1,85 @@
+// Sends requests in Node.js. Unlike `fetch`, `node:http` reaches socket files, accepts other certificate authorities,
+// and tells whether a request that failed was sent at all.
+
+import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http'
+import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
+import { urlToHttpOptions } from 'node:url'
+import { reasonOf } from './errors.ts'
+import { systemTrust } from './system-trust.ts'
+import { NoAnswer, type Reply, type Transport, type TransportOptions } from './transport.ts'
+
+/**
+ * Idle connections are closed after this time, in milliseconds. If the server announces a shorter time, Node.js closes
+ * them a second before the server does. So no request is sent on a connection that the server is closing. Without
+ * `idleMs`, Node.js would ignore the time that the server announces.
+ */
+const idleMs = 60_000
+
+/** @throws {TypeError} `url` is not a URL */
+export function openTransport(url: string, { ca }: TransportOptions): Transport {
+  const { protocol, hostname, port, path: root } = urlToHttpOptions(new URL(url))
+  const isSecure = protocol === 'https:'
+  const isFile = protocol === 'unix:'
+  const place = isFile ? { socketPath: decodeURIComponent(`${root}`) } : { hostname, port }
+  const prefix = isFile ? '' : `${root}`.replace(/\/$/, '')
+  const options = { keepAlive: true, scheduling: 'lifo', timeout: idleMs } as const
+  const agent = isSecure
+    ? new TlsAgent({ ...options, ...(ca ? { ca: Buffer.from(ca) } : { secureContext: systemTrust() }) })
+    : new Agent(options)
+  return {
+    send({ method, path, headers, body }) {
+      const sent = (isSecure ? tlsRequest : request)({
+        agent,
+        ...place,
+        method,
+        path: prefix + path,
+        headers,
+      })
+      const reply = awaitReply(sent, isSecure ? 'secureConnect' : 'connect')
+      sent.end(body)
+      return { reply, abort: (reason) => void sent.destroy(reason) }
+    },
+    close: () => agent.destroy(),
+  }
+}
+
+/** @param connect the socket's event after which a request can be sent */
+function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): Promise<Reply | NoAnswer> {
+  let isConnected = false
+  sent.on('socket', (socket) => {
+    const connected = (): void => {
+      isConnected = true
+    }
+    if (sent.reusedSocket) return connected()
+    socket.once(connect, connected)
+    // Node.js removes its own `error` listener once an answer is complete. Without this one, an abort at that moment
+    // would end the process.
+    socket.on('error', () => {})
+  })
+  return new Promise((resolve) => {
+    sent.on('error', (error: NodeJS.ErrnoException) =>
+      resolve(new NoAnswer(reasonOf(error), isConnected, error.code === 'ECONNREFUSED')),
+    )
+    sent.on('response', (response) =>
+      resolve({
+        status: response.statusCode ?? 0,
+        type: response.headers['content-type'] ?? '',
+        parts: response,
+        readText: (onPart) => readText(response, onPart),
+      }),
+    )
+  })
+}
+
+function readText(response: IncomingMessage, onPart: () => void): Promise<string> {
+  return new Promise((resolve, reject) => {
+    let text = ''
+    response.setEncoding('utf8')
+    response.on('data', (part: string) => {
+      onPart()
+      text += part
+    })
+    response.on('end', () => resolve(text))
+    response.on('error', reject)
+  })
+}

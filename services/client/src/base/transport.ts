@@ -1,0 +1,55 @@
+// The only part of a client that differs between Node.js and browsers: how one request gets to a node. The import
+// `#transport` leads to node-transport.ts or fetch-transport.ts, by the conditions in package.json.
+
+export interface TransportOptions {
+  /** Certificates of the CAs of the nodes, in PEM. Default: those that the system trusts. Browsers ignore it. */
+  readonly ca?: string | Uint8Array | undefined
+}
+
+/** The connections to one node. */
+export interface Transport {
+  send(message: Message): Exchange
+  /** Closes idle connections. */
+  close(): void
+}
+
+export interface Message {
+  readonly method: string
+  /** Path with its query. It is appended to the node's URL. */
+  readonly path: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: string | undefined
+}
+
+/** A request in flight. */
+export interface Exchange {
+  /** Resolves when the answer begins, or the request fails. */
+  readonly reply: Promise<Reply | NoAnswer>
+  /** Ends the request, and the reading of its reply. */
+  abort(reason: Error): void
+}
+
+/** An answer that has begun. Read its body in one of the two ways. Both throw if the connection ends too early. */
+export interface Reply {
+  readonly status: number
+  /** The content type; empty if there is none. */
+  readonly type: string
+  readonly parts: AsyncIterable<Uint8Array>
+  /** @param onPart called whenever a part has arrived */
+  readText(onPart: () => void): Promise<string>
+}
+
+/** The outcome of an attempt that has ended without an answer. */
+export class NoAnswer {
+  readonly message: string
+  /** Whether the node may have received the request. */
+  readonly mayBeDone: boolean
+  /** Whether the host has refused the connection, because the node does not run. */
+  readonly isRefused: boolean
+
+  constructor(message: string, mayBeDone: boolean, isRefused = false) {
+    this.message = message
+    this.mayBeDone = mayBeDone
+    this.isRefused = isRefused
+  }
+}
