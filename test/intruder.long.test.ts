@@ -4,7 +4,7 @@
 import { chmodSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JobClient, type JobSpec, type RunInfo } from '@quorate/jobs'
+import { JobClient, type JobSpec, type RunInfo } from '@quorate/client'
 import type { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'

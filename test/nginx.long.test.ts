@@ -1,9 +1,9 @@
 // The lock service and the configuration store behind a real nginx. It buffers and compresses answers, and
 // replaces the Host header.
 
-import { lockRoutes, locks } from '@quorate/locks/server'
+import { lockRoutes, locks } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
-import { store, storeRoutes } from '@quorate/store/server'
+import { store, storeRoutes } from '@quorate/store'
 import * as uvu from 'uvu'
 import { is, match } from 'uvu/assert'
 import { changes } from '../services/store/tour/visitor.ts'

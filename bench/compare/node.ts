@@ -4,7 +4,7 @@
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openNode } from '@quorate/server'
 import { openStorage } from '@quorate/storage'
-import { store, storeRoutes } from '@quorate/store/server'
+import { store, storeRoutes } from '@quorate/store'
 import { patientLimits } from '../support/bench-cluster.ts'
 import type { StoreClient } from '../support/clients/client.ts'
 import { load, untilRecovered } from '../support/clients/loads.ts'

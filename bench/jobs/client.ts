@@ -1,7 +1,7 @@
 // Adds the jobs, and sends the requests of a page that shows them. Arguments: the command of the jobs, the URL of the
 // operator's socket, and the URLs of the nodes.
 
-import { JobClient } from '@quorate/jobs'
+import { JobClient } from '@quorate/client'
 import { inParallel, measureCalls } from '../support/callers.ts'
 import { expect, HttpClient } from '../support/clients/http.ts'
 import { eventually } from '../support/eventually.ts'

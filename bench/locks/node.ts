@@ -2,7 +2,7 @@
 // itself, without clients. Argument: the folder of the storage.
 
 import { cpgTransport } from '@quorate/cpg-transport'
-import { defaultConfig, lockRoutes, locks } from '@quorate/locks/server'
+import { defaultConfig, lockRoutes, locks } from '@quorate/locks'
 import { openNode } from '@quorate/server'
 import { openStorage } from '@quorate/storage'
 import { patientLimits } from '../support/bench-cluster.ts'

@@ -5,10 +5,10 @@
 
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
+import { StoreClient } from '@quorate/client'
 import { defineMachine, MemoryNetwork, openReplica, Table } from '@quorate/core'
 import { DevGroup } from '@quorate/server'
 import { backUp, openBackup, openStorage } from '@quorate/storage'
-import { StoreClient } from '@quorate/store'
 import { MachineStage } from '@quorate/testkit'
 import { service } from 'quorate'
 

@@ -1,6 +1,6 @@
 // Our configuration store over HTTP, and our lock service through its client library.
 
-import { LockClient as Client } from '@quorate/locks'
+import { LockClient as Client } from '@quorate/client'
 import type { LockClient, StoreClient, System } from './client.ts'
 import { expect, HttpClient } from './http.ts'
 

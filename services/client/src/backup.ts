@@ -1,18 +1,17 @@
 // Downloads a backup of a running group.
 
 import { errorOf, ServiceError } from './base/errors.ts'
-import { Nodes, type NodesOptions } from './base/nodes.ts'
+import { type ClientOptions, Nodes } from './base/nodes.ts'
 
-export interface BackupOptions extends NodesOptions {
-  /** Addresses of the nodes. The first one that has a majority sends the backup. */
-  readonly urls: readonly string[]
+export interface BackupOptions extends ClientOptions {
   /** Ends the download, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * Yields the bytes of a backup. It contains everything that was confirmed before the first block was requested. Save
- * the bytes with `writeBackup` of `@quorate/storage`, which checks that they are complete.
+ * Yields the bytes of a backup, from the first node that has a majority. It contains everything that was confirmed
+ * before the first block was requested. Save the bytes with `writeBackup` of `@quorate/storage`, which checks that they
+ * are complete.
  *
  * @throws {ServiceError} `identity-needed` or `forbidden`: the client is not a proven operator; `unavailable`: no node
  * can answer; `interrupted`: the node or its connection failed during the download

@@ -160,7 +160,7 @@ export interface StatePart {
 }
 
 /** How one entry changed a part of the state. */
-export interface Change {
+export interface StateChange {
   readonly index: number
   readonly timeMs: number
   /** Records of this entry whose input contains a name from the part's path. If there are none, all its records. */
@@ -178,5 +178,5 @@ export interface ChangePage {
   /** For earlier changes, send this as `before`; `null` if there are none. */
   readonly before: number | null
   /** The newest first. If they are long, there may be fewer than `limit`. */
-  readonly changes: Change[]
+  readonly changes: StateChange[]
 }

@@ -1,7 +1,20 @@
 // Public exports of `@quorate/client`. The parts from which these clients are built are in `@quorate/client/base`.
 
+/// <reference lib="esnext.disposable" preserve="true" />
+
 export { type BackupOptions, downloadBackup } from './backup.ts'
-export type { Condition } from './base/conditions.ts'
+export type { ChangeOptions, Condition } from './base/conditions.ts'
 export { ServiceError } from './base/errors.ts'
-export type { NodesOptions } from './base/nodes.ts'
+export type { ClientOptions, NodesOptions } from './base/nodes.ts'
 export type * from './group.ts'
+export type * from './jobs/answers.ts'
+export { JobClient, type RunEvent, type RunFilter, type ScheduleOptions } from './jobs/client.ts'
+export type * from './jobs/job-spec.ts'
+export type { Handler, Work } from './jobs/work.ts'
+export type * from './locks/answers.ts'
+export type { ArriveOptions, Countdown, WaitOptions } from './locks/barriers.ts'
+export { LockClient, type LockClientOptions } from './locks/client.ts'
+export { Fence, type Seen } from './locks/fence.ts'
+export { type AcquireOptions, type Lock, permits, shared, type Want } from './locks/lock.ts'
+export type { CampaignOptions, Session, SessionOptions } from './locks/session.ts'
+export { type KeyChange, type KeyValue, type PutOptions, StoreClient } from './store.ts'

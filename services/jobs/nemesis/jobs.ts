@@ -1,6 +1,6 @@
 // The scheduled jobs, one for each policy, and the record that their commands write outside of the cluster.
 
-import type { JobSpec } from '../src/index.ts'
+import type { JobSpec } from '@quorate/client'
 
 /** Behaviour of a command. */
 interface Work {

@@ -3,8 +3,8 @@
 
 import { existsSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import type { JobClient, RunInfo } from '@quorate/client'
 import type { Bystanders, Work } from '@quorate/testkit'
-import type { JobClient, RunInfo } from '../src/index.ts'
 
 /** Returns the tag that only this node has. */
 export const nodeTag = (node: number): string => `node-${node}`

@@ -3,6 +3,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { JobClient, type JobSpec, type RunInfo } from '@quorate/client'
 import {
   type BystanderCounts,
   BystanderRule,
@@ -12,7 +13,6 @@ import {
   Nemesis,
 } from '@quorate/testkit'
 import type { RunResult } from '@quorate/testkit/nemesis'
-import { JobClient, type JobSpec, type RunInfo } from '../src/index.ts'
 import { type Attempt, attemptsIn, plannedJobs, withoutLease } from './jobs.ts'
 import { LongJobs } from './long-jobs.ts'
 import { NodeService } from './node-service.ts'

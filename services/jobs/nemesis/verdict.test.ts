@@ -1,9 +1,9 @@
 // Judges small histories. Some are correct, and the others have one mistake. The job `a` is due every 10 seconds during
 // the first half minute of 1970.
 
+import type { JobSpec, RunInfo } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
-import type { JobSpec, RunInfo } from '../src/index.ts'
 import { attemptsIn } from './jobs.ts'
 import { howEnded } from './long-jobs.ts'
 import { judge, type Suspension } from './verdict.ts'

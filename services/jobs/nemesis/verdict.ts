@@ -1,7 +1,7 @@
 // Compares what the commands have recorded, and what the group's history says, with the policies of the jobs.
 
+import type { JobSpec, RunInfo } from '@quorate/client'
 import { nextCronTimes } from '@quorate/core'
-import type { JobSpec, RunInfo } from '../src/index.ts'
 import { msOf } from '../src/machine/job-spec.ts'
 import { lossesMax } from '../src/machine/policy.ts'
 import type { Attempt } from './jobs.ts'

@@ -1,23 +1,25 @@
-// Public exports of the client library. It uses the service only through HTTP.
+// Public exports, for programs that run the service. Its client is in `@quorate/client`.
 
-export { ServiceError } from '@quorate/client'
-export {
-  type ChangeOptions,
-  JobClient,
-  type JobClientOptions,
-  type RunEvent,
-  type RunFilter,
-  type ScheduleOptions,
-} from './client/client.ts'
-export { type PreviewOptions, previewTimes } from './client/preview.ts'
-export type { Handler, Work } from './client/work.ts'
-export { type JobSpec, jobSpec, jobSpecs } from './machine/job-spec.ts'
+export type { Begun } from './machine/attempts.ts'
+export type { PauseInput, PutInput, RemoveInput, RunInput } from './machine/jobs.ts'
+export { type JobsReplica, jobs, type ReportInput, type StopInput } from './machine/machine.ts'
+export { label } from './machine/nodes.ts'
+export { outputOf } from './machine/output.ts'
+export type { RejectionCode } from './machine/rejections.ts'
 export type {
-  Changed,
-  JobDetails,
-  JobInfo,
-  JobNodeInfo,
-  RunInfo,
-  RunStatus,
-  Schedule,
-} from './server/schemas.ts'
+  AttemptInput,
+  AttemptResult,
+  Job,
+  JobNode,
+  JobsState,
+  LockTurn,
+  Run,
+} from './machine/state.ts'
+export type {
+  Application,
+  Applications,
+  HandlerOutcome,
+} from './runner/applications.ts'
+export { type JobKind, jobKinds } from './runner/permissions.ts'
+export { type RunnerOptions, runJobs } from './runner/runner.ts'
+export { type JobsNode, jobRoutes } from './server/routes.ts'

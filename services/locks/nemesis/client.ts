@@ -2,8 +2,8 @@
 // reports each step to the runner. The runner sometimes pauses (SIGSTOP) or kills the process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type Lock, LockClient, ServiceError, type Session } from '@quorate/client'
 import { instantMs, Random } from '@quorate/testkit'
-import { type Lock, LockClient, ServiceError, type Session } from '../src/client/index.ts'
 import type { ClientMessage, ClientSettings, Order } from './messages.ts'
 
 const sessionsAtOnce = 3

@@ -1,5 +1,6 @@
 // Judges a run by two records: the history of all operations, and the accesses to the resource that the locks protect.
 
+import { Fence, ServiceError } from '@quorate/client'
 import {
   checkLinearizable,
   type LockInput,
@@ -8,7 +9,6 @@ import {
   type Operation,
   unknownOutput,
 } from '@quorate/testkit'
-import { Fence, ServiceError } from '../src/client/index.ts'
 import type { Access, ClientMessage } from './messages.ts'
 
 type Begun = Extract<ClientMessage, { type: 'begun' }>

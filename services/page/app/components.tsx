@@ -1,6 +1,6 @@
 // Small parts that several tabs use.
 
-import type { Change, ChangePage, LogRecord } from '@quorate/client'
+import type { ChangePage, LogRecord, StateChange } from '@quorate/client'
 import { structuredPatch } from 'diff'
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -332,7 +332,7 @@ function ChangeTitle({
   change: { index, timeMs, records },
   path,
 }: {
-  readonly change: Change
+  readonly change: StateChange
   readonly path: readonly string[]
 }): JSX.Element {
   const [record] = records

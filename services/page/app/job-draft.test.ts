@@ -1,4 +1,4 @@
-import type { JobSpec } from '@quorate/jobs'
+import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
 import { edited, scheduleOf, textOf, workOf } from './job-draft.ts'

@@ -1,7 +1,7 @@
 // The fields of the job editor. Each edits one value of the spec as text. Values that the user has not edited stay
 // exactly as they are.
 
-import type { JobSpec } from '@quorate/jobs'
+import type { JobSpec } from '@quorate/client'
 
 /** Texts that the user has typed. Each key is the place of a value in the spec, such as `request.url`. */
 export type Texts = Readonly<Record<string, string>>

@@ -1,6 +1,6 @@
 // The editor of a job. A new job needs only a name and a command. Everything else is folded away, or has a default.
 
-import type { JobDetails, JobSpec, Schedule as Plan } from '@quorate/jobs'
+import type { JobDetails, JobSpec, Schedule as Plan } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { linkBeside, linkTo, show } from './address.ts'

@@ -1,6 +1,6 @@
 // The bar above the lists of the tab Jobs. It selects a list, searches in it, and has the button for a new job.
 
-import type { JobSpec } from '@quorate/jobs'
+import type { JobSpec } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'
 import { route, show } from './address.ts'
 import { At, ListChoice, RoleButton, Search } from './components.tsx'

@@ -1,7 +1,7 @@
 // The spec of a job in plain words, and the times at which it is due.
 
+import type { JobSpec } from '@quorate/client'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
-import type { JobSpec } from '@quorate/jobs'
 import cronstrue from 'cronstrue'
 import { duration, millisecondsOf } from './format.ts'
 

@@ -1,6 +1,6 @@
 // The scheduled jobs: a list of them, a timeline, and each job with its history.
 
-import type { JobDetails, JobInfo, RunInfo } from '@quorate/jobs'
+import type { JobDetails, JobInfo, RunInfo } from '@quorate/client'
 import type { FunctionComponent, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { linkBeside, linkTo, linkToSubject, route, show } from './address.ts'

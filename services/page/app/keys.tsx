@@ -1,6 +1,6 @@
 // The keys of the configuration store: a tree of names, an editor for values, and the history of each key.
 
-import type { KeyValue } from '@quorate/store'
+import type { KeyValue } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'

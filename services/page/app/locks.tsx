@@ -1,6 +1,6 @@
 // The locks with their holders and queues, and the sessions of the clients that hold or wait for them.
 
-import type { LockInfo, RequestInfo, SessionDetails, SessionInfo } from '@quorate/locks'
+import type { LockInfo, RequestInfo, SessionDetails, SessionInfo } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'

@@ -1,6 +1,6 @@
 // Runs of jobs, and their output as it is written.
 
-import type { RunInfo, RunStatus } from '@quorate/jobs'
+import type { RunInfo, RunStatus } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { linkBeside, linkTo, route, show } from './address.ts'

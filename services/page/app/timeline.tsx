@@ -1,6 +1,6 @@
 // A timeline of past and future runs, with one line for each job.
 
-import type { RunInfo, Schedule } from '@quorate/jobs'
+import type { RunInfo, Schedule } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'

@@ -5,6 +5,7 @@
 // these names.
 
 import { homedir } from 'node:os'
+import { type ClientOptions, JobClient, LockClient, StoreClient } from '@quorate/client'
 import {
   type AnyCommand,
   Argument,
@@ -13,9 +14,7 @@ import {
   type Option,
   ProgramError,
 } from '@quorate/command-line'
-import { LockClient } from '@quorate/locks'
-import { StoreClient } from '@quorate/store'
-import { addConnectionOptions, type ClientOptions, clientOptions } from './connection.ts'
+import { addConnectionOptions, clientOptions } from './connection.ts'
 import type { Io } from './io.ts'
 
 /**
@@ -125,7 +124,6 @@ async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: 
     for (const { key } of await client.list(prefix)) names.push(key)
   }
   if (parent?.name() === 'job') {
-    const { JobClient } = await import('@quorate/jobs')
     await using client = new JobClient(hasty)
     for await (const { name } of client.list(prefix)) names.push(name)
   }

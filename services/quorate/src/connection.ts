@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import { accessSync, constants, readFileSync } from 'node:fs'
-import { type NodesOptions, ServiceError } from '@quorate/client'
+import { type ClientOptions, type LockClientOptions, ServiceError } from '@quorate/client'
 import {
   type AnyCommand,
   InvalidArgumentError,
@@ -46,12 +46,6 @@ export function addConnectionOptions(command: AnyCommand): void {
     new Option('--ca <file>', "certificate of the authority that signed the nodes' certificates, in PEM"),
   ]
   for (const option of options) command.addOption(readEnvironment(option).helpGroup('Connection:'))
-}
-
-export interface ClientOptions extends NodesOptions {
-  readonly urls: readonly string[]
-  /** Receives the warnings of the client. */
-  readonly warn?: (message: string) => void
 }
 
 /**
@@ -124,7 +118,7 @@ export async function unlessAborted<T>(signal: AbortSignal, work: () => Promise<
  * @throws the reason of `io.signal`, if it fires before `use` ends
  */
 export async function withClient<Client extends Closable>(
-  create: new (options: ClientOptions) => Client,
+  create: new (options: LockClientOptions) => Client,
   command: AnyCommand,
   io: Io,
   use: (client: Client) => Promise<void>,

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { JobSpec } from '@quorate/jobs'
+import type { JobSpec } from '@quorate/client'
 import { hashOf, noTokens } from '@quorate/server'
 import { equal, is, match } from 'uvu/assert'
 import { type PageContext, pageSuite } from './page.test-support.ts'

@@ -2,10 +2,10 @@
 
 import type { Command } from '@quorate/command-line'
 import { type CombinedMachine, combine } from '@quorate/core'
-import { jobRoutes, jobs } from '@quorate/jobs/server'
-import { lockHolder, lockRoutes, locks } from '@quorate/locks/server'
+import { jobRoutes, jobs } from '@quorate/jobs'
+import { lockHolder, lockRoutes, locks } from '@quorate/locks'
 import { createService, type Routes, type Service, type ServiceNode } from '@quorate/server'
-import { store, storeRoutes } from '@quorate/store/server'
+import { store, storeRoutes } from '@quorate/store'
 import { addJobOptions, type JobOptions, runnerOptions } from './job/serve-options.ts'
 import { version } from './version.ts'
 

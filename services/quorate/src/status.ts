@@ -1,9 +1,15 @@
 // `quorate status` and `quorate members`: the group as one of its nodes sees it.
 
-import { type DrainAnswer, type NodeReport, ServiceError, type Status } from '@quorate/client'
+import {
+  type ClientOptions,
+  type DrainAnswer,
+  type NodeReport,
+  ServiceError,
+  type Status,
+} from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
 import { type Command, ProgramError } from '@quorate/command-line'
-import { addConnectionOptions, type ClientOptions, withClient } from './connection.ts'
+import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { plain, table } from './text.ts'
 

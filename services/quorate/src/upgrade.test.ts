@@ -1,12 +1,11 @@
 // A group that runs only the lock service is upgraded to a version that also has the configuration store. The
 // nodes are replaced one after the other, while clients continue.
 
+import { LockClient, StoreClient } from '@quorate/client'
 import { combine, type Machine, MemoryNetwork } from '@quorate/core'
-import { LockClient } from '@quorate/locks'
-import { lockRoutes, locks } from '@quorate/locks/server'
+import { lockRoutes, locks } from '@quorate/locks'
 import { type OpenNode, openNode, type Service } from '@quorate/server'
-import { StoreClient } from '@quorate/store'
-import { store, storeRoutes } from '@quorate/store/server'
+import { store, storeRoutes } from '@quorate/store'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { patience } from './program.test-support.ts'

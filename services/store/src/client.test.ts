@@ -3,9 +3,9 @@
 import { EventEmitter, once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { type KeyChange, ServiceError, StoreClient } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { type Change, ServiceError, StoreClient } from './index.ts'
 import { type Context as GroupContext, openNodes } from './server/three-nodes.test-support.ts'
 
 interface Context extends GroupContext {
@@ -54,9 +54,9 @@ test('a watch continues on another node, and reports what was deleted meanwhile'
 }) => {
   const end = new AbortController()
   const watched = client.watch('a/', end.signal)
-  const next = async (): Promise<Change | undefined> => (await watched.next()).value
-  const seen = async (): Promise<Change[]> => {
-    const changes: Change[] = []
+  const next = async (): Promise<KeyChange | undefined> => (await watched.next()).value
+  const seen = async (): Promise<KeyChange[]> => {
+    const changes: KeyChange[] = []
     for (let change = await next(); change !== undefined && change.type !== 'current'; change = await next())
       changes.push(change)
     return changes

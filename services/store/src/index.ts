@@ -1,11 +1,4 @@
-// Public exports of the client library. It uses the store only through HTTP.
+// Public exports, for programs that run the store. Its client is in `@quorate/client`.
 
-export { ServiceError } from '@quorate/client'
-export {
-  type Change,
-  type ChangeOptions,
-  type KeyValue,
-  type PutOptions,
-  StoreClient,
-  type StoreClientOptions,
-} from './client.ts'
+export { type Store, type StoreReplica, store } from './machine.ts'
+export { storeRoutes } from './server/routes.ts'

@@ -9,6 +9,11 @@ import { ServiceError } from './errors.ts'
  */
 export type Condition = 'any' | 'present' | 'absent' | number
 
+export interface ChangeOptions {
+  /** Condition for the change: `present`, `absent`, or the version or revision that is expected. Default: `any`. */
+  readonly condition?: Condition | undefined
+}
+
 /**
  * Returns the headers that send a condition (RFC 9110). The entity tag is the version.
  *

@@ -6,6 +6,7 @@ import { refuseField } from './encode.ts'
 import { errorOf, failureOf, hasResult, resultOf, ServiceError } from './errors.ts'
 import type { Answer } from './node.ts'
 import type { Nodes, Patience, Request } from './nodes.ts'
+import { randomId } from './random-id.ts'
 
 export interface OnceOptions {
   /** Ends the attempts. The call then throws the signal's reason, and the command may still be applied. */
@@ -45,7 +46,7 @@ export async function askOnce(
     const aheadMs = await clusterTimeAheadMs(nodes, patience)
     const leftMs = Math.min(Math.max(patience.untilMs - performance.now(), lifetimeMs.least), lifetimeMs.most)
     const deadline = `${Math.ceil(performance.now() + aheadMs + leftMs)}`
-    return send(nodes, request, { 'idempotency-key': randomKey(), 'quorate-deadline': deadline }, patience)
+    return send(nodes, request, { 'idempotency-key': randomId(), 'quorate-deadline': deadline }, patience)
   }
   const first = await sendAsNew()
   if (!isLateAndUnapplied(first)) return settle(first)
@@ -87,9 +88,6 @@ function settle({ answer, mayBeDone }: Sent): Answer {
     throw errorOf(answer, true)
   return answer
 }
-
-/** Returns 120 random bits. Browsers lack `crypto.randomUUID` on pages that were loaded without TLS. */
-const randomKey = (): string => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(15))))
 
 /** How far cluster time was ahead of `performance.now()`, and when. */
 const readings = new WeakMap<Nodes, { readonly aheadMs: number; readonly atMs: number }>()

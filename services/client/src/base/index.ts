@@ -1,5 +1,7 @@
 // Public exports of `@quorate/client/base`: the parts from which all clients are built, and what servers share with them.
 
+export { Output } from '../jobs/output.ts'
+export { defaultGraceMs, renewalPart, shortSessionWarning } from '../locks/lifetimes.ts'
 export { headersOf, orNull } from './conditions.ts'
 export { checkDuration, checkText, encodeJson, encodeName, encodeQuery } from './encode.ts'
 export { errorOf, failureOf, reasonOf, resultOf } from './errors.ts'

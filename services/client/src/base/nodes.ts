@@ -52,6 +52,14 @@ export interface NodesOptions extends NodeOptions {
   readonly deadlineMs?: number
 }
 
+export interface ClientOptions extends NodesOptions {
+  /**
+   * URLs of the nodes, such as `https://node1.example:8090`, the nearest first. The client asks the same node until
+   * that node stops answering, and then the next.
+   */
+  readonly urls: readonly string[]
+}
+
 export class Nodes {
   readonly answerMs: number
   readonly deadlineMs: number

@@ -5,6 +5,8 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { RunInfo } from '@quorate/client'
+import { JobClient, type RunEvent } from '@quorate/client'
 import { eventText, listen } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -12,9 +14,7 @@ import type { JobsReplica } from '../machine/machine.ts'
 import { type Job, type Run, runKey } from '../machine/state.ts'
 import { infoOf } from '../server/job-info.ts'
 import { OutputFeed } from '../server/output-feed.ts'
-import type { RunInfo } from '../server/schemas.ts'
 import { type Context, headers, openJobs } from '../server/service.test-support.ts'
-import { JobClient, type RunEvent } from './client.ts'
 
 const test = suite<Context>('job client')
 test.before(async (context) => void Object.assign(context, await openJobs()))

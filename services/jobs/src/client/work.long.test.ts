@@ -2,10 +2,10 @@
 // the node's lease has expired.
 
 import { once } from 'node:events'
+import type { Work } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { type Context, openJobs } from '../server/service.test-support.ts'
-import type { Work } from './work.ts'
 
 const ends = {
   crashes: (group: Context['group'], nodeid: number) => group.crash(nodeid),

@@ -1,8 +1,8 @@
 // The attempts of a run: retries, lost nodes, and runs that are stopped.
 
+import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
-import type { JobSpec } from './job-spec.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 const test = suite('attempts')

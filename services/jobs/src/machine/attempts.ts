@@ -8,6 +8,7 @@
 // If the job's lock is busy, the attempt leaves its node again. The run then waits in the effect `awaitLock`, which takes
 // no place. After that, the same attempt waits for a node again (../runner/locks.ts).
 
+import type { RunStatus } from '@quorate/client'
 import type { Context, EffectOutcome } from '@quorate/core'
 import { end } from './history.ts'
 import { labelsOf, nodesFor } from './nodes.ts'
@@ -24,7 +25,6 @@ import {
   type LockTurn,
   openRuns,
   type Run,
-  type RunStatus,
   runKey,
   saveRun,
 } from './state.ts'

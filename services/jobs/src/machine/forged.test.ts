@@ -1,8 +1,8 @@
 // Commands that bypass the schemas. Everybody whom Corosync admits can write them into the log.
 
+import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import type { JobSpec } from './job-spec.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 const test = suite('forged commands')

@@ -1,20 +1,11 @@
 // The records of runs: how a run ends, what follows from it, and how long its record is kept.
 
+import type { RunStatus } from '@quorate/client'
 import type { Context } from '@quorate/core'
 import { type EndEvent, noteEvent } from './dependents.ts'
 import { dropOutput } from './output.ts'
 import { policyOf } from './policy.ts'
-import {
-  type Draft,
-  type Ending,
-  isOpen,
-  type Job,
-  jobOf,
-  type Run,
-  type RunStatus,
-  runKey,
-  saveRun,
-} from './state.ts'
+import { type Draft, type Ending, isOpen, type Job, jobOf, type Run, runKey, saveRun } from './state.ts'
 
 /** Highest number of ended runs, for all jobs together. Each takes up to 3 KB of memory on every node. */
 const endedRunsMax = 500_000

@@ -1,4 +1,5 @@
-// A job as its author writes it: in a file, in the shell, on the page or over HTTP.
+// A job as its author writes it: in a file, in the shell, on the page or over HTTP. The type `JobSpec` of
+// `@quorate/client` explains the fields.
 
 import { cronProblem } from '@quorate/core/cron'
 import { z } from 'zod'
@@ -95,66 +96,40 @@ const json = z
   })
   .refine((value) => !hasHugeNumber(value), 'must have only numbers below 2^53: write larger ones as strings')
 
-/** An HTTP request. It succeeds with a status from 200 to 299. */
 const request = z.strictObject({
   url: z.url({ protocol: /^https?$/ }).max(2_000),
-  /** Default: POST. */
   method: z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']).optional(),
   headers: z.record(z.string().max(200), z.string().max(4_000)).optional(),
   body: z.string().max(30_000).optional(),
 })
 
-/** Limits of each process of a command. */
 const limits = z.strictObject({
-  /** Processor time. The operating system counts whole seconds. */
   cpu: aboveZero.refine((given) => msOf(given) % 1_000 === 0, 'must be whole seconds').optional(),
-  /** Address space of each process, in MiB. */
   memoryMb: z
     .int()
     .min(1)
     .max(2 ** 30)
     .optional(),
-  /** Niceness, from 0 to 19. */
   nice: z.int().min(0).max(19).optional(),
 })
 
-/** Events of a job after which other jobs can run. */
-export const jobEvent = z.enum([
-  'success',
-  'failure',
-  /** The first failure of the job, or the first since its last success. */
-  'broken',
-  /** The first success after a failure, or after the job was overdue. */
-  'recovered',
-  'overdue',
-])
-
-export type JobEvent = z.infer<typeof jobEvent>
+export const jobEvent = z.enum(['success', 'failure', 'broken', 'recovered', 'overdue'])
 
 /** The fields of a job, without a check for contradictions between them. */
 export const jobFields = z.strictObject({
   description: z.string().max(1_000).optional(),
 
   // The schedule. Without any of these fields, the job runs only by hand.
-  /** Cron expression, such as `0 2 * * *`. */
   cron: z.string().max(200).optional(),
-  /** Time zone of `cron`, such as `Europe/Berlin`. Default: UTC. */
   timeZone: z.string().max(100).optional(),
-  /** Time between two starts, at least 1s. */
   every: atLeast(1_000, '1s').optional(),
-  /** Runs once, at this time. */
   at: instant.optional(),
-  /** Runs after this other job, or after any other job (`*`). */
   after: z.union([jobName, z.literal('*')]).optional(),
-  /** Event of the job in `after` that starts this one. Default: success. */
   on: jobEvent.optional(),
 
   // The work.
-  /** Command line for `sh -c`. */
   command: commandText.max(30_000).regex(/\S/, 'must not be empty').optional(),
-  /** User who runs the command. Default: the node's first permitted user. */
   user: word.optional(),
-  /** Working directory of the command. Default: the user's home. */
   directory: commandText.max(4_000).optional(),
   env: z
     .record(
@@ -167,63 +142,34 @@ export const jobFields = z.strictObject({
     .optional(),
   limits: limits.optional(),
   request: request.optional(),
-  /** Name of a function in an application that is connected to the service. */
   handler: jobName.optional(),
-  /** Argument of the handler. */
   input: json.optional(),
 
   // The nodes.
-  /** `any`: one node performs the run. `every`: each suitable node gets a run of its own. Default: any. */
   nodes: z.enum(['any', 'every']).optional(),
-  /** Tag that a node must have to run the job. */
   tag: word.optional(),
-  /** Lock that a run holds. */
   lock: z.string().min(1).max(200).optional(),
 
   // Rules for runs that cannot begin or end as planned.
-  /**
-   * Rule for a run that is due while another run of the job has not ended. With `queue`, one run waits.
-   * With `replace`, the other run is ended first. Default: `skip`, or `allow` for a job with `after`.
-   */
   overlap: z.enum(['skip', 'allow', 'queue', 'replace']).optional(),
-  /**
-   * Rule for times at which the group could not run the job. `once`: one run makes up for all times of an outage.
-   * `all`: each time gets its run, one after the other. `skip`: they get no run. A time is not missed if its run is at
-   * most a minute late, and begins before the next time. Default: once.
-   */
   missed: z.enum(['once', 'skip', 'all']).optional(),
-  /** Missed times that are longer ago than this get no run. Minimum: 1m. Default: 1d. */
   missedFor: atLeast(60_000, '1m').optional(),
-  /** Number of retries after a failure. Default: 0, or 10 if `on` is not `success`. */
   retries: z.int().min(0).max(100).optional(),
-  /** Time before the first retry. It doubles with each further retry, up to an hour. Default: 10s. */
   retryAfter: duration.optional(),
-  /** Longest time of an attempt. Default: 1d, or 5m for a request. */
   timeout: aboveZero.refine((given) => msOf(given) <= timeoutMsMax, 'must be at most 24d').optional(),
-  /**
-   * Rule for a run whose node dies. `retry`: the run begins again, on another node if possible.
-   * `fail`: the run ends as lost. After five lost nodes, the run ends as lost even with `retry`. Default: retry.
-   */
   whenLost: z.enum(['retry', 'fail']).optional(),
-  /** Maximum of a random delay before each run, unless a person starts it. Default: 0s. */
   delay: duration.optional(),
-  /** No run begins after this time. */
   expires: instant.optional(),
-  /** The job is overdue if no run has succeeded for this long. Minimum: 1m. */
   overdueAfter: atLeast(60_000, '1m').optional(),
 
   // The history.
-  /** Number of ended runs to keep, for each node if the job runs on every node. Default: 20. */
   keepRuns: z.int().min(1).max(1_000).optional(),
-  /** How long to keep ended runs. Default: 30d. */
   keepFor: aboveZero.optional(),
 })
 
 export const jobSpec = jobFields.superRefine((spec, context) => {
   for (const message of problemsOf(spec)) context.addIssue(message)
 })
-
-export type JobSpec = z.infer<typeof jobSpec>
 
 /** Jobs by name, as a file has them. */
 export const jobSpecs = z.record(jobName, jobSpec)

@@ -1,11 +1,11 @@
 // Jobs and their schedules.
 
-import type { Condition } from '@quorate/client'
+import type { Condition, JobSpec } from '@quorate/client'
 import type { Context } from '@quorate/core'
 import { restartWaiting, stop } from './attempts.ts'
 import { checkAfter, type StartAfter, scheduleDependents, watchOverdue } from './dependents.ts'
 import { forget, recordNotBegun } from './history.ts'
-import { isDeeper, type JobSpec, levelsMax } from './job-spec.ts'
+import { isDeeper, levelsMax } from './job-spec.ts'
 import { checkLabels, labelsOf } from './nodes.ts'
 import { policyOf, whenDue } from './policy.ts'
 import { reject } from './rejections.ts'

@@ -1,8 +1,8 @@
 // Labels decide which nodes can run a job. The group assigns an attempt only to a node that has all labels that the job
 // needs. Labels grant no permissions: each node checks its own configuration before it runs anything.
 
+import type { JobSpec } from '@quorate/client'
 import type { Context, MembershipChange } from '@quorate/core'
-import type { JobSpec } from './job-spec.ts'
 import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
 import type { Draft, JobNode, ReadonlyJobsState } from './state.ts'

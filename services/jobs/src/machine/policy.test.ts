@@ -1,8 +1,8 @@
 // A job's policy decides about missed times, and about runs that are due while other runs have not ended.
 
+import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import type { JobSpec } from './job-spec.ts'
 import { concurrencyMax, policyOf, whenBusy } from './policy.ts'
 import { isFull } from './runs.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'

@@ -1,11 +1,12 @@
 // Plays random commands, lost nodes, outages and wrong clocks. QUORATE_JOB_SEEDS=500 plays 500 seeds.
 
+import type { JobSpec } from '@quorate/client'
 import { nextCronTimes, Rejection } from '@quorate/core'
 import { Random } from '@quorate/testkit'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { effectOf } from './attempts.ts'
-import { type JobSpec, jobEvent } from './job-spec.ts'
+import { jobEvent } from './job-spec.ts'
 import { policyOf } from './policy.ts'
 import { Jobs } from './stage.test-support.ts'
 import { isOpen, isQueued, type Run, shareNode } from './state.ts'

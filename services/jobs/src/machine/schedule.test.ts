@@ -1,8 +1,8 @@
 // When jobs are due, and what happens when clocks or schedules change.
 
+import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import type { JobSpec } from './job-spec.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 const test = suite('schedules')

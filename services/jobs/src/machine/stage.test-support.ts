@@ -1,9 +1,10 @@
 // Runs the machine of the job service without replicas. `Jobs` has a short method for each command that tests need.
 
+import type { JobSpec } from '@quorate/client'
 import { Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
 import { effectOf } from './attempts.ts'
-import { type JobSpec, msOf } from './job-spec.ts'
+import { msOf } from './job-spec.ts'
 import { jobs } from './machine.ts'
 import { label } from './nodes.ts'
 import { outputOf } from './output.ts'

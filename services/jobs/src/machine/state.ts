@@ -1,7 +1,7 @@
 // The replicated state of the jobs. Fields that end with `Ms` are times in milliseconds since 1970.
 
+import type { Cause, JobSpec, RunStatus } from '@quorate/client'
 import { type DraftState, type ReadonlyState, Table } from '@quorate/core'
-import type { JobEvent, JobSpec } from './job-spec.ts'
 
 export interface JobsState {
   /** Jobs by name. The index `after` finds the jobs that run after another one. */
@@ -45,47 +45,6 @@ export interface Job {
   /** Whether a run has failed since the last success. */
   readonly isBroken: boolean
   readonly isOverdue: boolean
-}
-
-export type RunStatus =
-  /** Waits for its delay, for the end of another run, for a node or lock that it needs, or for its next attempt. */
-  | 'waiting'
-  | 'running'
-  | 'succeeded'
-  | 'failed'
-  | 'timed-out'
-  /**
-   * Its node, application or lock was lost, and the run must not be attempted again. The application is the process
-   * that performs the job's `handler`.
-   */
-  | 'lost'
-  /** Ended by a person, or replaced by the next run. */
-  | 'stopped'
-  /** Not started, for example because another run of the job had not ended, or the job was paused. */
-  | 'skipped'
-  /** Not started, because the group or its nodes could not start it in time. */
-  | 'missed'
-
-/** The reason why a run was started. */
-export type Cause =
-  | { readonly type: 'schedule' }
-  | { readonly type: 'person'; readonly by: string }
-  | JobCause
-
-/** An event of another job. It has copies of what alerts report, because the run may be deleted before they arrive. */
-export interface JobCause {
-  readonly type: 'job'
-  readonly job: string
-  readonly on: JobEvent
-  /** Run of that job; `null` for the event `overdue`, which has none. */
-  readonly run: number | null
-  readonly message: string
-  /** Node on which the run began last; `null` if there is none. */
-  readonly node: number | null
-  /** Host name of that node. */
-  readonly host: string | null
-  /** The last lines of the run's output, at most 1,000 characters. Empty for the event `success`. */
-  readonly output: string
 }
 
 export interface Run {

@@ -5,18 +5,9 @@
 // If it cannot, it ends the handler when the lease expires. The run then counts as lost, and can begin elsewhere.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { AttemptInput, AttemptResult } from '../machine/state.ts'
+import type { HandlerRun, RunLease } from '@quorate/client'
+import type { AttemptResult } from '../machine/state.ts'
 import { type Attempt, lost } from './attempt.ts'
-import type { DescribedCause } from './cause.ts'
-
-/** A run as its application receives it. */
-export interface HandlerRun extends Pick<AttemptInput, 'run' | 'job' | 'dueMs' | 'attempt'> {
-  readonly cause: DescribedCause
-  readonly handler: string
-  readonly input: unknown
-  readonly token: number
-  readonly lockToken: number | null
-}
 
 /** Sends messages to an application. */
 export interface Application {
@@ -26,13 +17,6 @@ export interface Application {
   stop(run: number): void
   /** Asks the application to connect again, if possible to another node. Until then, it gets no further runs. */
   reconnect(): void
-}
-
-export interface RunLease {
-  /** How long the application may work, counted from when it sent its request for this lease. 0: ask again. */
-  readonly leaseMs: number
-  /** Whether the application must end the handler now. */
-  readonly isStopped: boolean
 }
 
 /** Result of a handler, as its application reports it. */

@@ -1,10 +1,9 @@
 // One attempt of a run.
 
+import type { DescribedCause, JobSpec } from '@quorate/client'
+import type { Output } from '@quorate/client/base'
 import type { Lease } from '@quorate/leased-process'
-import type { JobSpec } from '../machine/job-spec.ts'
 import type { AttemptInput, AttemptResult } from '../machine/state.ts'
-import type { DescribedCause } from './cause.ts'
-import type { Output } from './output.ts'
 
 export interface Attempt extends Omit<AttemptInput, 'spec' | 'target' | 'cause'> {
   readonly cause: DescribedCause

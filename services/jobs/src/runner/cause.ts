@@ -1,17 +1,8 @@
 // Describes why a run takes place, for its command, request or handler.
 
 import { stripVTControlCharacters } from 'node:util'
-import type { AttemptInput, Cause, JobCause } from '../machine/state.ts'
-
-/** The reason why a run was started. An event of another job comes with a description for people. */
-export type DescribedCause =
-  | Exclude<Cause, JobCause>
-  | (JobCause & {
-      /** URL at which the web page shows that job's run, or the job if there is no run; `null` if there is no page. */
-      readonly link: string | null
-      /** Several lines that say what has happened, on which host, with `output` and `link`. */
-      readonly text: string
-    })
+import type { DescribedCause } from '@quorate/client'
+import type { AttemptInput } from '../machine/state.ts'
 
 const events = {
   success: 'has succeeded',

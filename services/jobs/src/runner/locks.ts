@@ -3,30 +3,8 @@
 // until the attempt is back. So other clients of a lock cannot starve a run.
 
 import { Rejection } from '@quorate/core'
-import type { Lease } from '@quorate/leased-process'
+import type { HeldLock, HoldLock } from '@quorate/server'
 import type { AttemptInput } from '../machine/state.ts'
-
-/** A lock that this node holds. */
-export interface HeldLock extends Lease {
-  /** Fencing token of the lock. */
-  readonly token: number
-  release(): void
-}
-
-/**
- * Waits for a lock, and renews it until it is released.
- *
- * @param holder text that describes this holder to others
- * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: this node cannot get it
- * @throws {Error} the group could not be reached for too long
- * @throws the reason of `signal`, if it fires before this node has the lock
- */
-export type HoldLock = (
-  lock: string,
-  holder: string,
-  signal: AbortSignal,
-  options: { readonly wait: boolean },
-) => Promise<HeldLock>
 
 /** How long a node keeps a lock for an attempt. The attempt may have been stopped, or may have gone to another node. */
 const keepMs = 3_000

@@ -1,9 +1,9 @@
 // The output of an attempt, as the group keeps it.
 
+import { Output } from '@quorate/client/base'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
 import { Jobs } from '../machine/stage.test-support.ts'
-import { Output } from './output.ts'
 import { waitingMax } from './reports.ts'
 
 test('if an attempt writes too much before it ends, its output says how much was omitted', () => {

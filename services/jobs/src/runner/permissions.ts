@@ -4,9 +4,10 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { userInfo } from 'node:os'
+import type { JobSpec } from '@quorate/client'
 import type { Credentials } from '@quorate/leased-process'
 import { z } from 'zod'
-import { type JobSpec, jobFields } from '../machine/job-spec.ts'
+import { jobFields } from '../machine/job-spec.ts'
 import { label, labelsOf } from '../machine/nodes.ts'
 
 export const jobKinds = ['command', 'request', 'handler'] as const

@@ -2,10 +2,10 @@
 
 import { userInfo } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { JobSpec } from '@quorate/client'
 import { MemoryNetwork, openReplica } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal } from 'uvu/assert'
-import type { JobSpec } from '../machine/job-spec.ts'
 import { type JobsReplica, jobs } from '../machine/machine.ts'
 import { isOpen, type Run, runKey } from '../machine/state.ts'
 import { runJobs } from './runner.ts'

@@ -2,10 +2,10 @@
 // next one are collected. So a node that begins or performs many attempts does not fill the log with reports.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Output } from '@quorate/client/base'
 import { QuorateError, type QuorateErrorCode } from '@quorate/core'
 import type { JobsReplica, ReportInput } from '../machine/machine.ts'
 import { outputSizeMax } from '../machine/output.ts'
-import { Output } from './output.ts'
 
 /** Time between two reports of output, in milliseconds. */
 const outputEveryMs = 500

@@ -3,9 +3,9 @@
 import { once } from 'node:events'
 import http, { type ClientRequest, type IncomingMessage } from 'node:http'
 import https from 'node:https'
+import type { JobSpec } from '@quorate/client'
 import { reasonOf } from '@quorate/client/base'
 import { systemTrust } from '@quorate/client/system-trust'
-import type { JobSpec } from '../machine/job-spec.ts'
 import type { AttemptResult } from '../machine/state.ts'
 import type { Attempt } from './attempt.ts'
 

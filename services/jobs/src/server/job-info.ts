@@ -1,11 +1,11 @@
 // Jobs as clients see them.
 
-import type { JobSpec } from '../machine/job-spec.ts'
+import type { JobDetails, JobInfo, JobSpec } from '@quorate/client'
 import { nodesFor } from '../machine/nodes.ts'
 import type { Job } from '../machine/state.ts'
 import { timesOf } from './next-times.ts'
 import type { JobsNode } from './routes.ts'
-import { type JobDetails, type JobInfo, type JobState, jobInfo } from './schemas.ts'
+import { type JobState, jobInfo } from './schemas.ts'
 
 /**
  * Returns the spec, or a replacement if it is invalid. Commands that bypass the HTTP interface can store an

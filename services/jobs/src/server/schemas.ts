@@ -1,6 +1,7 @@
 // Schemas of the requests and answers of the job service. All times are milliseconds since 1970.
 
-import { stale, strict } from '@quorate/server'
+import type { JobChange, JobDetails, JobPage, JobSpec, RunLease, RunPage, Schedule } from '@quorate/client'
+import { type Describes, stale, strict } from '@quorate/server'
 import { z } from 'zod'
 import { jobEvent, jobName, jobSpec } from '../machine/job-spec.ts'
 
@@ -118,15 +119,12 @@ export const schedule = z.object({
   nodes: z.array(jobNode),
 })
 
-export type RunInfo = z.infer<typeof runInfo>
-export type RunStatus = z.infer<typeof runStatus>
-export type JobInfo = z.infer<typeof jobInfo>
-export type JobDetails = z.infer<typeof jobDetails>
-export type JobPage = z.infer<typeof jobPage>
-export type RunPage = z.infer<typeof runPage>
-export type Changed = z.infer<typeof changed>
-export type JobNodeInfo = z.infer<typeof jobNode>
-export type Schedule = z.infer<typeof schedule>
+true satisfies Describes<typeof jobSpec, JobSpec>
+true satisfies Describes<typeof jobDetails, JobDetails>
+true satisfies Describes<typeof jobPage, JobPage>
+true satisfies Describes<typeof runPage, RunPage>
+true satisfies Describes<typeof changed, JobChange>
+true satisfies Describes<typeof schedule, Schedule>
 
 const limit = (most: number, otherwise: number) => z.coerce.number().int().min(1).max(most).default(otherwise)
 const id = z.coerce.number().int().min(0)
@@ -192,3 +190,5 @@ export const runLease = z.object({
   leaseMs: z.number().describe('How long the application may work, counted from when it sent its request'),
   isStopped: z.boolean().describe('Whether the application must end the handler now'),
 })
+
+true satisfies Describes<typeof runLease, RunLease>

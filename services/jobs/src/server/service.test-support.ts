@@ -1,8 +1,8 @@
 // Three nodes of the job service in this process, which run real commands.
 
 import { userInfo } from 'node:os'
+import { JobClient } from '@quorate/client'
 import { DevGroup, type DevOptions, hashOf, noTokens, type Routes } from '@quorate/server'
-import { JobClient } from '../client/client.ts'
 import { jobs } from '../machine/machine.ts'
 import { type JobsNode, jobRoutes } from './routes.ts'
 

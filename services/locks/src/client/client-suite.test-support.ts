@@ -1,8 +1,8 @@
 // A suite whose client talks to three nodes over real sockets.
 
+import { LockClient, type Session } from '@quorate/client'
 import { suite, type Test } from 'uvu'
 import { Nodes } from '../server/service.test-support.ts'
-import { LockClient, type Session } from './index.ts'
 
 /** Options of a client that gives up only if a request hangs, and not because the host is slow. */
 export const patience = { answerMs: 60_000, deadlineMs: 60_000 }

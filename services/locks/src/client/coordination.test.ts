@@ -2,10 +2,10 @@
 
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Fence, LockClient, ServiceError, type Session, shared } from '@quorate/client'
 import { eventText, listen } from '@quorate/server'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { clientSuite, openSessions } from './client-suite.test-support.ts'
-import { Fence, LockClient, ServiceError, type Session, shared } from './index.ts'
 
 const test = clientSuite('client coordination')
 

@@ -3,13 +3,13 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { LockClient } from '@quorate/client'
 import { listen } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
 import { Nodes, pathOf } from '../server/service.test-support.ts'
 import { patience } from './client-suite.test-support.ts'
-import { LockClient } from './index.ts'
 
 interface Context {
   nodes: Nodes

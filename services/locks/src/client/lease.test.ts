@@ -5,11 +5,11 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { Fence, LockClient, type Session } from '@quorate/client'
 import { listen } from '@quorate/server'
 import { test } from 'uvu'
 import { equal, is, match, ok, throws } from 'uvu/assert'
 import { Nodes } from '../server/service.test-support.ts'
-import { Fence, LockClient, type Session } from './index.ts'
 
 test('the signals of a session and its lock fire after a pause, even if they were kept in variables', async () => {
   const { now } = performance

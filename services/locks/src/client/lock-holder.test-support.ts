@@ -1,7 +1,7 @@
 // A program that holds a lock. Its arguments are the nodes' URLs. At the start and after each message, it reports the
 // lock's token and whether the lock is lost.
 
-import { LockClient } from './index.ts'
+import { LockClient } from '@quorate/client'
 
 const client = new LockClient({ urls: process.argv.slice(2) })
 const session = await client.openSession({ ttlMs: 8_000 })

@@ -1,8 +1,8 @@
 // Sessions and their locks, on three nodes with real sockets.
 
+import { LockClient, permits, ServiceError, type Session, shared } from '@quorate/client'
 import { equal, is, ok } from 'uvu/assert'
 import { type ClientContext, clientSuite, openSessions, patience } from './client-suite.test-support.ts'
-import { LockClient, permits, ServiceError, type Session, shared } from './index.ts'
 
 const test = clientSuite('client sessions')
 

@@ -3,6 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { LockClient, type ServiceError } from '@quorate/client'
 import { MemoryNetwork } from '@quorate/core'
 import { hashOf, openNode, Tls } from '@quorate/server'
 import { test } from 'uvu'
@@ -11,7 +12,6 @@ import { certify } from '../../../../test/support/self-signed-certificate.ts'
 import { locks } from '../machine/machine.ts'
 import { lockRoutes } from '../server/routes.ts'
 import { patience } from './client-suite.test-support.ts'
-import { LockClient, type ServiceError } from './index.ts'
 
 test('a client sends its token only to a node whose certificate it trusts', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lock-tls-'))

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { HeldLock } from '@quorate/server'
 import { is, match, ok } from 'uvu/assert'
-import { type HeldLock, lockHolder } from './hold-lock.ts'
+import { lockHolder } from './hold-lock.ts'
 import { type Context, nodesSuite } from './service.test-support.ts'
 
 const test = nodesSuite('hold-lock')

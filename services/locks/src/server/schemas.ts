@@ -1,6 +1,7 @@
 // Schemas of requests and answers, from which the OpenAPI document is generated. See also routes/pagination.ts.
 
-import { failure, hold, strict } from '@quorate/server'
+import type { LockInfo, SessionDetails, SessionInfo } from '@quorate/client'
+import { type Describes, failure, hold, strict } from '@quorate/server'
 import { z } from 'zod'
 import { config } from '../machine/config.ts'
 import { idLengthMax, nameLengthMax, valueLengthMax } from '../machine/rejections.ts'
@@ -166,10 +167,8 @@ const sessionInfo = z.object({
   client: z.string(),
   ...lease.shape,
   lockDelayMs: z.number(),
-  /** Number of locks that are held or waited for, plus arrivals at barriers. */
   requests: z.number(),
 })
-export type SessionInfo = z.infer<typeof sessionInfo>
 
 export const sessionDetails = sessionInfo.extend({
   requestList: z.array(
@@ -178,48 +177,37 @@ export const sessionDetails = sessionInfo.extend({
       owner: z.string(),
       wants: z.array(want),
       value: z.string().nullable(),
-      /** Fencing tokens by lock, or `null` while the request waits. */
       tokens: tokens.nullable(),
     }),
   ),
 })
-export type SessionDetails = z.infer<typeof sessionDetails>
 
 const requestInfo = z.object({
   session: z.string(),
   id: z.string(),
   owner: z.string(),
   mode: z.enum(['exclusive', 'shared', 'permits']),
-  /** Number of permits; 1 for an ordinary lock. */
   count: z.number(),
-  /** Text that describes the holder to others, such as its address. */
   value: z.string().nullable(),
-  /** Fencing token, or `null` while the request waits. */
   token: z.number().nullable(),
-  /** When the request was granted or, while it waits, when it began to wait. */
   sinceMs: atMs,
 })
-/** A request that holds a lock or waits for it. */
-export type RequestInfo = z.infer<typeof requestInfo>
 
 const lockInfo = z.object({
   lock: z.string(),
-  /** Number of permits of a semaphore; 0 for an ordinary lock. */
   permits: z.number(),
-  /** Permits in use. For an ordinary lock, the number of exclusive holds: an owner can have several. */
   used: z.number(),
   sharers: z.number(),
   waiting: z.number(),
-  /** Time until which the lock is blocked after a holder has lost its session; 0 if it is not blocked. */
   delayedUntilMs: atMs,
-  /** Named values, which stay after the release. */
   values: z.record(z.string(), z.string()),
-  /** The first holders, sorted by session and owner. */
   holders: z.array(requestInfo),
-  /** The first waiters, in the order of the queue. */
   waiters: z.array(requestInfo),
 })
-export type LockInfo = z.infer<typeof lockInfo>
+
+true satisfies Describes<typeof sessionInfo, SessionInfo>
+true satisfies Describes<typeof sessionDetails, SessionDetails>
+true satisfies Describes<typeof lockInfo, LockInfo>
 
 /** The tag changes with any change of the lock. */
 export const taggedLock = lockInfo.extend({ tag: z.string() })

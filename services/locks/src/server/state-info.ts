@@ -1,6 +1,7 @@
 // Shows the locks, sessions and requests of a state as clients see them.
 
 import { createHash } from 'node:crypto'
+import type { LockInfo, RequestInfo, SessionDetails, SessionInfo } from '@quorate/client'
 import { type RequestName, statusOf } from '../machine/acquire.ts'
 import { reject } from '../machine/rejections.ts'
 import {
@@ -13,7 +14,7 @@ import {
   type Want,
 } from '../machine/state.ts'
 import { lockOf } from '../machine/tables.ts'
-import type { LockInfo, RequestInfo, SessionDetails, SessionInfo, TaggedLock } from './schemas.ts'
+import type { TaggedLock } from './schemas.ts'
 
 /** Highest number of holders, and of waiters, to show for each lock in a list. */
 const listedMax = 10

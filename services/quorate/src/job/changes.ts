@@ -1,8 +1,9 @@
 // The changes that `quorate job apply` makes.
 
 import { isDeepStrictEqual } from 'node:util'
+import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quorate/client'
 import { ProgramError } from '@quorate/command-line'
-import { type JobClient, type JobInfo, type JobSpec, previewTimes, ServiceError } from '@quorate/jobs'
+import { previewTimes } from '@quorate/jobs/spec'
 import { structuredPatch } from 'diff'
 import type { Io } from '../io.ts'
 import { plain } from '../text.ts'

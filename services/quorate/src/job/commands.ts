@@ -1,5 +1,6 @@
 // `quorate job`: schedules commands, and shows how they ran.
 
+import { JobClient, type RunInfo, type RunStatus } from '@quorate/client'
 import {
   type Command,
   InvalidArgumentError,
@@ -8,7 +9,7 @@ import {
   UsageError,
   wholeNumber,
 } from '@quorate/command-line'
-import { JobClient, jobSpec, type RunInfo, type RunStatus } from '@quorate/jobs'
+import { jobSpec } from '@quorate/jobs/spec'
 import { addConnectionOptions, collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { plain } from '../text.ts'

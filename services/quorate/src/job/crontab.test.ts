@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import type { JobSpec } from '@quorate/jobs'
+import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
 import { isSystemCrontab, ownerOfCrontab, seemsToNameUsers, translateCrontab } from './crontab.ts'

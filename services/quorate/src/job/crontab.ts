@@ -1,7 +1,8 @@
 // Translates a crontab to jobs. crontab(5) describes its format.
 
 import { resolve } from 'node:path'
-import { type JobSpec, jobSpec } from '@quorate/jobs'
+import type { JobSpec } from '@quorate/client'
+import { jobSpec } from '@quorate/jobs/spec'
 import { quote } from './shell-words.ts'
 import { problemsOf, yamlOf } from './yaml.ts'
 

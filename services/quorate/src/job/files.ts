@@ -2,8 +2,9 @@
 
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
+import { JobClient } from '@quorate/client'
 import { Argument, type Command, ProgramError, UsageError } from '@quorate/command-line'
-import { JobClient, jobSpec } from '@quorate/jobs'
+import { jobSpec } from '@quorate/jobs/spec'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { decodeText } from '../text.ts'

@@ -1,4 +1,4 @@
-import type { JobClient, RunEvent, RunInfo } from '@quorate/jobs'
+import type { JobClient, RunEvent, RunInfo } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import type { Io } from '../io.ts'

@@ -1,6 +1,6 @@
 // Follows a run until it has ended.
 
-import type { JobClient, RunInfo } from '@quorate/jobs'
+import type { JobClient, RunInfo } from '@quorate/client'
 import type { Io } from '../io.ts'
 import { plain } from '../text.ts'
 import { messageOf, warnAbout } from './output.ts'

@@ -1,4 +1,4 @@
-import type { RunInfo } from '@quorate/jobs'
+import type { RunInfo } from '@quorate/client'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { runsText } from './output.ts'

@@ -1,6 +1,6 @@
 // Jobs and their runs as text.
 
-import type { JobClient, JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/jobs'
+import type { JobClient, JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
 import type { Io } from '../io.ts'
 import { brief, plain, table } from '../text.ts'
 import { yamlOf } from './yaml.ts'

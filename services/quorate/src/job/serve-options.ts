@@ -2,7 +2,7 @@
 // every user whom Corosync admits can change that state.
 
 import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/command-line'
-import { type JobKind, jobKinds, type RunnerOptions } from '@quorate/jobs/server'
+import { type JobKind, jobKinds, type RunnerOptions } from '@quorate/jobs'
 
 export interface JobOptions {
   readonly jobUsers?: string[] | undefined

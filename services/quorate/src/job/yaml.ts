@@ -1,8 +1,9 @@
 // Jobs as a YAML file.
 
+import type { JobSpec } from '@quorate/client'
 import { encodeJson } from '@quorate/client/base'
 import { ProgramError } from '@quorate/command-line'
-import { type JobSpec, type jobSpec, jobSpecs } from '@quorate/jobs'
+import { type jobSpec, jobSpecs } from '@quorate/jobs/spec'
 import { parse, stringify, type YAMLParseError } from 'yaml'
 
 export type Jobs = Readonly<Record<string, JobSpec>>

@@ -1,7 +1,7 @@
 // `quorate kv`: reads and changes keys of the configuration store from the shell.
 
+import { type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
 import { type Command, Option, ProgramError, seconds, UsageError, wholeNumber } from '@quorate/command-line'
-import { type Change, type KeyValue, StoreClient } from '@quorate/store'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { brief, decodeText, plain } from '../text.ts'
@@ -81,5 +81,5 @@ const missing = (key: string): never => {
 }
 
 /** Describes a key in one line. Long values are shortened. */
-const lineOf = (found: KeyValue | Exclude<Change, { readonly type: 'current' }>): string =>
+const lineOf = (found: KeyValue | Exclude<KeyChange, { readonly type: 'current' }>): string =>
   plain(found.key) + ('value' in found ? ` = ${brief(found.value)}` : ' deleted')

@@ -1,8 +1,8 @@
 // `quorate lock`: uses the lock service from the shell.
 
 import { once } from 'node:events'
+import { LockClient, permits, shared, type Want } from '@quorate/client'
 import { type Command, seconds, UsageError, wholeNumber } from '@quorate/command-line'
-import { LockClient, permits, shared, type Want } from '@quorate/locks'
 import { addConnectionOptions, clientOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { detailsOf, leaderText, lineOf } from './output.ts'

@@ -1,6 +1,6 @@
 // Locks and leaders as text.
 
-import type { LockInfo, RequestInfo } from '@quorate/locks'
+import type { LockInfo, RequestInfo } from '@quorate/client'
 import { brief, plain } from '../text.ts'
 
 /** Describes a lock in one line, such as `backup: held by ann:9f0c (token 17); 2 waiting`. */

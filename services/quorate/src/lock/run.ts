@@ -2,10 +2,10 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { constants, hostname } from 'node:os'
+import { type Lock, LockClient, type LockClientOptions, ServiceError } from '@quorate/client'
 import { ProgramError } from '@quorate/command-line'
 import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/leased-process'
-import { type Lock, LockClient, ServiceError } from '@quorate/locks'
-import { type ClientOptions, closing, explain, unlessAborted } from '../connection.ts'
+import { closing, explain, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { standstillMsMax } from '../status.ts'
 import { forwardSignals } from './forward-signals.ts'
@@ -28,7 +28,7 @@ const deadlineMs = 10_000
 export async function runCommand(
   command: readonly string[],
   options: AcquireOptions,
-  connection: ClientOptions,
+  connection: LockClientOptions,
   { problem, signal, isStdinTerminal, ...others }: Io,
 ): Promise<void> {
   // The command writes to the same terminal or log, so our messages begin with the name of this program.

@@ -1,7 +1,7 @@
 // Waits for a lock. Keeps trying if the nodes stop answering meanwhile, because scripts do not repeat a failed command.
 
+import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/locks'
 import type { Io } from '../io.ts'
 import { holdersText } from './output.ts'
 

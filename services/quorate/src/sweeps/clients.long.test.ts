@@ -1,18 +1,20 @@
 // Gives odd texts and numbers to every parameter of the client libraries. The compiler checks that the list of calls has
 // every method and every option that takes a text or a number.
 
-import { type NodesOptions, ServiceError } from '@quorate/client'
-import { JobClient } from '@quorate/jobs'
 import {
   type AcquireOptions,
   type Countdown,
+  JobClient,
   type Lock,
   LockClient,
+  type NodesOptions,
+  type PutOptions,
   permits,
+  ServiceError,
   type Session,
   type SessionOptions,
-} from '@quorate/locks'
-import { type PutOptions, StoreClient } from '@quorate/store'
+  StoreClient,
+} from '@quorate/client'
 import { suite } from 'uvu'
 import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'
 import { Clients, Stage } from './stage.test-support.ts'

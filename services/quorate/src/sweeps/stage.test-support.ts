@@ -1,9 +1,7 @@
 // The nodes that the sweeps talk to, and what their routes receive.
 
 import { subscribe } from 'node:diagnostics_channel'
-import { JobClient } from '@quorate/jobs'
-import { LockClient } from '@quorate/locks'
-import { StoreClient } from '@quorate/store'
+import { JobClient, LockClient, StoreClient } from '@quorate/client'
 import { hasNginx, Nginx } from '../../../../test/support/nginx.ts'
 import { type Nodes, openNodes, patience, token, until } from '../program.test-support.ts'
 

@@ -1,6 +1,6 @@
 // GET /log: the last commands, who submitted them, what they did, and the state after each.
 
-import type { Change, LogRecord } from '@quorate/client'
+import type { LogRecord, StateChange } from '@quorate/client'
 import { parseJson } from '@quorate/client/base'
 import type { History, HistoryEntry } from '@quorate/core'
 import { asJson } from '@quorate/core/tools'
@@ -118,7 +118,7 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
     ({ query }) =>
       search(async () => {
         const { first } = history()
-        const changes: Change[] = []
+        const changes: StateChange[] = []
         let length = 0
         const selected = (state: unknown): unknown => partAt(state, query.path)
         for await (const { entry, before, after } of history().changes(selected, query.before)) {

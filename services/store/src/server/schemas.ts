@@ -1,6 +1,7 @@
 // Schemas of the store's requests and answers.
 
-import { stale, strict } from '@quorate/server'
+import type { KeyValue } from '@quorate/client'
+import { type Describes, stale, strict } from '@quorate/server'
 import { z } from 'zod'
 
 const keyBytesMax = 512
@@ -14,6 +15,8 @@ export const entry = z.object({ key: z.string(), value: z.string(), version, exp
 export const changed = z.object({ key: z.string(), version })
 export const renewed = changed.extend({ expiresAtMs })
 export const list = z.object({ revision: z.number(), keys: z.array(entry) })
+
+true satisfies Describes<typeof entry, KeyValue>
 
 /** The key is the rest of the path, whose slashes need not be encoded. */
 export const keyPath = strict({

@@ -1,5 +1,6 @@
 // Runs: their records, their output, and how to end them.
 
+import type { RunPage } from '@quorate/client'
 import {
   allow,
   events,
@@ -17,7 +18,7 @@ import { outputOf } from '../../machine/output.ts'
 import { type ReadonlyJobsState, type Run, runKey } from '../../machine/state.ts'
 import { OutputFeed } from '../output-feed.ts'
 import type { JobsNode } from '../routes.ts'
-import { outputQuery, type RunPage, runInfo, runPage, runPath, runsQuery } from '../schemas.ts'
+import { outputQuery, runInfo, runPage, runPath, runsQuery } from '../schemas.ts'
 import { containing } from '../text-search.ts'
 
 export function runRoutes(app: Routes, node: JobsNode): void {

@@ -1,8 +1,8 @@
 // Routes that open, renew, close and show sessions.
 
 import { randomUUID } from 'node:crypto'
+import { shortSessionWarning } from '@quorate/client/base'
 import { allow, failures, nothing, type Routes, stale } from '@quorate/server'
-import { shortSessionWarning } from '../../lifetimes.ts'
 import { reject } from '../../machine/rejections.ts'
 import { Renewals } from '../renewals.ts'
 import { lease, openedSession, sessionBody, sessionDetails, sessionList, sessionPath } from '../schemas.ts'

@@ -1,9 +1,7 @@
 // The output of one attempt, until it is reported to the group.
 
-import { StringDecoder } from 'node:string_decoder'
-
 export class Output {
-  readonly #decoder = new StringDecoder('utf8')
+  readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true })
   readonly #lengthMax: number
   readonly #added: () => void
   #waiting = ''
@@ -23,11 +21,11 @@ export class Output {
     return this.#waiting.length
   }
 
-  readonly write = (data: Uint8Array): void => this.add(this.#decoder.write(data))
+  readonly write = (data: Uint8Array): void => this.add(this.#decoder.decode(data, { stream: true }))
 
   /** Call this after the last `write`. Adds U+FFFD if the data ended within a character. */
   end(): void {
-    this.add(this.#decoder.end())
+    this.add(this.#decoder.decode())
   }
 
   add(text: string): void {

@@ -1,7 +1,9 @@
 // Barriers and countdowns: clients that wait for each other.
 
-import { randomUUID } from 'node:crypto'
-import { encodeName, type Nodes, resultOf } from '@quorate/client/base'
+import { encodeName } from '../base/encode.ts'
+import { resultOf } from '../base/errors.ts'
+import type { Nodes } from '../base/nodes.ts'
+import { randomId } from '../base/random-id.ts'
 import { type Commands, Either, holdMs } from './commands.ts'
 
 export interface ArriveOptions {
@@ -77,7 +79,7 @@ export class Countdown {
    *
    * @param party name of the party. Further calls with the same name have no effect. Default: a new name for each call
    */
-  async countDown(party: string = randomUUID()): Promise<number> {
+  async countDown(party: string = randomId()): Promise<number> {
     const { id } = resultOf<Status>(await this.#nodes.ask(() => ({ method: 'GET', path: this.#path })))
     if (id === null) return 0
     // The id prevents a late or repeated request from counting in the next countdown of this name.

@@ -4,10 +4,15 @@
 // lease, and aborts the handler when the lease ends. So a run is not performed twice at the same time, even if the
 // application or the node is cut off.
 
-import { encodeQuery, failureOf, follow, NoAnswer, type Node, type Nodes, pause } from '@quorate/client/base'
 import { Lease, RenewableLease } from '@quorate/lease'
-import type { HandlerRun, RunLease } from '../runner/applications.ts'
-import { Output } from '../runner/output.ts'
+import { encodeQuery } from '../base/encode.ts'
+import { failureOf } from '../base/errors.ts'
+import { follow } from '../base/event-stream.ts'
+import type { Node } from '../base/node.ts'
+import { type Nodes, pause } from '../base/nodes.ts'
+import { NoAnswer } from '../base/transport.ts'
+import type { HandlerRun, RunLease } from './answers.ts'
+import { Output } from './output.ts'
 
 /** The run that a handler receives. */
 export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
@@ -33,7 +38,7 @@ const firstLeaseMs = 10_000
 const outputMax = 10_000
 
 /**
- * Highest number of characters of output that wait to be sent. The node's own `waitingMax` (runner/reports.ts) is 100
+ * Highest number of characters of output that wait to be sent. The node's own `waitingMax` (in `@quorate/jobs`) is 100
  * higher, so that the node has room for our note about omitted characters.
  */
 const waitingMax = 64 * 1024 - 200

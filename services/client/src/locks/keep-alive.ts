@@ -1,8 +1,11 @@
 // Keeps a session alive. Each confirmed renewal extends the client's lease, and names the lifetime by which it does.
 
-import { errorOf, NoAnswer, type Node, pause } from '@quorate/client/base'
-import { renewalPart } from '../lifetimes.ts'
+import { errorOf } from '../base/errors.ts'
+import type { Node } from '../base/node.ts'
+import { pause } from '../base/nodes.ts'
+import { NoAnswer } from '../base/transport.ts'
 import type { Commands } from './commands.ts'
+import { renewalPart } from './lifetimes.ts'
 
 /** A session that the service has just opened. */
 export interface Opening {

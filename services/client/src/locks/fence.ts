@@ -2,7 +2,7 @@
 // write after another process has got the lock. The late write has a lower token than the new holder, so the resource
 // can refuse it.
 
-import { ServiceError } from '@quorate/client'
+import { ServiceError } from '../base/errors.ts'
 
 /** A store for the highest tokens. A `Map` loses them when the process ends. */
 export interface Seen {

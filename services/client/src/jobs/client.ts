@@ -1,19 +1,14 @@
 // The client of the job service. It uses the service only through HTTP.
 
-import type { Condition, NodesOptions } from '@quorate/client'
-import {
-  encodeName,
-  encodeQuery,
-  follow,
-  headersOf,
-  Nodes,
-  orNull,
-  type Request,
-  resultOf,
-} from '@quorate/client/base'
-import type { JobSpec } from '../machine/job-spec.ts'
+import type { ChangeOptions } from '../base/conditions.ts'
+import { headersOf, orNull } from '../base/conditions.ts'
+import { encodeName, encodeQuery } from '../base/encode.ts'
+import { resultOf } from '../base/errors.ts'
+import { follow } from '../base/event-stream.ts'
+import type { ClientOptions } from '../base/nodes.ts'
+import { Nodes, type Request } from '../base/nodes.ts'
 import type {
-  Changed,
+  JobChange,
   JobDetails,
   JobInfo,
   JobPage,
@@ -21,21 +16,9 @@ import type {
   RunPage,
   RunStatus,
   Schedule,
-} from '../server/schemas.ts'
+} from './answers.ts'
+import type { JobSpec } from './job-spec.ts'
 import { type Handler, performWork } from './work.ts'
-
-export interface JobClientOptions extends NodesOptions {
-  /**
-   * URLs of the nodes, the nearest first. The client asks the same node until that node stops answering, and then the
-   * next.
-   */
-  readonly urls: readonly string[]
-}
-
-export interface ChangeOptions {
-  /** Condition for the change: `present`, `absent`, or the revision that the job must have. Default: `any`. */
-  readonly condition?: Condition | undefined
-}
 
 export interface RunFilter {
   readonly job?: string | undefined
@@ -76,10 +59,10 @@ export type RunEvent =
  */
 export class JobClient implements AsyncDisposable {
   readonly #nodes: Nodes
-  readonly #options: JobClientOptions
+  readonly #options: ClientOptions
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
-  constructor(options: JobClientOptions) {
+  constructor(options: ClientOptions) {
     this.#nodes = new Nodes(options.urls, options)
     this.#options = options
   }
@@ -104,7 +87,7 @@ export class JobClient implements AsyncDisposable {
    * @throws {ServiceError} `revision-mismatch`: the condition does not hold; `identity-needed`: the job has a command
    *   or request, and the client has not proven who it is
    */
-  put(job: string, spec: JobSpec, options: ChangeOptions = {}): Promise<Changed> {
+  put(job: string, spec: JobSpec, options: ChangeOptions = {}): Promise<JobChange> {
     return this.#change('PUT', pathOf(job), spec, options)
   }
 
@@ -182,7 +165,7 @@ export class JobClient implements AsyncDisposable {
         yield { type: 'output', text, missed }
       }
       if (event !== 'end') continue
-      yield { type: 'end', run: data as RunInfo }
+      yield { type: 'end', run: data as unknown as RunInfo }
       return
     }
   }

@@ -1,8 +1,8 @@
 // The times at which a job would be due, without asking the service.
 
+import type { JobInfo, JobSpec } from '@quorate/client'
 import { timesOfCron } from '@quorate/core/cron'
-import { type JobSpec, msOf } from '../machine/job-spec.ts'
-import type { JobInfo } from '../server/schemas.ts'
+import { msOf } from '../machine/job-spec.ts'
 
 export interface PreviewOptions {
   /** Highest number of times. */

@@ -1,25 +1,13 @@
 // The client of the configuration store. It uses the store only through HTTP.
 
-import type { Condition, NodesOptions } from '@quorate/client'
-import {
-  checkText,
-  encodeName,
-  encodeQuery,
-  follow,
-  headersOf,
-  Nodes,
-  orNull,
-  readAhead,
-  resultOf,
-} from '@quorate/client/base'
-
-export interface StoreClientOptions extends NodesOptions {
-  /**
-   * URLs of the nodes, the nearest first. The client asks the same node until that node stops answering, and then the
-   * next.
-   */
-  readonly urls: readonly string[]
-}
+import type { ChangeOptions, Condition } from './base/conditions.ts'
+import { headersOf, orNull } from './base/conditions.ts'
+import { checkText, encodeName, encodeQuery } from './base/encode.ts'
+import { resultOf } from './base/errors.ts'
+import { follow } from './base/event-stream.ts'
+import type { ClientOptions } from './base/nodes.ts'
+import { Nodes } from './base/nodes.ts'
+import { readAhead } from './base/read-ahead.ts'
 
 /** A key as the store returns it. */
 export interface KeyValue {
@@ -30,18 +18,13 @@ export interface KeyValue {
   readonly expiresAtMs: number | null
 }
 
-export interface ChangeOptions {
-  /** Condition for the change: `present`, `absent`, or the version that the key must have. Default: `any`. */
-  readonly condition?: Condition | undefined
-}
-
 export interface PutOptions extends ChangeOptions {
   /** Time until the key expires, in milliseconds. Default: it does not. */
   readonly ttlMs?: number | undefined
 }
 
 /** `current` means that all changes up to this revision of the store were reported. */
-export type Change =
+export type KeyChange =
   | { readonly type: 'put'; readonly key: string; readonly value: string; readonly version: number }
   | { readonly type: 'delete'; readonly key: string }
   | { readonly type: 'current'; readonly revision: number }
@@ -60,7 +43,7 @@ export class StoreClient implements AsyncDisposable {
   readonly #nodes: Nodes
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
-  constructor({ urls, ...options }: StoreClientOptions) {
+  constructor({ urls, ...options }: ClientOptions) {
     this.#nodes = new Nodes(urls, options)
   }
 
@@ -103,12 +86,12 @@ export class StoreClient implements AsyncDisposable {
    *   `too-many-streams`: no node has room for another watch
    * @throws the signal's reason, when the signal fires
    */
-  watch(prefix: string, signal: AbortSignal): AsyncGenerator<Change> {
-    const keyOf = (change: Change): string | null => (change.type === 'current' ? null : change.key)
+  watch(prefix: string, signal: AbortSignal): AsyncGenerator<KeyChange> {
+    const keyOf = (change: KeyChange): string | null => (change.type === 'current' ? null : change.key)
     return readAhead((end) => this.#changes(prefix, end), keyOf, signal)
   }
 
-  async *#changes(prefix: string, signal: AbortSignal): AsyncGenerator<Change> {
+  async *#changes(prefix: string, signal: AbortSignal): AsyncGenerator<KeyChange> {
     const known = new Set<string>()
     /** Known keys that the present stream has not reported yet. */
     let unseen = new Set<string>()
@@ -128,7 +111,7 @@ export class StoreClient implements AsyncDisposable {
       } else if (event === 'put') known.add(`${data['key']}`)
       else known.delete(`${data['key']}`)
       unseen.delete(`${data['key']}`)
-      yield { type: event, ...data } as Change
+      yield { type: event, ...data } as KeyChange
     }
   }
 

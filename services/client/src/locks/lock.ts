@@ -1,8 +1,8 @@
 // Requests for locks, and the lock that a session holds once its request is granted.
 
-import { ServiceError } from '@quorate/client'
-import { checkDuration, encodeName } from '@quorate/client/base'
 import { type HeldLease, Lease } from '@quorate/lease'
+import { checkDuration, encodeName } from '../base/encode.ts'
+import { ServiceError } from '../base/errors.ts'
 import { type Commands, Either, holdMs } from './commands.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */

@@ -4,7 +4,7 @@
 export const defaultGraceMs = (ttlMs: number): number => Math.min(ttlMs / 3, 5_000)
 
 /** Holders renew a session after this part of the time for which they may use it. */
-export const renewalPart = 1 / 3
+export const renewalPart: number = 1 / 3
 
 /** The cost of a dead host. The group knows it from the timeouts of Corosync. */
 export interface Outage {

@@ -1,13 +1,14 @@
 // A session holds locks, and waits for others. The client keeps the session alive until it is closed.
 
-import { randomUUID } from 'node:crypto'
-import { ServiceError } from '@quorate/client'
-import { checkDuration, type Nodes, resultOf } from '@quorate/client/base'
 import { RenewableLease } from '@quorate/lease'
-import { defaultGraceMs, type Outage, shortSessionWarning } from '../lifetimes.ts'
+import { checkDuration } from '../base/encode.ts'
+import { resultOf, ServiceError } from '../base/errors.ts'
+import type { Nodes } from '../base/nodes.ts'
+import { randomId } from '../base/random-id.ts'
 import { type ArriveOptions, arrive } from './barriers.ts'
 import { Commands } from './commands.ts'
 import { KeepAlive, type Opening } from './keep-alive.ts'
+import { defaultGraceMs, type Outage, shortSessionWarning } from './lifetimes.ts'
 import { type AcquireOptions, acquire, Lock, type Want, wantsOf } from './lock.ts'
 import { Losses } from './losses.ts'
 
@@ -74,7 +75,7 @@ export class Session implements AsyncDisposable {
     const answer = await nodes.ask(
       () => {
         const nowMs = performance.now()
-        if (nowMs - openedAtMs > sameIdMs(options)) [id, openedAtMs] = [randomUUID(), nowMs]
+        if (nowMs - openedAtMs > sameIdMs(options)) [id, openedAtMs] = [randomId(), nowMs]
         return { method: 'POST', path: '/sessions', body: { ...body, id } }
       },
       { signal },

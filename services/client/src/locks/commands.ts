@@ -3,18 +3,9 @@
 // lock was released. Therefore the session increases its generation after each missing answer. The service then refuses
 // late commands with a lower generation.
 
-import { setMaxListeners } from 'node:events'
-import { ServiceError } from '@quorate/client'
-import {
-  errorOf,
-  failureOf,
-  type Nodes,
-  type Patience,
-  pause,
-  type Request,
-  resultOf,
-} from '@quorate/client/base'
-import type { RenewableLease } from '@quorate/lease'
+import { allowManyListeners, type RenewableLease } from '@quorate/lease'
+import { errorOf, failureOf, resultOf, ServiceError } from '../base/errors.ts'
+import { type Nodes, type Patience, pause, type Request } from '../base/nodes.ts'
 
 /** How long a node may delay its answer while nothing changes. The client then asks again. */
 export const holdMs = 15_000
@@ -110,9 +101,10 @@ export class Either implements Disposable {
 
   constructor(...signals: readonly [AbortSignal, AbortSignal]) {
     this.#signals = signals
-    // Many calls can share a signal.
-    setMaxListeners(0, ...signals)
-    for (const signal of signals) signal.addEventListener('abort', this.#look)
+    for (const signal of signals) {
+      allowManyListeners(signal)
+      signal.addEventListener('abort', this.#look)
+    }
     this.#look()
   }
 

@@ -1,8 +1,9 @@
 // Notices when an operator ends a session, or takes one of its locks away. An event stream reports what operators do.
 // It may miss events, so all locks are checked whenever a stream begins, and every few seconds while there is no stream.
 
-import { ServiceError } from '@quorate/client'
-import { follow, pause } from '@quorate/client/base'
+import { ServiceError } from '../base/errors.ts'
+import { follow } from '../base/event-stream.ts'
+import { pause } from '../base/nodes.ts'
 import type { Commands } from './commands.ts'
 import { type Lock, requestPath } from './lock.ts'
 

@@ -1,16 +1,11 @@
 // Shows who holds locks and who waits for them, now and after each change.
 
-import {
-  encodeName,
-  encodeQuery,
-  follow,
-  type Nodes,
-  type Patience,
-  readAhead,
-  resultOf,
-  type ServiceEvent,
-} from '@quorate/client/base'
-import type { LockInfo } from '../server/schemas.ts'
+import { encodeName, encodeQuery } from '../base/encode.ts'
+import { resultOf } from '../base/errors.ts'
+import { follow, type ServiceEvent } from '../base/event-stream.ts'
+import type { Nodes, Patience } from '../base/nodes.ts'
+import { readAhead } from '../base/read-ahead.ts'
+import type { LockInfo } from './answers.ts'
 import { holdMs } from './commands.ts'
 
 /** Returns the state of a lock, even if nobody uses it. */

@@ -5,9 +5,9 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Nodes } from '@quorate/client/base'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { Nodes } from '../base/nodes.ts'
 import { performWork, type Work } from './work.ts'
 
 interface Run {

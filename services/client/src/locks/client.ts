@@ -1,26 +1,26 @@
 // The client of the lock service. It opens sessions, and has the functions that need no session.
 
-import type { NodesOptions } from '@quorate/client'
-import { encodeName, encodeQuery, Nodes, resultOf } from '@quorate/client/base'
-import type { LockInfo, RequestInfo } from '../server/schemas.ts'
+import { encodeName, encodeQuery } from '../base/encode.ts'
+import { resultOf } from '../base/errors.ts'
+import type { ClientOptions } from '../base/nodes.ts'
+import { Nodes } from '../base/nodes.ts'
+import type { LockInfo, RequestInfo } from './answers.ts'
 import { Countdown } from './barriers.ts'
 import { changes, list, look, watch } from './lock-info.ts'
 import { Session, type SessionOptions } from './session.ts'
 
-export interface LockClientOptions extends NodesOptions {
-  /**
-   * URLs of the nodes, such as `https://lock1.example:8090`, the nearest first. The client asks the same node until
-   * that node stops answering, and then the next.
-   */
-  readonly urls: readonly string[]
+export interface LockClientOptions extends ClientOptions {
   /**
    * Receives the warning that a session is too short to outlast a dead host. The same text does not come twice in a
-   * row. Default: a process warning with the code `QUORATE_SHORT_SESSION`.
+   * row. Default: a process warning with the code `QUORATE_SHORT_SESSION`, or `console.warn` in a browser.
    */
   readonly warn?: (message: string) => void
 }
 
-const warnProcess = (message: string): void => process.emitWarning(message, { code: 'QUORATE_SHORT_SESSION' })
+const warnProcess = (message: string): void =>
+  typeof process === 'undefined'
+    ? console.warn(message)
+    : process.emitWarning(message, { code: 'QUORATE_SHORT_SESSION' })
 
 /**
  * A client of the lock service. All its methods can throw a `ServiceError`. In addition to the codes that all services

@@ -1,0 +1,4 @@
+// Exports of `@quorate/jobs/spec`, which check a job without asking the service. Importing them does not load the server.
+
+export { jobSpec, jobSpecs } from '../machine/job-spec.ts'
+export { type PreviewOptions, previewTimes } from './preview.ts'

@@ -1,0 +1,6 @@
+// Public exports, for programs that run the service. Its client is in `@quorate/client`.
+
+export { type Config, defaultConfig } from './machine/config.ts'
+export { type LockReplica, locks } from './machine/machine.ts'
+export { lockHolder } from './server/hold-lock.ts'
+export { lockRoutes } from './server/routes.ts'
