@@ -303,9 +303,6 @@ importers:
       diff:
         specifier: 9.0.0
         version: 9.0.0
-      eventsource-parser:
-        specifier: 3.1.1
-        version: 3.1.1
       preact:
         specifier: 11.3.0
         version: 11.3.0

@@ -8,6 +8,7 @@ import { equal, is } from 'uvu/assert'
 import { packageFolders, root } from '../root.ts'
 import { temporaryFolder } from '../temporary-folder.ts'
 import { run, tool } from '../tools.ts'
+import { checkClient } from './packages/client.ts'
 import { install, packedManifest } from './packages/installed.ts'
 import { programProblems } from './packages/programs.ts'
 import { manifestProblems, tarballProblems } from './packages/published.ts'
@@ -50,8 +51,9 @@ async function checkTarballs(tarballs: readonly string[]): Promise<void> {
   }
 }
 
+const { workspace, tarballs } = await packCopy()
+
 test('every package can be built, packed, installed and imported, and its programs start', async () => {
-  const { workspace, tarballs } = await packCopy()
   is(tarballs.length, packageFolders.length)
   await checkTarballs(tarballs)
   const user = temporaryFolder('user')
@@ -61,5 +63,8 @@ test('every package can be built, packed, installed and imported, and its progra
   await checkTypes(importNames, user)
   equal(await programProblems(user), [])
 })
+
+test('the client has few dependencies and no native code, and can be bundled for browsers', () =>
+  checkClient(tarballs, workspace))
 
 test.run()

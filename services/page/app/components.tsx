@@ -1,13 +1,12 @@
 // Small parts that several tabs use.
 
-import type { ChangePage, LogRecord, StateChange } from '@quorate/client'
+import type { ChangePage, LogRecord, ServiceError, StateChange } from '@quorate/client'
 import { structuredPatch } from 'diff'
 import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
 import { dayAndTime, duration, exactTime, full, number } from './format.ts'
-import { now, refusalOf, useAnswer, useCommand } from './group.ts'
-import type { RequestError } from './requests.ts'
+import { type CommandOptions, now, refusalOf, useAnswer, useCommand } from './group.ts'
 
 /** Shows how long ago something happened, or how soon it will happen. The exact time appears on hover. */
 export function Moment({ ms }: { readonly ms: number }): JSX.Element {
@@ -75,7 +74,7 @@ export const ListChoice = ({
   </nav>
 )
 
-export function Problem({ error }: { readonly error: RequestError | undefined }): JSX.Element | null {
+export function Problem({ error }: { readonly error: ServiceError | undefined }): JSX.Element | null {
   return error === undefined ? null : (
     <p class="problem" role="alert">
       {error.message}
@@ -132,7 +131,11 @@ export function Confirm({
 }: {
   readonly title: string
   readonly action: string
-  readonly command: { readonly path: string; readonly method: string; readonly body?: object }
+  readonly command: {
+    readonly path: string
+    readonly method: CommandOptions['method']
+    readonly body?: object
+  }
   readonly done: string
   /** @param isDone whether the action was carried out */
   onClose(isDone: boolean): void

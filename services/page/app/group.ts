@@ -1,13 +1,13 @@
 // State that all parts of the page share, such as the group's status, and hooks for requests to the nodes.
 
 import { computed, effect, signal } from '@preact/signals'
-import type { Identity, Status } from '@quorate/client'
+import { type Identity, ServiceError, type Status } from '@quorate/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { type Follower, Nodes, type RequestError, type RequestOptions } from './requests.ts'
+import { type Follower, isTemporary, type RequestOptions, Requests, retryMs } from './requests.ts'
 
 const tokenName = 'quorate-token'
 
-export const nodes = new Nodes(new URL('.', location.href).href, { token: sessionStorage.getItem(tokenName) })
+export const nodes = new Requests(new URL('.', location.href).href, sessionStorage.getItem(tokenName))
 
 /** The newest report of the node in use; `null` until there is one. */
 export const status = signal<Status | null>(null)
@@ -50,13 +50,14 @@ export function followGroup(): void {
     heardAtMs = performance.now()
     return nodes.follow('status/events', { open: identify, event: receive, refused }, statusSilenceMs)
   })
-  function receive(_: string, report: Status): void {
+  function receive(_: string, report: Status, url: string): void {
     heardAtMs = performance.now()
     isDisconnected.value = false
     const before = status.peek()
     if (before !== null && before.node !== report.node)
       notice.value = `The page now uses node ${report.node}.`
     status.value = report
+    nodes.use(url)
     nodes.know(otherUrls(report))
   }
 }
@@ -83,8 +84,8 @@ function identify(): void {
   )
 }
 
-function refused(error: RequestError): void {
-  if (error.status === 401)
+function refused(error: ServiceError): void {
+  if (error.code === 'unauthorized')
     tokenWanted.value = nodes.token.peek() === null ? 'The nodes require an access token.' : error.message
   else notice.value = error.message
 }
@@ -123,11 +124,8 @@ export function refusalOf(role: Role): string | null {
 
 export interface Answer<T> {
   readonly data?: T | undefined
-  readonly error?: RequestError | undefined
+  readonly error?: ServiceError | undefined
 }
-
-/** Pause before a request is repeated after a temporary error. */
-const retryMs = 2_000
 
 interface LastRequest {
   readonly path: string | null
@@ -167,7 +165,7 @@ export function useAnswer<T>(
         (data) => settle({ data, error: undefined }),
         (error) => {
           settle({ error })
-          if (error.isTemporary && !end.signal.aborted) timer = setTimeout(send, retryMs)
+          if (isTemporary(error) && !end.signal.aborted) timer = setTimeout(send, retryMs)
         },
       )
     let timer: ReturnType<typeof setTimeout> | undefined
@@ -191,7 +189,7 @@ export function useLastAnswer<T>(...request: Parameters<typeof useAnswer<T>>): A
 /** Sends a GET request. If the node has no majority, returns the last state that it knew. */
 export async function read<T>(path: string, signal: AbortSignal): Promise<T> {
   return nodes.ask<T>(path, { signal }).catch((error) => {
-    if (error.status !== 503) throw error
+    if (!(error.cause instanceof ServiceError)) throw error
     const stale = `${path}${path.includes('?') ? '&' : '?'}stale=true`
     return nodes.ask<T>(stale, { signal }).catch(() => {
       throw error
@@ -199,18 +197,16 @@ export async function read<T>(path: string, signal: AbortSignal): Promise<T> {
   })
 }
 
+export type CommandOptions = RequestOptions & Required<Pick<RequestOptions, 'method'>>
+
 export interface Command {
   readonly isRunning: boolean
-  readonly error: RequestError | undefined
+  readonly error: ServiceError | undefined
   /**
    * Sends a request that changes something. If it succeeds, returns true and shows the notice `done`, which can depend
    * on the answer.
    */
-  run<T>(
-    path: string,
-    options: RequestOptions & { readonly method: string },
-    done: string | ((answer: T) => string),
-  ): Promise<boolean>
+  run<T>(path: string, options: CommandOptions, done: string | ((answer: T) => string)): Promise<boolean>
 }
 
 /** Number of commands of this page that have succeeded. */
@@ -236,7 +232,7 @@ export function useCommand(): Command {
         notice.value = typeof done === 'string' ? done : done(answer)
         return true
       } catch (error) {
-        setState({ isRunning: false, error: error as RequestError })
+        setState({ isRunning: false, error: error as ServiceError })
         return false
       }
     },
@@ -252,7 +248,7 @@ export function useEvents(path: string | null, follower: Follower): void {
     if (path === null || !isActive) return undefined
     return nodes.follow(path, {
       open: () => latest.current.open?.(),
-      event: (name, data) => latest.current.event(name, data),
+      event: (...event) => latest.current.event(...event),
       refused: (error) => latest.current.refused?.(error),
     })
   }, [path, isActive])

@@ -81,7 +81,7 @@ export function NewJob({
   useEffect(() => field.current?.focus(), [])
   const create = async (spec: JobSpec): Promise<void> => {
     setSent(name)
-    const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: spec }
+    const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: spec } as const
     if (await run(pathOf(name), options, `Created ${name}.`)) show(linkTo('jobs', name), true)
   }
   return (
@@ -91,7 +91,7 @@ export function NewJob({
       action="Create"
       isSending={isRunning}
       problem={
-        error?.status === 412 ? (
+        error?.code === 'revision-mismatch' ? (
           <p class="problem" role="alert">
             The job {sent} exists already. <a href={linkTo('jobs', sent, 'edit')}>Edit {sent}</a>
           </p>
@@ -125,7 +125,7 @@ export function NewJob({
 export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDetails }): JSX.Element {
   const { run, error, isRunning } = useCommand()
   const save = async (next: JobSpec, from: number): Promise<void> => {
-    const options = { method: 'PUT', headers: { 'if-match': `"${from}"` }, body: next }
+    const options = { method: 'PUT', headers: { 'if-match': `"${from}"` }, body: next } as const
     if (await run(pathOf(name), options, `Saved ${name}.`)) show(linkBeside(name), true)
   }
   return (

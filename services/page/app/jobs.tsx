@@ -126,7 +126,7 @@ function JobView({
   readonly news: number
 }): JSX.Element {
   const { data: job, error } = useAnswer<JobDetails>(pathOf(name), news)
-  const isMissing = error?.status === 404
+  const isMissing = error?.code === 'not-found'
   if (job === undefined || isMissing)
     return isMissing ? <p class="empty">There is no job “{name}”.</p> : <Problem error={error} />
   return (
@@ -216,7 +216,7 @@ function Facts({ job }: { readonly job: JobDetails }): JSX.Element {
         <dt>When</dt>
         <dd>
           {whenOf(spec)}
-          {error?.status === 404 && (
+          {error?.code === 'not-found' && (
             <p class="problem">It runs only by hand now, because there is no job “{after}”.</p>
           )}
         </dd>

@@ -141,7 +141,7 @@ function KeyView({
 }): JSX.Element {
   const [saves, setSaves] = useState(0)
   const { data: entry, error } = useAnswer<KeyValue>(pathOf(name), `${version} ${saves} ${leaseNews.value}`)
-  const isMissing = error?.status === 404
+  const isMissing = error?.code === 'not-found'
   return (
     <>
       <header>
@@ -300,7 +300,7 @@ function NewKey({ folder }: { readonly folder: string }): JSX.Element {
   useEffect(() => field.current?.focus(), [])
   const create = async (): Promise<void> => {
     setSent(name)
-    const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: value }
+    const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: value } as const
     if (await run(pathOf(name) + leaseOf(seconds), options, `Created ${name}.`))
       show(linkToSubject('keys', name), true)
   }
@@ -321,7 +321,7 @@ function NewKey({ folder }: { readonly folder: string }): JSX.Element {
         />
       </label>
       <ValueField value={value} onInput={setValue} />
-      {error?.status === 412 ? (
+      {error?.code === 'version-mismatch' ? (
         <p class="problem" role="alert">
           The key {sent} exists already. <a href={linkToSubject('keys', sent)}>Edit {sent}</a>
         </p>

@@ -1,13 +1,12 @@
 // The log as it grows, and the state after any of its entries.
 
-import type { LogPage, LogRecord } from '@quorate/client'
+import type { LogPage, LogRecord, ServiceError } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'
 import { Problem, Search, Split } from './components.tsx'
 import { brief, clock, exactTime, full, number } from './format.ts'
 import { nodes, refusalOf, status, useAnswer, useEvents } from './group.ts'
-import type { RequestError } from './requests.ts'
 import { Rows } from './rows.tsx'
 import { forgetStates, StateAt } from './state-tree.tsx'
 
@@ -134,7 +133,7 @@ interface Records {
   readonly records: readonly LogRecord[] | undefined
   /** Number of entries that the stream left out. */
   readonly missed: number
-  readonly error: RequestError | undefined
+  readonly error: ServiceError | undefined
   /** Asks for older records. */
   more(): void
 }

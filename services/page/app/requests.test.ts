@@ -1,211 +1,138 @@
-// How requests and streams continue when the node in use fails.
+// Which node the page uses, and what it tells its user. The fail-over itself is tested in `@quorate/client`.
 
-import { suite } from 'uvu'
-import { equal, is, ok } from 'uvu/assert'
-import { Nodes, type RequestError } from './requests.ts'
+import { once } from 'node:events'
+import { createServer, type Server, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { ServiceError } from '@quorate/client'
+import { test } from 'uvu'
+import { equal, instance, is, match } from 'uvu/assert'
+import { Requests } from './requests.ts'
 
-type Answer = (signal?: AbortSignal | null) => Response | Promise<Response>
+type Answer = (response: ServerResponse) => unknown
 
-const [a, b] = ['http://a/', 'http://b/']
+const json =
+  (status: number, body: unknown): Answer =>
+  (response) =>
+    response.writeHead(status).end(JSON.stringify(body))
+const refuse = (status: number, code: string): Answer =>
+  json(status, { error: { code, message: `${code}!` } })
+const dead: Answer = (response) => response.destroy()
+const stream =
+  (data: string): Answer =>
+  (response) =>
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`data: "${data}"\n\n`)
 
-/** Returns nodes that answer as given, and the requests that they receive. */
-function stage(answers: Readonly<Record<string, Answer>>): {
-  readonly nodes: Nodes
-  readonly asked: string[]
-} {
+const servers: Server[] = []
+test.after.each(() => {
+  for (const server of servers.splice(0)) server.close().closeAllConnections()
+})
+
+/** Starts two nodes, which give these answers in turn and then repeat the last. The page uses the first node. */
+async function stage(answers: { a: Answer[]; b: Answer[] }) {
   const asked: string[] = []
-  const fetch = async (input: URL | RequestInfo, init?: RequestInit): Promise<Response> => {
-    const { origin, pathname } = new URL(`${input}`)
-    asked.push(`${init?.method ?? 'GET'} ${origin}${pathname}`)
-    return (answers[`${origin}/`] as Answer)(init?.signal)
+  const start = async (name: 'a' | 'b'): Promise<string> => {
+    const left = answers[name]
+    const server = createServer(({ method, url }, response) => {
+      asked.push(`${method} ${name}${url}`)
+      const answer = left.length > 1 ? left.shift() : left[0]
+      answer?.(response)
+    })
+    servers.push(server)
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
   }
-  const nodes = new Nodes(a, { fetch, pauseMs: 1, answerMs: 50 })
-  nodes.know([b])
-  return { nodes, asked }
+  const [a, b] = [await start('a'), await start('b')]
+  const requests = new Requests(a, null)
+  requests.know([b])
+  return { requests, asked, a, b }
 }
 
-const json = (status: number, body: unknown) => (): Response => new Response(JSON.stringify(body), { status })
-const refuse = (status: number, code: string) => json(status, { error: { code, message: code } })
-/** Sends the beginning of an answer. The connection then fails, or hangs until the request is aborted. */
-const cutOff =
-  (hangs: boolean): Answer =>
-  (signal) => {
-    const start = (output: ReadableStreamDefaultController): void => {
-      output.enqueue(new TextEncoder().encode('{"value":'))
-      const fail = (): void => output.error(new TypeError('network error'))
-      if (hangs) signal?.addEventListener('abort', fail)
-      else fail()
-    }
-    return new Response(new ReadableStream({ start }))
-  }
-const dead: Answer = () => Promise.reject(new TypeError('connection refused'))
-
-const failureOf = (answer: Promise<unknown>): Promise<RequestError> =>
+const failureOf = (answer: Promise<unknown>): Promise<ServiceError> =>
   answer.then(
     () => Promise.reject(new Error('not refused')),
     (error) => error,
   )
 
-const test = suite('requests')
+/** Follows a stream until it has sent `last`. Returns the calls that the follower received. */
+function followUntil(
+  last: string,
+  requests: Requests,
+  onEvent = (): unknown => undefined,
+): Promise<string[]> {
+  const calls: string[] = []
+  return new Promise((resolve) => {
+    const end = requests.follow('events', {
+      open: () => calls.push('open'),
+      event(_, data: string) {
+        calls.push(data)
+        if (data !== last) return void onEvent()
+        end()
+        resolve(calls)
+      },
+    })
+  })
+}
 
 test('if a node is dead or has no majority, a read and all later requests go to another node', async () => {
   for (const failing of [dead, refuse(503, 'NoQuorum')]) {
-    const { nodes, asked } = stage({ [a]: failing, [b]: json(200, { value: 1 }) })
-    equal(await nodes.ask('keys/x'), { value: 1 })
-    await nodes.ask('keys/y')
-    equal(asked, ['GET http://a/keys/x', 'GET http://b/keys/x', 'GET http://b/keys/y'])
-    is(nodes.url.value, b)
+    const { requests, asked, b } = await stage({ a: [failing], b: [json(200, { value: 1 })] })
+    equal(await requests.ask('keys/x'), { value: 1 })
+    await requests.ask('keys/y')
+    equal(asked, ['GET a/keys/x', 'GET b/keys/x', 'GET b/keys/y'])
+    is(requests.url.value, b)
   }
-})
-
-test('if a node refuses a request, no other node is asked', async () => {
-  const { nodes, asked } = stage({ [a]: refuse(412, 'version-mismatch'), [b]: json(200, {}) })
-  const { status, code } = await failureOf(nodes.ask('keys/x', { method: 'PUT' }))
-  equal([status, code], [412, 'version-mismatch'])
-  is(asked.length, 1)
 })
 
 test('a command is sent again only if it was certainly not applied', async () => {
-  const unapplied = stage({ [a]: refuse(503, 'NoQuorum'), [b]: json(200, { version: 2 }) })
-  equal(await unapplied.nodes.ask('keys/x', { method: 'PUT' }), { version: 2 })
+  const unapplied = await stage({ a: [refuse(503, 'NoQuorum')], b: [json(200, { version: 2 })] })
+  equal(await unapplied.requests.ask('keys/x', { method: 'PUT' }), { version: 2 })
   for (const failing of [dead, refuse(504, 'Deadline')]) {
-    const { nodes, asked } = stage({ [a]: failing, [b]: json(200, {}) })
-    is((await failureOf(nodes.ask('keys/x', { method: 'PUT' }))).code, 'unknown')
+    const { requests, asked } = await stage({ a: [failing], b: [json(200, {})] })
+    match((await failureOf(requests.ask('keys/x', { method: 'PUT' }))).message, /may have been made/)
     is(asked.length, 1)
   }
 })
 
-test('if no node can serve a request, the error says whether any node answered', async () => {
-  const { nodes } = stage({ [a]: refuse(503, 'NoQuorum'), [b]: dead })
-  is((await failureOf(nodes.ask('locks'))).code, 'NoQuorum')
-  is(nodes.url.value, a)
-  const allDead = stage({ [a]: dead, [b]: dead })
-  is((await failureOf(allDead.nodes.ask('locks'))).code, 'no-answer')
+test('if no node can serve a request, the page stays with its node, and says whether any node answered', async () => {
+  const { requests, a } = await stage({ a: [refuse(503, 'NoQuorum')], b: [dead] })
+  const { message, cause } = await failureOf(requests.ask('locks'))
+  equal([message, requests.url.value], ['NoQuorum!', a])
+  instance(cause, ServiceError)
+  const allDead = await stage({ a: [dead], b: [dead] })
+  is((await failureOf(allDead.requests.ask('locks'))).message, 'No node answers.')
 })
 
-test('if an answer breaks off or hangs, a read is repeated on another node, but a command is not', async () => {
-  for (const hangs of [false, true]) {
-    const answers = { [a]: cutOff(hangs), [b]: json(200, { value: 1 }) }
-    equal(await stage(answers).nodes.ask('keys/x'), { value: 1 })
-    const { nodes, asked } = stage(answers)
-    is((await failureOf(nodes.ask('keys/x', { method: 'PUT' }))).code, 'unknown')
-    is(asked.length, 1)
-  }
+test('all streams move to another node when a request finds that their node has failed', async () => {
+  const { requests } = await stage({ a: [stream('from a'), dead], b: [json(200, {}), stream('from b')] })
+  const calls = await followUntil('from b', requests, () => requests.ask('locks'))
+  equal(calls, ['open', 'from a', 'open', 'from b'])
+})
+
+test('a stream can move to a node that the page has learned of after its start', async () => {
+  const { requests, b } = await stage({ a: [stream('from a'), dead], b: [stream('from b')] })
+  requests.know([])
+  const calls = await followUntil('from b', requests, () => requests.know([b]))
+  equal(calls, ['open', 'from a', 'open', 'from b'])
+})
+
+test('a stream without events only restarts', async () => {
+  const empty: Answer = (response) => response.writeHead(200, { 'content-type': 'text/event-stream' }).end()
+  const { requests } = await stage({ a: [empty], b: [stream('from b')] })
+  equal(await followUntil('from b', requests), ['open', 'open', 'from b'])
+})
+
+test('if the nodes have too many streams, the stream is opened later', async () => {
+  const full = refuse(429, 'too-many-streams')
+  const { requests } = await stage({ a: [full, full, stream('later')], b: [dead] })
+  equal(await followUntil('later', requests), ['open', 'later'])
+})
+
+test('a stream that is refused for lack of a valid token is not restarted', async () => {
+  const { requests, asked } = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
+  const error = await new Promise<ServiceError>((refused) =>
+    requests.follow('log/events', { event: () => undefined, refused }),
+  )
+  equal([error.code, asked.length], ['unauthorized', 1])
 })
 
 test.run()
-
-const streams = suite('streams')
-
-/** Returns a stream that sends one event. It then hangs or ends. */
-const stream = (data: string, hangs: boolean, name?: string) => (): Response => {
-  const body = new ReadableStream({
-    start(controller) {
-      controller.enqueue(
-        new TextEncoder().encode(`event: ${name ?? 'status'}\ndata: ${JSON.stringify(data)}\n\n`),
-      )
-      if (!hangs) controller.close()
-    },
-  })
-  return new Response(body)
-}
-
-/** Follows a stream until it has sent `last`. Returns the calls that the follower received. */
-async function followUntil(last: string, nodes: Nodes, silenceMs?: number): Promise<string[]> {
-  const calls: string[] = []
-  await new Promise<void>((resolve) => {
-    const end = nodes.follow(
-      'status/events',
-      {
-        open: () => calls.push('open'),
-        event(name, data: string) {
-          calls.push(`${name} ${data}`)
-          if (data !== last) return
-          end()
-          resolve()
-        },
-      },
-      silenceMs,
-    )
-  })
-  return calls
-}
-
-streams('a stream that ends is restarted, and moves to another node if its own is dead', async () => {
-  const answers = [stream('from a', false), dead]
-  const { nodes } = stage({ [a]: () => (answers.shift() as Answer)(), [b]: stream('from b', true) })
-  const calls = await followUntil('from b', nodes)
-  equal(calls.slice(0, 2), ['open', 'status from a'])
-  equal(calls.slice(-2), ['open', 'status from b'])
-})
-
-streams('a stream that falls silent is restarted', async () => {
-  const answers = [stream('first', true), stream('second', true)]
-  const { nodes, asked } = stage({ [a]: () => (answers.shift() as Answer)(), [b]: dead })
-  equal(await followUntil('second', nodes, 10), ['open', 'status first', 'open', 'status second'])
-  is(asked.length, 2)
-})
-
-streams('if a node loses its majority, its stream moves to another node', async () => {
-  const answers = [stream('cut off', true, 'no-quorum'), refuse(503, 'NoQuorum')]
-  const { nodes } = stage({ [a]: () => (answers.shift() as Answer)(), [b]: stream('from b', true) })
-  const calls = await followUntil('from b', nodes, 300_000)
-  equal([calls[1], calls.at(-1)], ['no-quorum cut off', 'status from b'])
-})
-
-streams('if no node has a majority, a stream is restarted less and less often', async () => {
-  const { nodes, asked } = stage({ [a]: stream('cut off', true, 'no-quorum'), [b]: dead })
-  const end = nodes.follow('events', { event: () => undefined })
-  const startMs = performance.now()
-  while (asked.length < 8) await new Promise((resolve) => setTimeout(resolve, 1))
-  end()
-  ok(performance.now() - startMs > 100)
-})
-
-streams('while all nodes hang, a stream is restarted less and less often', async () => {
-  const { now } = performance
-  let waitedMs = 0
-  performance.now = () => now.call(performance) + waitedMs
-  const hung: Answer = () => {
-    waitedMs += 5_000
-    return dead()
-  }
-  try {
-    const { nodes, asked } = stage({ [a]: hung, [b]: dead })
-    const end = nodes.follow('events', { event: () => undefined })
-    const startMs = now.call(performance)
-    while (asked.length < 16) await new Promise((resolve) => setTimeout(resolve, 1))
-    end()
-    ok(now.call(performance) - startMs > 100)
-  } finally {
-    performance.now = now
-  }
-})
-
-streams('all streams move to another node when a request finds that their node has failed', async () => {
-  const [ofA, ofB] = [
-    [stream('from a', true), dead],
-    [json(200, {}), stream('from b', true)],
-  ]
-  const { nodes } = stage({ [a]: () => (ofA.shift() as Answer)(), [b]: () => (ofB.shift() as Answer)() })
-  const followed = followUntil('from b', nodes)
-  await nodes.ask('locks')
-  ok((await followed).includes('status from b'))
-})
-
-streams('if a node refuses a stream because it has too many streams, the stream is restarted', async () => {
-  const answers = [refuse(429, 'too-many-streams'), stream('later', true)]
-  const { nodes } = stage({ [a]: () => (answers.shift() as Answer)(), [b]: dead })
-  equal(await followUntil('later', nodes), ['open', 'status later'])
-})
-
-streams('a stream that is refused for lack of a valid token is not restarted', async () => {
-  const { nodes, asked } = stage({ [a]: refuse(401, 'unauthorized'), [b]: dead })
-  const error = await new Promise<RequestError>((refused) =>
-    nodes.follow('log/events', { event: () => undefined, refused }),
-  )
-  is(error.status, 401)
-  is(asked.length, 1)
-})
-
-streams.run()

@@ -105,7 +105,7 @@ export function StartButton({
 export function RunView({ id, news }: { readonly id: number; readonly news: number }): JSX.Element {
   const { data: run, error } = useAnswer<RunInfo>(`runs/${id}`, news)
   const command = useCommand()
-  if (error?.status === 404) return <p class="empty">This run is no longer kept.</p>
+  if (error?.code === 'not-found') return <p class="empty">This run is no longer kept.</p>
   if (run === undefined) return <Problem error={error} />
   const stop = (): unknown => command.run(`runs/${id}/stop`, { method: 'POST' }, `Stopped run ${id}.`)
   return (

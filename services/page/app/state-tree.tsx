@@ -1,13 +1,12 @@
 // A tree of the replicated state after an entry of the log, and the entries that changed a selected part.
 
-import type { StatePart } from '@quorate/client'
+import type { ServiceError, StatePart } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { linkTo, show } from './address.ts'
 import { Changes, Problem } from './components.tsx'
 import { full, number } from './format.ts'
 import { nodes, status, useAnswer } from './group.ts'
-import type { RequestError } from './requests.ts'
 import { Rows } from './rows.tsx'
 
 /** A part of the state after an entry of the log. An empty path means the whole state. */
@@ -115,7 +114,7 @@ interface Shown {
   readonly rows: readonly StateRow[]
   /** Ids (see `idOf`) of the rows that changed since the previously shown entry. */
   readonly changed: ReadonlySet<string>
-  readonly error?: RequestError
+  readonly error?: ServiceError
 }
 
 function differing(before: readonly StateRow[], rows: readonly StateRow[]): ReadonlySet<string> {

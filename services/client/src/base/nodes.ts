@@ -4,7 +4,7 @@
 
 import { allowManyListeners } from '@quorate/lease'
 import { checkDuration } from './encode.ts'
-import { describe, failureOf, ServiceError } from './errors.ts'
+import { describe, errorOf, failureOf, ServiceError } from './errors.ts'
 import { type Answer, type Attempt, dayMs, Node, type NodeOptions } from './node.ts'
 import { NoAnswer } from './transport.ts'
 
@@ -85,13 +85,15 @@ export class Nodes {
    * Sends a request until an answer says what became of it.
    *
    * @param next creates the request for each attempt
-   * @throws {ServiceError} `unavailable`: no node could answer, or the client was closed
+   * @throws {ServiceError} `unavailable`: no node could answer, or the client was closed. If a node has said why it
+   * cannot serve the request, such as for lack of a majority, its refusal is the `cause`
    */
   async ask(
     next: () => Request,
     { signal, untilMs = performance.now() + this.deadlineMs, once = false }: Patience = {},
   ): Promise<Answer> {
     let mayBeDone = false
+    let refusal: ServiceError | undefined
     for (let failures = 1; ; failures++) {
       signal?.throwIfAborted()
       if (this.#isClosed) throw unavailable('The client was closed', mayBeDone)
@@ -109,6 +111,7 @@ export class Nodes {
       // An attempt that this client has aborted says nothing about the node.
       signal?.throwIfAborted()
       mayBeDone ||= answer.mayBeDone
+      if (answer instanceof Unavailable) refusal ??= errorOf(answer.answer)
       this.leave(node, answer.message)
       if (once && mayBeDone)
         throw unavailable(
@@ -116,7 +119,7 @@ export class Nodes {
           true,
         )
       if (failures >= this.#nodes.length && performance.now() >= untilMs)
-        throw unavailable(`No node could answer. ${this.problems}`, mayBeDone)
+        throw unavailable(`No node could answer. ${this.problems}`, mayBeDone, refusal)
       const rounds = failures / this.#nodes.length
       if (Number.isInteger(rounds))
         await pause(Math.min(pauseMs.first * 2 ** (rounds - 1), pauseMs.most), signal)
@@ -152,7 +155,7 @@ export class Nodes {
     const held = holdMs === 0 ? path : `${path}${path.includes('?') ? '&' : '?'}holdMs=${holdMs}`
     const answer = await node.attempt({ ...rest, path: held, signal, answerMs: holdMs + answerMs })
     if (answer instanceof NoAnswer) return answer
-    if (isUnavailable(answer)) return new NoAnswer(describe(answer), answer.status !== 503)
+    if (isUnavailable(answer)) return new Unavailable(answer)
     this.#problems.delete(node)
     return answer
   }
@@ -180,10 +183,22 @@ export class Nodes {
   }
 }
 
-const unavailable = (message: string, mayBeDone: boolean): ServiceError =>
-  new ServiceError('unavailable', message, { outcome: mayBeDone ? 'unknown' : 'unapplied' })
+const unavailable = (message: string, mayBeDone: boolean, cause?: ServiceError): ServiceError =>
+  new ServiceError('unavailable', message, {
+    outcome: mayBeDone ? 'unknown' : 'unapplied',
+    ...(cause && { cause }),
+  })
 
-/** Whether to ask another node. After 503, the request was not applied. After 502 or 504, it may have been. */
+/** An answer after which another node is asked. After 503, the request was not applied. Otherwise, it may have been. */
+class Unavailable extends NoAnswer {
+  readonly answer: Answer
+
+  constructor(answer: Answer) {
+    super(describe(answer), answer.status !== 503)
+    this.answer = answer
+  }
+}
+
 const isUnavailable = ({ status }: Answer): boolean => [502, 503, 504].includes(status)
 
 /** Resolves after `ms`, or earlier when the signal fires. */

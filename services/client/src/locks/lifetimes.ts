@@ -1,4 +1,4 @@
-// How the holders of sessions divide their lifetime: the client library, the shell, and a node for its own jobs.
+// How the holders of sessions divide their lifetime: the client, the shell, and a node for its own jobs.
 
 /** Returns how long before the end of a session its holder stops, unless the holder has asked for another time. */
 export const defaultGraceMs = (ttlMs: number): number => Math.min(ttlMs / 3, 5_000)
