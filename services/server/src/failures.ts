@@ -74,7 +74,7 @@ interface Failure {
 }
 
 /** Requests whose command was submitted with an idempotency key. If it is rejected, so are all its copies. */
-export const keyedRequests = new WeakSet<FastifyRequest>()
+export const keyedRequests: WeakSet<FastifyRequest> = new WeakSet()
 
 /** Errors for which the client is to blame. */
 const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'> } = {
