@@ -43,18 +43,18 @@ export async function buildDeb(folder: string): Promise<string> {
 
 /**
  * Writes the program, with all dependencies, into a few files in `folder`. The program then starts in half the time,
- * because Node.js does not have to find and read a thousand modules. Native code cannot be bundled, so koffi remains a
- * package.
+ * because Node.js does not have to find and read a thousand modules. koffi remains a package, so that its native code
+ * needs no temporary file.
  */
 async function bundle(folder: string): Promise<void> {
-  const files = join(folder, 'dist')
+  await run(tool('vite'), ['build', 'services/page'])
   await build({
     root: program,
     logLevel: 'warn',
     ssr: { noExternal: true, resolve: { mainFields: ['main'], conditions: ['@quorate/source', 'node'] } },
     build: {
       ssr: 'src/main.ts',
-      outDir: files,
+      outDir: join(folder, 'dist'),
       emptyOutDir: true,
       target: 'node24',
       license: { fileName: 'licenses.md' },
@@ -62,7 +62,6 @@ async function bundle(folder: string): Promise<void> {
       rolldownOptions: { external: ['tsx/esm/api'], output: { chunkFileNames: '[name].js' } },
     },
   })
-  await run(tool('vite'), ['build', 'services/page', '--emptyOutDir', '--outDir', join(files, 'files')])
   copyFileSync(join(program, 'package.json'), join(folder, 'package.json'))
   const koffi = realpathSync(join(root, 'packages/corosync-ffi/node_modules/koffi'))
   cpSync(dirname(koffi), join(folder, 'node_modules'), {

@@ -104,6 +104,12 @@ function packageExports() {
 const keepPlaces = {
   name: 'keep-places',
   setup({ onLoad, onResolve, resolve }) {
+    // Tests build the web page later. And only real bundles contain native code, which may not be installed.
+    onResolve({ filter: /^\.\.\/dist\// }, ({ path, resolveDir }) => ({
+      path: pathToFileURL(join(resolveDir, path)).href,
+      external: true,
+    }))
+    onResolve({ filter: /\.node$/ }, () => ({ external: true }))
     onResolve({ filter: /^[^./]/ }, async ({ path, kind, resolveDir, pluginData }) => {
       if (pluginData === 'resolving') return undefined
       const found = await resolve(path, { kind, resolveDir, pluginData: 'resolving' })

@@ -1,14 +1,44 @@
-import { defaultClientConditions, defineConfig } from 'vite'
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { extname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { defaultClientConditions, defineConfig, type Plugin } from 'vite'
 
 /** Node that answers the page's requests during `npx vite services/page`. */
 const target = process.env['QUORATE_URL'] ?? 'http://127.0.0.1:8090'
 
+const types: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.svg': 'image/svg+xml',
+}
+
+/** Writes all files of the page into the one module that `loadPageFiles` imports. */
+const writeModule: Plugin = {
+  name: 'write-module',
+  enforce: 'post',
+  generateBundle(_, bundle) {
+    const files = Object.entries(bundle).map(([name, file]) => {
+      const type =
+        types[extname(name)] ?? this.error(`${name} is not of a known type of text. Add it to types`)
+      return [name, { type, text: Buffer.from(file.type === 'chunk' ? file.code : file.source).toString() }]
+    })
+    const folder = fileURLToPath(new URL('dist/', import.meta.url))
+    const path = join(folder, 'files.js')
+    mkdirSync(folder, { recursive: true })
+    // Replace the module in one step, because a node of another test may be loading it.
+    writeFileSync(`${path}.${process.pid}`, `export const files = new Map(${JSON.stringify(files)})\n`)
+    renameSync(`${path}.${process.pid}`, path)
+  },
+}
+
 export default defineConfig({
+  plugins: [writeModule],
   base: './',
   // Other packages of the workspace need not be built first.
   resolve: { conditions: ['@quorate/source', ...defaultClientConditions] },
   build: {
-    outDir: 'dist/files',
+    write: false,
     target: 'es2022',
     modulePreload: false,
     rolldownOptions: { checks: { bundlerTimings: false } },

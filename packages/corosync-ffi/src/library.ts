@@ -23,9 +23,15 @@ export interface LibraryTable {
 }
 
 let loadedKoffi: typeof koffi | undefined
+let koffiLoader = (): typeof koffi => createRequire(import.meta.url)('koffi')
+
+/** For bundles, which cannot load koffi as a package. */
+export function setKoffiLoader(load: () => typeof koffi): void {
+  koffiLoader = load
+}
 
 export function loadKoffi(): typeof koffi {
-  loadedKoffi ??= createRequire(import.meta.url)('koffi') as typeof koffi
+  loadedKoffi ??= koffiLoader()
   return loadedKoffi
 }
 

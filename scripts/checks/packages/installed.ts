@@ -1,7 +1,7 @@
 // Installs tarballs as a user would: unpacked below `node_modules`, with their programs in `.bin`. Other dependencies
 // are linked from the workspace, so no registry is needed.
 
-import { mkdirSync, realpathSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { packageFolders } from '../../root.ts'
 import { run } from '../../tools.ts'
@@ -25,15 +25,14 @@ export async function install(tarballs: readonly string[], folder: string, works
   }
 }
 
-function linkDependencies({ name, dependencies = {} }: Manifest, target: string, workspace: string): void {
+function linkDependencies(manifest: Manifest, target: string, workspace: string): void {
+  const { name, dependencies = {}, optionalDependencies = {} } = manifest
   const folder = packageFolders.find((path) => basename(path) === basename(name)) ?? ''
-  for (const dependency of Object.keys(dependencies)) {
+  const pathOf = (dependency: string): string => join(workspace, folder, 'node_modules', dependency)
+  const optional = Object.keys(optionalDependencies).filter((each) => existsSync(pathOf(each)))
+  for (const dependency of [...Object.keys(dependencies), ...optional])
     if (!dependency.startsWith('@quorate/'))
-      link(
-        realpathSync(join(workspace, folder, 'node_modules', dependency)),
-        join(target, 'node_modules', dependency),
-      )
-  }
+      link(realpathSync(pathOf(dependency)), join(target, 'node_modules', dependency))
 }
 
 function linkPrograms({ bin = {} }: Manifest, target: string, bins: string): void {

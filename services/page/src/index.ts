@@ -1,4 +1,25 @@
-import { fileURLToPath } from 'node:url'
+/** A file of the web page. */
+export interface PageFile {
+  /** Value of the header `content-type`. */
+  readonly type: string
+  readonly text: string
+}
 
-/** Absolute path of the folder with `index.html` and `assets`. The names of the files in `assets` contain hashes. */
-export const pageFolder: string = fileURLToPath(new URL('../dist/files/', import.meta.url))
+/** Files by their paths: `index.html`, and others in `assets/`, whose names contain hashes. */
+export type PageFiles = ReadonlyMap<string, PageFile>
+
+/**
+ * Loads the files of the page. They are a module, so that a bundler includes them in a program.
+ *
+ * @returns `null` if the package runs from its sources, and the page is not built
+ */
+export async function loadPageFiles(): Promise<PageFiles | null> {
+  try {
+    // @ts-expect-error vite.config.ts writes this module, without types.
+    // biome-ignore lint/style/noRestrictedImports: this is the package's own dist.
+    return (await import('../dist/files.js')).files
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ERR_MODULE_NOT_FOUND') return null
+    throw error
+  }
+}

@@ -30,8 +30,7 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
   }
   suite.before(async (context) => {
     context.tokens = noTokens
-    // Do not empty the folder: another test file may serve the same files from it at the same time.
-    await build({ root: 'services/page', logLevel: 'warn', build: { emptyOutDir: false } })
+    await build({ root: 'services/page', logLevel: 'warn' })
     context.group = await DevGroup.open(service, { tokens: () => context.tokens, log: null })
     context.browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
     context.show = async (address, options = {}) => {

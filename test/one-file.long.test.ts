@@ -1,0 +1,122 @@
+// "Deploy it as one file" of services/server/README.md: its command bundles a service with the packages as they would
+// be published. The bundle then runs far from any node_modules.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { copyFileSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { CorosyncCluster } from '@quorate/testkit'
+import { test } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { install } from '../scripts/checks/packages/installed.ts'
+import { packCopy } from '../scripts/checks/packages/tarballs.ts'
+import { root } from '../scripts/root.ts'
+import { temporaryFolder } from '../scripts/temporary-folder.ts'
+import { run } from '../scripts/tools.ts'
+import { clusterTest } from './support/cluster-test.ts'
+import { waitUntil } from './support/wait-until.ts'
+
+const service = `
+import { defineMachine } from '@quorate/core'
+import { allow, createService, main } from '@quorate/server'
+
+const machine = defineMachine({
+  name: 'counter',
+  version: 1,
+  initial: () => ({ count: 0 }),
+  reducers: { add: (state) => ++state.count },
+})
+
+await main(createService({
+  name: 'counter',
+  description: 'Counts.',
+  port: 8080,
+  machine,
+  routes: (app, node) => void app.post('/add', allow('client'), async () => ({ count: await node.submit.add() })),
+}))
+`
+
+/** Returns the path of the bundle, which is alone in its folder. */
+async function bundle(): Promise<string> {
+  const readme = readFileSync(join(root, 'services/server/README.md'), 'utf8')
+  const [command] = /^npx esbuild [^`]*/m.exec(readme) ?? []
+  ok(command, 'the README has the command')
+  const { workspace, tarballs } = await packCopy()
+  const project = temporaryFolder('project')
+  await install(tarballs, project, workspace)
+  symlinkSync(
+    realpathSync(join(root, 'node_modules/esbuild/bin/esbuild')),
+    join(project, 'node_modules/.bin/esbuild'),
+  )
+  writeFileSync(join(project, 'main.ts'), service)
+  await run('sh', ['-ec', command], project)
+  const path = join(temporaryFolder('host'), 'service.mjs')
+  copyFileSync(join(project, 'service.mjs'), path)
+  return path
+}
+
+const program = await bundle()
+/** Without the variables of the test run, such as NODE_PATH. */
+const env = { PATH: process.env['PATH'] }
+
+/** Waits until the program has printed `expected`, or has ended. Returns the first group of the match. */
+async function waitForOutput(child: ChildProcess, expected: RegExp): Promise<string | undefined> {
+  let [output, hasEnded] = ['', false]
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (output += text))
+  child.on('close', () => (hasEnded = true))
+  await waitUntil(() => hasEnded || expected.test(output))
+  match(output, expected, output)
+  return expected.exec(output)?.[1]
+}
+
+async function stop(child: ChildProcess): Promise<void> {
+  if (child.exitCode === null && child.kill()) await once(child, 'exit')
+}
+
+test('with --dev, the bundle answers commands, and serves the page with its assets', async () => {
+  const child = spawn(process.execPath, [program, '--dev', '--port', '0'], { env, cwd: '/' })
+  try {
+    const url = await waitForOutput(child, /Open (http:[^#]*)\/#token/)
+    equal(await (await fetch(`${url}/add`, { method: 'POST' })).json(), { count: 1 })
+    is((await fetch(`${url}/openapi.json`)).status, 200)
+    const page = await (await fetch(`${url}/`)).text()
+    for (const [ending, type] of [
+      ['js', 'text/javascript'],
+      ['css', 'text/css'],
+    ]) {
+      const answer = await fetch(`${url}/${new RegExp(`assets/[\\w-]+\\.${ending}`).exec(page)}`)
+      is(answer.headers.get('content-type'), `${type}; charset=utf-8`)
+      ok((await answer.text()).length > 1000)
+    }
+  } finally {
+    await stop(child)
+  }
+  is(child.exitCode, 0)
+})
+
+test('if the native code cannot be loaded, the error says what to do', async () => {
+  const child = spawn(process.execPath, [program], { env: { ...env, TMPDIR: '/nowhere' }, cwd: '/' })
+  await waitForOutput(child, /cannot be loaded from \/nowhere .* Set TMPDIR/)
+  await stop(child)
+})
+
+test.run()
+
+const onCorosync = clusterTest('one file')
+
+onCorosync('on Corosync, the bundle keeps its state in --storage, and leaves no temporary file', async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: 1 })
+  const node = cluster.node(1)
+  const [storage, TMPDIR] = [temporaryFolder('storage'), temporaryFolder('native')]
+  for (const count of [1, 2]) {
+    const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
+    await waitForOutput(child, /^(?=.*answers at)(?=.*part of a majority)/s)
+    const { stdout } = await node.exec('curl', ['--silent', '-X', 'POST', 'http://127.0.0.1:8080/add'])
+    equal(JSON.parse(stdout), { count })
+    equal(readdirSync(TMPDIR), [])
+    await stop(child)
+    is(child.exitCode, 0)
+  }
+})
+
+onCorosync.run()
