@@ -50,9 +50,9 @@ export type QuorateErrorCode =
   | 'UnknownReducer'
   /** A snapshot or stored data belongs to another machine. `openReplica` throws `BadOption` for such a storage. */
   | 'WrongMachine'
-  /** The group or the stored data has a newer version than this program supports. */
+  /** The group or the stored data has a newer version than this program supports, or than `replica.previous`. */
   | 'VersionTooNew'
-  /** The version of the group or of the stored data is too old for this program, or for the command. */
+  /** The version of the group or of the stored data is too old for this program, or for the command or read. */
   | 'VersionTooOld'
   /** This replica's state differs from that of the majority. */
   | 'Diverged'

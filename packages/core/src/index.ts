@@ -15,7 +15,6 @@ export {
   type CombinedMachine,
   combine,
   type Parts,
-  type Release,
 } from './machine/combine.ts'
 export type {
   AnyEffects,
@@ -31,6 +30,7 @@ export { isCron, type MissedRuns, nextCronTimes } from './machine/cron.ts'
 export { declareEvents, type EventDeclaration } from './machine/declare-events.ts'
 export {
   type Commands,
+  type DefinedMachine,
   type DraftState,
   defaultMachineLimits,
   defineMachine,
@@ -109,7 +109,7 @@ export type { Term } from './replica/leadership.ts'
 export { openReplica } from './replica/open-replica.ts'
 export type { ForceOrder, ReplicaOptions } from './replica/options.ts'
 export type { EffectHandlers, PerformOptions } from './replica/perform-options.ts'
-export type { Caller, PartNames, PartOf, Replica, Selector } from './replica/replica.ts'
+export type { Caller, PartNames, PartOf, PreviousReplica, Replica, Selector } from './replica/replica.ts'
 export type { ReplicaStatus } from './replica/status.ts'
 export type { Overload } from './replica/submissions.ts'
 export type { SilentDisk, SlowConsumer, VotersDiffer } from './replica/supervision.ts'

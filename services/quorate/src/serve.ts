@@ -31,8 +31,8 @@ export const service: Service<Services> = {
   version,
   machine: combine({
     name: 'quorate',
+    version: 1,
     parts: { locks, store, jobs },
-    releases: [{ locks: 1, store: 1, jobs: 1 }],
   }),
   routes: (app, node) => routes(app, node, { dev: true }),
 }

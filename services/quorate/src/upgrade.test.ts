@@ -11,15 +11,14 @@ import { equal, is, match } from 'uvu/assert'
 import { patience } from './program.test-support.ts'
 
 const nodeids = [1, 2, 3]
-const releases = [{ locks: 1 }, { locks: 1, store: 1 }] as const
 
-const old = combine({ name: 'all', parts: { locks }, releases: releases.slice(0, 1) })
+const old = combine({ name: 'all', version: 1, parts: { locks } })
 const oldService: Service<typeof old> = {
   machine: old,
   routes: async (app, node) => void (await app.register(lockRoutes, node.part('locks'))),
 }
 
-const upgraded = combine({ name: 'all', parts: { locks, store }, releases })
+const upgraded = combine({ name: 'all', version: 2, previous: old, parts: { locks, store } })
 const newService: Service<typeof upgraded> = {
   machine: upgraded,
   async routes(app, node) {
@@ -63,7 +62,7 @@ test('a group gets a new service while clients use the old one', async () => {
     if (place === 2) break
     const [status, text] = await putAt(urls[place] as string)
     is(status, 503)
-    match(text, /"VersionTooOld".*exists since version 2/)
+    match(text, /"VersionTooOld".*does not run this part yet/)
   }
   await using settings = new StoreClient({ urls, ...patience })
   is(await settings.put('a', 'x'), 1)

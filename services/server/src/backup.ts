@@ -41,8 +41,7 @@ export function backupRoute(app: Routes, node: ServiceNode): void {
     async ({ identity, log }, reply) => {
       if (!identity.isProven) throw new RequestError(403, 'identity-needed', unproven)
       finished(reply.raw, quota.take(identity.name))
-      // The state is captured within the read, before the replica can apply or replace anything.
-      const stored = await node.read(() => node.replica.capture())
+      const stored = await node.replica.capture({ deadlineMs: node.limits.deadlineMs })
       const blocks = Readable.from(encodeBackup(stored))
       // Once the answer has begun, the client sees only that its connection closes.
       blocks.once('error', (err) => log.error({ err }, 'A backup has failed'))

@@ -389,8 +389,8 @@ test('a node can serve the parts of a combined machine, each with its own state 
     {
       machine: combine({
         name: 'pair',
+        version: 1,
         parts: { left: counter, right: counter },
-        releases: [{ left: 1, right: 1 }],
       }),
       routes(app, node) {
         for (const part of ['left', 'right'] as const)

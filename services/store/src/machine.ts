@@ -76,7 +76,7 @@ export const store = defineMachine({
   initial: (): Store => ({ revision: 0, entries: new Table<Entry>(), bytes: 0 }),
   events: declareEvents<{ expired: string }>(),
   rejections,
-  limits: () => ({ timersMax: keysMax, timersPerEntryMax }),
+  limits: { timersMax: keysMax, timersPerEntryMax },
   timers: {
     expire(state, key: string, ctx) {
       ctx.emit({ expired: key })

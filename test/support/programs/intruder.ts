@@ -7,7 +7,7 @@ import { serve } from '../remote.ts'
 
 const { machine } = service
 // `submit` accepts only names of reducers. This change makes it accept every name, even Quorate's own `$settle`.
-Object.assign(machine.open().functions.reducers, { has: () => true })
+Object.assign(machine.functions.reducers, { has: () => true })
 
 let replica: Replica
 

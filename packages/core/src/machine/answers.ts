@@ -8,7 +8,7 @@ import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineFailure } from './machine-failure.ts'
 import type { Session } from './sessions.ts'
 
-/** The answer to a command: its result, a `RejectedAnswer`, or `failedAnswer`. For timers, it can be `notCalled`. */
+/** The answer to a command: its result, a `RejectedAnswer`, `failedAnswer` or `notCalled`. */
 export type Answer = unknown
 
 /** The reducer threw a `Rejection` with this content. */
@@ -27,7 +27,10 @@ export class RejectedAnswer {
 /** The reducer threw an error that is no `Rejection`. Its text can differ between replicas, and is left out (R3.6). */
 export const failedAnswer: unique symbol = Symbol('failed')
 
-/** The answer of a timer that was due, but was cancelled, replaced or skipped before it ran. */
+/**
+ * The answer of a timer that was due, but was cancelled, replaced or skipped before it ran. Also that of a command that
+ * has no input for the version that the group runs.
+ */
 export const notCalled: unique symbol = Symbol('not called')
 
 /** @throws {Error} the result is a promise, or cannot be stored */
@@ -61,6 +64,8 @@ export type CommandOutcome =
    * answer comes from a snapshot.
    */
   | { readonly type: 'failed'; readonly number: number; readonly failure: MachineFailure | null }
+  /** The command has no input for the version that the group ran. It was not applied. */
+  | { readonly type: 'other-version'; readonly number: number }
   /** The session has ended. Whether the command was applied is not known. */
   | { readonly type: 'expired'; readonly number: number }
   /** An earlier command is missing. The process must send this command and all later ones again (R10.5). */
@@ -86,6 +91,7 @@ function outcomeOf(
   const status = session.statusOf(number)
   if (status !== 'answered') return { type: status, number }
   const answer = session.answer(number)
+  if (answer === notCalled) return { type: 'other-version', number }
   if (answer === failedAnswer) return { type: 'failed', number, failure: failures.get(number) ?? null }
   // A Date or Uint8Array cannot be frozen. Without a copy, the caller could change it in the replicated state.
   if (!(answer instanceof RejectedAnswer))

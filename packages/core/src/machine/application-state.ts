@@ -16,6 +16,7 @@ import { QuorateError, Rejection } from '../errors.ts'
 import { type Answer, failedAnswer, notCalled, rejectedAnswer, resultAnswer } from './answers.ts'
 import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
+import type { Machine } from './define-machine.ts'
 import { failOnViolation, isGuarded } from './determinism/guard.ts'
 import { refuseWrites, registerMutables } from './determinism/mutable-values.ts'
 import type { Placement } from './effects.ts'
@@ -36,9 +37,8 @@ export type ReducerFunction = (state: unknown, input: unknown, context: EntryCon
 
 export type MembershipFunction = (state: unknown, change: MembershipChange, context: EntryContext) => void
 
-/** The functions of a machine's definition. Their inputs come from the log, so they have no exact types. */
+/** The functions of one version of a machine. Their inputs come from the log, so they have no exact types. */
 export interface MachineFunctions {
-  readonly machine: string
   readonly reducers: ReadonlyMap<string, ReducerFunction>
   readonly timers: ReadonlyMap<string, ReducerFunction>
   /** The `done` of each effect, as a reducer whose input is `[input, outcome]`. */
@@ -46,10 +46,11 @@ export interface MachineFunctions {
   readonly placements: ReadonlyMap<string, (input: unknown) => Placement>
   /** Whether this is a combined machine, whose state has one property for each part. */
   readonly hasParts: boolean
-  initial(version: number): unknown
-  /** Returns the `onMembership` of each part, or of the machine. If one throws, the others still take effect. */
-  onMembership(version: number): readonly MembershipFunction[]
-  migrate?(state: unknown, from: number, context: EntryContext): unknown
+  initial(): unknown
+  /** The `onMembership` of each part, or of the machine. If one throws, the others still take effect. */
+  readonly onMembership: readonly MembershipFunction[]
+  /** Returns the state that replaces one of the previous version. Without this function, the state stays as it is. */
+  readonly migrate: ((old: unknown, context: EntryContext) => unknown) | undefined
 }
 
 interface Batch {
@@ -59,16 +60,23 @@ interface Batch {
 }
 
 export class ApplicationState {
-  readonly functions: MachineFunctions
+  /** The version of the machine to which the state belongs. */
+  #machine: Machine
   readonly #tables: StateTables
   #state: object = Object.freeze({})
-  /** The state at the last `finalize`. */
+  /** The state and its machine at the last `finalize`. */
   #final: object = this.#state
+  #finalMachine: Machine
   #newBytes = 0
 
-  constructor(functions: MachineFunctions) {
-    this.functions = functions
-    this.#tables = new StateTables(functions.hasParts)
+  /** The state is empty until `begin` or `restore` fills it. */
+  constructor(machine: Machine) {
+    this.#machine = this.#finalMachine = machine
+    this.#tables = new StateTables(machine.functions.hasParts)
+  }
+
+  get functions(): MachineFunctions {
+    return this.#machine.functions
   }
 
   /** The state for readers: frozen, with tables that never change. */
@@ -76,8 +84,9 @@ export class ApplicationState {
     return this.#tables.readable(this.#state)
   }
 
-  begin(version: number): void {
-    this.#checkAndReplace(this.#tables.adopt(this.functions.initial(version), 'The initial state'))
+  begin(machine: Machine): void {
+    this.#checkAndReplace(this.#tables.adopt(machine.functions.initial(), 'The initial state'))
+    this.#machine = machine
   }
 
   /**
@@ -94,11 +103,11 @@ export class ApplicationState {
 
   /** Calls `onMembership`. If it throws, its changes are undone, and `context` has the failure. */
   changeMembership(change: MembershipChange, context: EntryContext): void {
-    this.functions.onMembership(context.version).forEach((onMembership, place) => {
+    this.functions.onMembership.forEach((onMembership, place) => {
       const run = (draft: object): void => onMembership(draft, change, context)
       this.#undoable(
         context,
-        () => this.#accept(this.#change('onMembership', place, context, run)),
+        () => this.#accept(this.#changeMembership(place, context, run)),
         (error) => context.fail(error),
       )
     })
@@ -109,30 +118,30 @@ export class ApplicationState {
     registerMutables(this.#state)
   }
 
-  migrate(from: number, context: EntryContext): void {
-    // Remove the old indexes first: their functions do not know the new values.
-    this.#state = this.#tables.indexLike({}, this.#state)
-    let replacement: unknown
-    const migrate = (draft: object) => {
-      replacement = this.#tables.adopt(this.functions.migrate?.(draft, from, context), 'The migrated state')
-    }
-    // One entry can run several migrations. `from` serves as the index of the call, so that each migration draws
+  /** Switches to the next version of the machine. If it throws, the caller must `rollback`. */
+  migrate(next: Machine, context: EntryContext): void {
+    const old = this.state
+    const { migrate = () => old } = next.functions
+    this.#machine = next
+    // One entry can run several migrations. The version serves as the index of the call, so that each migration draws
     // different random numbers.
-    const migrated = this.#tables.claim(this.#change('migrate', from, context, migrate))
-    checkState(migrated, this.#state, this.functions.hasParts)
-    this.#state = migrated
-    if (replacement !== undefined) this.#checkAndReplace(replacement)
-    this.#state = this.#indexed(this.#state, from + 1)
+    context.beginCall(next.version, 'migrate')
+    const migrated = this.#guarded(() => migrate(old, context), true)
+    context.endCall()
+    checkIsState(migrated)
+    this.#checkAndReplace(this.#indexed(this.#tables.adopt(migrated, 'The migrated state'), next))
   }
 
   /** Undoes all changes since the last `finalize`. */
   rollback(): void {
     this.#state = this.#final
+    this.#machine = this.#finalMachine
     this.#tables.journal.rollback()
   }
 
   finalize(): void {
     this.#final = this.#state
+    this.#finalMachine = this.#machine
     this.#tables.finalize()
   }
 
@@ -141,10 +150,11 @@ export class ApplicationState {
     return this.#tables.save(this.#state)
   }
 
-  /** @param saved a state of `version` that `save` returned. No other code may still use it */
-  restore(saved: unknown, version: number): void {
+  /** @param saved a state of `machine` that `save` returned. No other code may still use it */
+  restore(saved: unknown, machine: Machine): void {
     const restored = this.#tables.restore(saved)
-    this.#replace(this.#indexed(restored, version))
+    this.#replace(this.#indexed(restored, machine))
+    this.#machine = machine
   }
 
   /** Updates the fingerprint after every few megabytes of commands, so that no single update takes long. */
@@ -230,7 +240,7 @@ export class ApplicationState {
     if (name === null) return notCalled
     context.beginCall(place, name, commands.dueMs)
     const reducer = this.#reducer(name, context.phase)
-    if (reducer === undefined) throw unknownReducer(name, this.functions.machine, context)
+    if (reducer === undefined) throw unknownReducer(name, this.#machine, context)
     const answer = resultAnswer(
       this.#guarded(() => reducer(draft, commands.input, context)),
       name,
@@ -245,10 +255,10 @@ export class ApplicationState {
     return phase === 'effects' ? effects.get(name) : (reducers.get(name) ?? ownCommands.get(name))
   }
 
-  #change(name: string, place: number, context: EntryContext, change: (draft: object) => void): object {
+  #changeMembership(place: number, context: EntryContext, change: (draft: object) => void): object {
     const draft = immer.createDraft(this.#state)
-    context.beginCall(place, name)
-    this.#guarded(() => change(draft), context.phase === 'migration')
+    context.beginCall(place, 'onMembership')
+    this.#guarded(() => change(draft))
     context.endCall()
     return finish(draft)
   }
@@ -266,8 +276,8 @@ export class ApplicationState {
   }
 
   /** Adds the indexes that `initial` defines, so that migrated and restored states have the same ones. */
-  #indexed<State>(state: State, version: number): State {
-    return this.#tables.isEmpty ? state : this.#tables.indexLike(this.functions.initial(version), state)
+  #indexed<State>(state: State, { functions }: Machine): State {
+    return this.#tables.isEmpty ? state : this.#tables.indexLike(functions.initial(), state)
   }
 
   /** For a state that `initial` or `migrate` returned. A restored state was checked before its snapshot was taken. */
@@ -294,13 +304,12 @@ function finish(draft: object): object {
   return immer.finishDraft(draft)
 }
 
-function unknownReducer(name: string, machine: string, context: EntryContext): QuorateError {
-  const { index, version, phase } = context
+function unknownReducer(name: string, machine: Machine, { index, phase }: EntryContext): QuorateError {
   const what = `${{ timers: 'timer', effects: 'effect' }[phase as string] ?? 'command'} '${name}'`
   return new QuorateError(
     'UnknownReducer',
-    `Entry ${index} needs the ${what}, which this program's machine '${machine}' does not have. At this entry, the group ` +
-      `had version ${version}. If the function is new, start the new program here, and name new commands in the option ` +
-      "'since'. If it was removed, add it again: keep each function as long as the log or a timer may need it",
+    `Entry ${index} needs the ${what}, which version ${machine.version} of machine '${machine.name}' lacks in this ` +
+      'program. Another program has a different definition with the same version. Start that program here. Add or ' +
+      "remove functions only in a new version, which names the unchanged old one as 'previous'",
   )
 }

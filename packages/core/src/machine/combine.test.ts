@@ -6,7 +6,7 @@ import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import type { Warning } from '../replica/events.ts'
 import { openReplica } from '../replica/open-replica.ts'
-import { combine } from './combine.ts'
+import { combine, type Parts } from './combine.ts'
 import { defineMachine, type Machine } from './define-machine.ts'
 import type { EffectOutcome } from './effects.ts'
 import { incarnation, process, view } from './machine.test-support.ts'
@@ -37,35 +37,42 @@ const counter = defineMachine({
   },
 })
 
-const jobs = (version: 1 | 2) =>
-  defineMachine({
-    name: 'jobs',
-    version,
-    minimumVersion: 1,
-    initial: (initial) => ({ done: new Table<string>(), isNew: initial === 2 }),
-    effects: {
-      run: {
-        done(state, job: string, outcome: EffectOutcome<string>) {
-          state.done.set(job, outcome.status === 'done' ? outcome.result : outcome.status)
-        },
+const jobs = defineMachine({
+  name: 'jobs',
+  version: 1,
+  initial: () => ({ done: new Table<string>() }),
+  effects: {
+    run: {
+      done(state, job: string, outcome: EffectOutcome<string>) {
+        state.done.set(job, outcome.status === 'done' ? outcome.result : outcome.status)
       },
     },
-    reducers: { start: (_state, job: string, { start }) => start(job, 'run', job) },
-    onMembership() {
-      throw new Error('a bug of the jobs')
-    },
-    migrate(state, from, { version: to }) {
-      if (from === 1 && to === 2) state.isNew = true
-    },
-  })
+  },
+  reducers: { start: (_state, job: string, { start }) => start(job, 'run', job) },
+  onMembership() {
+    throw new Error('a bug of the jobs')
+  },
+})
+
+const newJobs = defineMachine({
+  ...jobs.definition,
+  version: 2,
+  previous: jobs,
+  initial: () => ({ done: new Table<string>(), isMigrated: false }),
+  migrate: (old) => ({ ...old, isMigrated: true }),
+})
+
+const first = combine({ name: 'all', version: 1, parts: { counter } })
+const second = combine({ name: 'all', version: 2, previous: first, parts: { counter, jobs } })
+const third = combine({ name: 'all', version: 3, previous: second, parts: { counter, jobs: newJobs } })
 
 const options = () => ({ group: 'all', transport: new MemoryNetwork({ nodes: [1] }).node(1), voters: [1] })
 
 test('each part has its own state, commands, timers, effects and events', async () => {
   const machine = combine({
     name: 'all',
-    parts: { counter, jobs: jobs(1) },
-    releases: [{ counter: 1, jobs: 1 }],
+    version: 1,
+    parts: { counter, jobs },
   })
   const replica = await openReplica({ machine, ...options() })
   const warnings: Warning[] = []
@@ -111,25 +118,15 @@ test('each part has its own state, commands, timers, effects and events', async 
 
 test('a group adopts a new part and a new version of a part, and keeps the state of the other parts', async () => {
   const disk = new MemoryDisk()
-  const first = combine({ name: 'all', parts: { counter }, releases: [{ counter: 1 }] })
   const before = await openReplica({ machine: first, ...options(), storage: disk.open() })
   await before.part('counter').submit.add(5)
   await before.close()
-  const next = combine({
-    name: 'all',
-    parts: { counter, jobs: jobs(2) },
-    releases: [{ counter: 1 }, { counter: 1, jobs: 1 }, { counter: 1, jobs: 2 }],
-  })
-  equal(
-    [next.version, next.minimumVersion, next.since('jobs/start'), next.since('counter/add')],
-    [3, 1, 2, 0],
-  )
-  const after = await openReplica({ machine: next, ...options(), storage: disk.open() })
+  const after = await openReplica({ machine: third, ...options(), storage: disk.open() })
   // The group adopts the new version with the first view.
   await after.ready()
   await after.part('jobs').submit.start('a')
   is(after.part('counter').state.value, 5)
-  ok(after.state.jobs.isNew)
+  ok(after.state.jobs.isMigrated)
   ok(after.state.jobs.done instanceof Table)
   await after.close()
 })
@@ -138,9 +135,8 @@ test('readers see the initial state of a part that the group does not have yet',
   const network = new MemoryNetwork({ nodes: [1, 2] })
   const open = <M extends Machine>(machine: M, nodeid: number) =>
     openReplica({ machine, group: 'all', transport: network.node(nodeid), voters: [1, 2], history: {} })
-  const old = await open(combine({ name: 'all', parts: { counter }, releases: [{ counter: 1 }] }), 2)
-  const releases = [{ counter: 1 }, { counter: 1, jobs: 1 }]
-  const upgraded = await open(combine({ name: 'all', parts: { counter, jobs: jobs(1) }, releases }), 1)
+  const old = await open(first, 2)
+  const upgraded = await open(second, 1)
   const ofJobs = upgraded.part('jobs')
   // These selectors run again after each entry. If one threw an error, the uncaught exception would end the process.
   ofJobs.subscribe(
@@ -152,7 +148,9 @@ test('readers see the initial state of a part that the group does not have yet',
     () => unreachable(),
   )
   await upgraded.part('counter').submit.add(1)
-  equal([upgraded.status.versions.machine, upgraded.state.jobs], [1, undefined])
+  equal([upgraded.version, ofJobs.version, upgraded.part('counter').version], [1, 0, 1])
+  equal([upgraded.state.counter.value, upgraded.state.jobs.done.size], [1, 0])
+  is(upgraded.state, upgraded.state)
   is(await ofJobs.read(({ done }) => done.size), 0)
   is(ofJobs.history.at(ofJobs.history.last)?.done.size, 0)
   throws(() => ofJobs.perform(null as never), /pass an object with a function/)
@@ -171,16 +169,10 @@ function migrated<State>(machine: Machine<State>, versions: readonly number[]): 
 
 test('the states that a part returns from `initial` and `migrate` are copied', () => {
   const shared = { bytes: Buffer.from('a'), list: [1] }
-  const notes = defineMachine({
-    name: 'notes',
-    version: 2,
-    minimumVersion: 1,
-    initial: () => shared,
-    reducers: {},
-    migrate: () => shared,
-  })
-  const releases = [{ counter: 1 }, { counter: 1, notes: 1 }, { counter: 1, notes: 2 }]
-  const machine = combine({ name: 'all', parts: { counter, notes }, releases })
+  const notes = defineMachine({ name: 'notes', version: 1, initial: () => shared, reducers: {} })
+  const newNotes = defineMachine({ ...notes.definition, version: 2, previous: notes, migrate: () => shared })
+  const previous = combine({ name: 'all', version: 2, previous: first, parts: { counter, notes } })
+  const machine = combine({ name: 'all', version: 3, previous, parts: { counter, notes: newNotes } })
   for (const versions of [[1, 2], [2, 3], [3]])
     equal(migrated(machine, versions).state.notes, { bytes: new Uint8Array([97]), list: [1] })
   is(Object.isFrozen(shared.list), false)
@@ -198,45 +190,41 @@ test('replicas have equal states even if their programs list the parts in differ
       },
     })
   const [a, b] = [drawing('a'), drawing('b')]
-  const releases = [{ a: 1, b: 1 }]
-  const [first, second] = [
+  const [one, other] = [
     { a, b },
     { b, a },
-  ].map((parts) => migrated(combine({ name: 'all', parts, releases }), [1, 1]))
-  equal(first?.state, second?.state)
-  is(first?.digest(), second?.digest())
+  ].map((parts) => migrated(combine({ name: 'all', version: 1, parts }), [1, 1]))
+  equal(one?.state, other?.state)
+  is(one?.digest(), other?.digest())
 })
 
-test('releases that do not fit the parts are refused', () => {
-  const refused = (releases: object[], message: RegExp) =>
+test('parts that do not fit the previous version are refused', () => {
+  const refused = (previous: Machine, parts: Parts, message: RegExp) =>
     throws(
-      () => combine({ name: 'all', parts: { counter, jobs: jobs(2) }, releases }),
+      () => combine({ name: 'all', version: previous.version + 1, previous, parts }),
       ({ message: text }: Error) => message.test(text),
     )
-  refused([], /releases must end with \{ counter: 1, jobs: 2 \}/)
-  refused([{ counter: 1, jobs: 1 }], /releases must end with .* Add this release, and keep the older ones/)
-  refused(
-    [{ jobs: 2 }, { counter: 1 }],
-    /release 2 lacks the part 'jobs' of release 1, or has an older version of it/,
-  )
-  refused([{ counter: 1, job: 2 }], /releases: there is no part job/)
-  for (const release of [{}, null, { counter: 0 }, { jobs: 1.5 }])
-    refused([release as object, { counter: 1, jobs: 2 }], /release 1 must have versions of parts/)
+  refused(second, { counter }, /the part 'jobs' of previous is missing/)
+  refused(third, { counter, jobs }, /'jobs' must be version 2 of machine 'jobs'.*got version 1 of 'jobs'/)
+  refused(second, { counter, jobs: counter }, /got version 1 of 'counter'/)
+  const unrelated = defineMachine({ ...jobs.definition, version: 2 })
+  refused(second, { counter, jobs: unrelated }, /or have that version as its own previous/)
+  refused({ ...counter, name: 'all' }, { counter }, /previous must be a machine made by combine/)
 })
 
 test('parts that cannot be combined are refused', () => {
   const refused = (parts: object, message: RegExp) =>
     throws(
-      () => combine({ name: 'all', parts: parts as { a: Machine }, releases: [{ a: 1 }] }),
+      () => combine({ name: 'all', version: 1, parts: parts as { a: Machine } }),
       ({ message: text }: Error) => message.test(text),
     )
   throws(
-    () => combine({ name: 'all', parts: { counter }, releases: [{ counter: 1 }], limits: {} } as never),
+    () => combine({ name: 'all', version: 1, parts: { counter }, limits: {} } as never),
     /there is no option limits/,
   )
   refused({ constructor: counter }, /a part cannot have the name 'constructor'/)
   refused({ a: {} }, /'a' must be a machine made by defineMachine/)
-  const combined = combine({ name: 'some', parts: { counter }, releases: [{ counter: 1 }] })
+  const combined = combine({ name: 'some', version: 1, parts: { counter } })
   refused({ a: combined }, /'a' is a combined machine. Name its parts here instead/)
 })
 

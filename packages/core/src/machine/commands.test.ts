@@ -82,6 +82,7 @@ function framed(...values: readonly unknown[]): Uint8Array {
 
 test('isReadable accepts the commands that submit encodes', () => {
   assert.ok(isReadable(bodyOf(sent, inputs.length)))
+  assert.ok(isReadable(bodyOf(framed('name', 5, [1], 6, [2, 3]), 1)))
 })
 
 test('isReadable refuses damaged commands and wrong counts', () => {

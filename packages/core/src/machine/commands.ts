@@ -1,9 +1,12 @@
 // PROPOSE messages and timers contain each command as its length (4 bytes), name and input. The lengths let a reader
 // jump back to earlier commands, which may have to run again when a command is rejected (application-state.ts).
+//
+// If the program has several versions of its machine, the input is followed by the versions whose schemas parse it that
+// way. More such pairs can follow. A version that is not listed does not apply the command (R10.9).
 
 import { QuorateError } from '../errors.ts'
 import type { CommandsBody } from '../model/entry.ts'
-import { decode, Reader, read } from './data/decode.ts'
+import { Reader, read } from './data/decode.ts'
 import { encodeAll } from './data/encode.ts'
 import { tag } from './data/format.ts'
 import { unknownEnd, valueEnd } from './data/value-end.ts'
@@ -14,6 +17,13 @@ const lengthBytes = 4
 export interface Command {
   readonly name: string
   readonly input: unknown
+}
+
+/** An input as some versions of the machine parse it. */
+export interface InputVariant {
+  readonly input: unknown
+  /** Left out if the group can run only one version. */
+  readonly versions?: readonly number[]
 }
 
 /**
@@ -35,9 +45,16 @@ export interface CommandSource {
 }
 
 /** Encodes one command. Throws `Unserializable`, with the outcome `'unapplied'`, if it cannot be sent. */
-export function encodeCommand(name: string, input: unknown): Uint8Array {
+export const encodeCommand = (name: string, input: unknown): Uint8Array => encodeVariants(name, [{ input }])
+
+/** Like `encodeCommand`, with an input for each version that may apply the command. */
+export function encodeVariants(name: string, variants: readonly InputVariant[]): Uint8Array {
+  const values: unknown[] = [name]
+  for (const { input, versions } of variants)
+    if (versions === undefined) values.push(input)
+    else values.push(input, versions)
   try {
-    const bytes = encodeAll([name, input], lengthBytes)
+    const bytes = encodeAll(values, lengthBytes)
     const { length } = bytes
     new DataView(bytes.buffer, bytes.byteOffset, lengthBytes).setUint32(0, length - lengthBytes, true)
     return bytes
@@ -54,11 +71,16 @@ export class CommandBatch implements CommandSource {
   readonly #bytes: Uint8Array
   readonly #reader: Reader
   readonly #first: number
-  name = ''
+  readonly #version: number
+  name: string | null = null
   input: unknown
 
-  /** @param total number of commands in `bytes`. The batch begins at place `from`, and ends before place `to` */
-  constructor(bytes: Uint8Array, total: number, from = 0, to: number = total) {
+  /**
+   * @param total number of commands in `bytes`. The batch begins at place `from`, and ends before place `to`
+   * @param version the version of the machine that applies the commands. With 0, each command has its first input
+   */
+  constructor(bytes: Uint8Array, total: number, from = 0, to: number = total, version = 0) {
+    this.#version = version
     this.count = to - from
     this.#first = from
     this.#starts = startsOf(bytes, total)
@@ -73,7 +95,12 @@ export class CommandBatch implements CommandSource {
     reader.seek(start, end)
     this.name = String(read(reader))
     this.input = read(reader)
-    reader.finish()
+    while (reader.left > 0 && this.#version !== 0) {
+      const versions = read(reader)
+      if (Array.isArray(versions) && versions.includes(this.#version)) return
+      if (reader.left === 0) this.name = null
+      else this.input = read(reader)
+    }
   }
 
   encoded(): Uint8Array {
@@ -82,12 +109,17 @@ export class CommandBatch implements CommandSource {
   }
 }
 
-/** Yields the commands without their idempotency keys. @throws {QuorateError} `Malformed`: a command is damaged */
-export function* commandsOf(body: Pick<CommandsBody, 'commands' | 'count'>): Generator<Command> {
-  const batch = new CommandBatch(body.commands, body.count)
+/**
+ * Yields the commands without their idempotency keys.
+ *
+ * @param version as for `CommandBatch`. A command without an input for this version has an empty name
+ * @throws {QuorateError} `Malformed`: a command is damaged
+ */
+export function* commandsOf(body: Pick<CommandsBody, 'commands' | 'count'>, version = 0): Generator<Command> {
+  const batch = new CommandBatch(body.commands, body.count, 0, body.count, version)
   for (let place = 0; place < batch.count; place++) {
     batch.read(place)
-    yield withoutKey({ name: batch.name, input: batch.input })
+    yield withoutKey({ name: batch.name ?? '', input: batch.input })
   }
 }
 
@@ -111,8 +143,13 @@ function isCommand(bytes: Uint8Array, start: number, end: number): boolean {
   if (bytes[start] !== tag.string && bytes[start] !== tag.utf16) return false
   const inputStart = valueEnd(bytes, start, end, 0)
   if (inputStart === unknownEnd) return false
-  // `valueEnd` finds no end if the input is damaged or contains a bigint. `decode` throws only if it is damaged.
-  if (valueEnd(bytes, inputStart, end, 0) !== end) decode(bytes.subarray(inputStart, end))
+  if (valueEnd(bytes, inputStart, end, 0) === end) return true
+  // The input is damaged, contains a bigint, or is followed by versions. `read` throws only if something is damaged.
+  const reader = new Reader(bytes.subarray(inputStart, end))
+  do {
+    read(reader)
+    if (reader.left > 0 && !Array.isArray(read(reader))) return false
+  } while (reader.left > 0)
   return true
 }
 

@@ -62,8 +62,6 @@ export interface Context<
   readonly dueAt: number | null
   /** The process that submitted the command. `null` in timers, `done`, `onMembership` and `migrate`. */
   readonly origin: Process | null
-  /** The version of the machine that the group runs. */
-  readonly version: number
   /**
    * The default lifetime of a lease, in milliseconds. A holder that renews after a third of it keeps its lease when
    * another host dies. It follows the timeouts of Corosync, so it can change. Name the lifetime in each grant or
@@ -221,14 +219,10 @@ export interface EntryContextOptions {
   readonly effects: Effects
   readonly limits: Pick<MachineLimits, 'timersMax' | 'effectsMax'>
   readonly seed: number
-  readonly functions: Pick<MachineFunctions, 'timers' | 'placements'>
+  /** Has the functions of the version that runs. A migration replaces them. */
+  readonly application: { readonly functions: Pick<MachineFunctions, 'timers' | 'placements'> }
   /** Highest revision before the entry. */
   readonly revision: number
-}
-
-export interface MachinePart {
-  readonly name: string
-  versionIn(version: number): number
 }
 
 /** An event of a combined machine: the name of a part, and the event that this part emitted. */
@@ -257,9 +251,8 @@ export class EntryContext implements Context {
   #isSeeded = false
   #isRunning = false
   #origin: Process | null = null
-  #version = 0
   /** The part of a combined machine whose function runs; `null` for other machines. */
-  #part: MachinePart | null = null
+  #part: string | null = null
   #revisionBeforePhase: number
   #revisionMax: number
 
@@ -273,10 +266,9 @@ export class EntryContext implements Context {
     Object.freeze(this)
   }
 
-  beginPhase(phase: Phase, version: number, origin: Process | null = null): void {
+  beginPhase(phase: Phase, origin: Process | null = null): void {
     this.#revisionBeforePhase = this.#revisionMax
     this.#phase = phase
-    this.#version = version
     this.#origin = origin
     this.#part = null
   }
@@ -292,8 +284,8 @@ export class EntryContext implements Context {
     this.#part = null
   }
 
-  /** Makes the context use the prefix and version of a part. `null` stands for the combined machine itself. */
-  enterPart(part: MachinePart | null): void {
+  /** Makes the context use the prefix of a part. `null` stands for the combined machine itself. */
+  enterPart(part: string | null): void {
     this.#part = part
   }
 
@@ -366,10 +358,6 @@ export class EntryContext implements Context {
     return this.#origin
   }
 
-  get version(): number {
-    return this.#part?.versionIn(this.#version) ?? this.#version
-  }
-
   get leaseMs(): number {
     return this.effects.nodes.leaseMs
   }
@@ -383,11 +371,11 @@ export class EntryContext implements Context {
 
   readonly schedule = (...[key, when, timer, input]: Scheduled<AnyTimers>): void => {
     this.#assertRunning('schedule')
-    const { timers, limits, functions } = this.#options
+    const { timers, limits, application } = this.#options
     const { timersMax } = limits
     if (typeof key !== 'string') badOption(`schedule(${inspect(key)}, …): the key must be a string`)
     const fullKey = this.#full(key)
-    if (!functions.timers.has(this.#full(timer)))
+    if (!application.functions.timers.has(this.#full(timer)))
       badOption(`schedule('${key}', …, '${timer}'): the machine has no such function in its timers`)
     if (!timers.has(fullKey) && timers.size >= timersMax)
       throw new Rejection(
@@ -430,11 +418,11 @@ export class EntryContext implements Context {
 
   readonly start = (...[key, effect, input]: Started<AnyEffects>): boolean => {
     this.#assertRunning('start')
-    const { nowMs, effects, limits, functions } = this.#options
+    const { nowMs, effects, limits, application } = this.#options
     if (typeof key !== 'string') badOption(`start(${inspect(key)}, …): the key must be a string`)
     const fullKey = this.#full(key)
     const name = this.#full(effect)
-    const place = functions.placements.get(name)
+    const place = application.functions.placements.get(name)
     if (place === undefined) badOption(`start('${key}', '${effect}'): the machine has no such effect`)
     if (effects.get(fullKey) === undefined && effects.size >= limits.effectsMax)
       throw new Rejection(
@@ -460,7 +448,7 @@ export class EntryContext implements Context {
     this.#assertRunning('emit')
     const copy = frozenCopy(event, 'The event given to ctx.emit')
     if (this.#part === null) this.events.push(copy)
-    else this.events.push(Object.freeze<PartEvent>({ part: this.#part.name, event: copy }))
+    else this.events.push(Object.freeze<PartEvent>({ part: this.#part, event: copy }))
   }
 
   readonly rejection = (code: string, message?: string, data?: unknown): Rejection =>
@@ -468,7 +456,7 @@ export class EntryContext implements Context {
 
   /** Returns a name or key of the running part with the part's prefix. */
   #full(name: string): string {
-    return this.#part === null ? name : partPrefix(this.#part.name) + name
+    return this.#part === null ? name : partPrefix(this.#part) + name
   }
 
   /** Returns the random stream of the running function. The first call seeds it. */

@@ -40,7 +40,7 @@ const lamp = defineMachine({
   events: declareEvents<Light>(),
   reducers: { on: (_state, lux: number, ctx) => ctx.emit({ type: 'on', lux }) },
 })
-const house = combine({ name: 'house', parts: { bell, lamp }, releases: [{ bell: 1, lamp: 1 }] })
+const house = combine({ name: 'house', version: 1, parts: { bell, lamp } })
 
 type Rung = { readonly rung: number }
 

@@ -7,7 +7,7 @@ import * as z from 'zod'
 import type { Replica } from '../replica/replica.ts'
 import { type Commands, defineMachine, type EffectsOf, type StateOf } from './define-machine.ts'
 import type { EffectOutcome } from './effects.ts'
-import { commands, errorOf, incarnation, process, same, view } from './machine.test-support.ts'
+import { errorOf, same } from './machine.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import { type ReadonlyTable, Table } from './tables/table.ts'
 
@@ -183,11 +183,10 @@ test('defineMachine says what is wrong with a definition', () => {
     [{ name: '' }, /needs a name/],
     [{ version: 0 }, /version of machine 'sound' must be a positive integer \(got 0\)/],
     [{ version: '1' }, /version of machine 'sound' must be a positive integer \(got '1'\)/],
-    [
-      { version: 2, minimumVersion: 3 },
-      /minimumVersion of machine 'sound' must be between 1 and its version 2 \(got 3\)/,
-    ],
-    [{ version: 2, minimumVersion: 1 }, /needs migrate\(state, from\)/],
+    [{ version: 2, previous: {} }, /previous of machine 'sound' must be a machine \(got \{\}\)/],
+    [{ version: 3, previous: define({}) }, /has version 3, but previous has version 1/],
+    [{ version: 2, previous: define({ name: 'other' }) }, /has the name 'other'. All versions need the same/],
+    [{ version: 2, migrate: () => ({}) }, /has migrate, but no previous/],
     [{ initial: {} }, /machine 'sound' needs initial\(\)/],
     [{ reducers: { add: 5 } }, /the reducer 'add' must be a function \(got 5\)/],
     [{ reducers: { async add() {} } }, /the reducer 'add' must be a plain, synchronous function/],
@@ -198,10 +197,10 @@ test('defineMachine says what is wrong with a definition', () => {
     [{ reducers: { then() {} } }, /no command can be named 'then'/],
     [{ reducers: undefined }, /machine 'sound' needs reducers/],
     [{ onMembership: 5 }, /onMembership must be a function if it is set/],
-    [{ version: 2, minimumVersion: 1, migrate: {} }, /migrate must be a function if it is set/],
-    [{ limits: () => ({ timersMax: 0 }) }, /limits\.timersMax must be a positive integer \(got 0\)/],
-    [{ limits: () => ({ timerMax: 5 }) }, /there is no limits.timerMax. Did you mean timersMax/],
-    [{ limits: () => 5 }, /limits\(version\) must return an object \(got 5\)/],
+    [{ version: 2, previous: define({}), migrate: {} }, /migrate must be a function if it is set/],
+    [{ limits: { timersMax: 0 } }, /limits\.timersMax must be a positive integer \(got 0\)/],
+    [{ limits: { timerMax: 5 } }, /there is no limits.timerMax. Did you mean timersMax/],
+    [{ limits: () => ({}) }, /limits must be an object/],
     [{ onMembershp() {} }, /there is no option onMembershp. Did you mean onMembership/],
     [{ timers: 5 }, /timers must be an object/],
     [{ timers: { ring: 5 } }, /the timer 'ring' must be a function \(got 5\)/],
@@ -229,7 +228,6 @@ test('defineMachine says what is wrong with a definition', () => {
     [{ effects: { run: { done() {}, whenLost: 'no' } } }, /whenLost must be 'retry' or 'fail' \(got 'no'\)/],
     [{ inputs: { add: z.string() } }, /inputs\.add was given, but there is no reducer 'add'/],
     [{ reducers: { add() {} }, inputs: { add: {} } }, /inputs\.add must be a Standard Schema/],
-    [{ since: 2 }, /since must be an object .*\(got 2\)/],
   ]
   for (const [definition, message] of bad) {
     const error = errorOf(() => define(definition))
@@ -241,161 +239,6 @@ test('defineMachine says what is wrong with a definition', () => {
 test('defineMachine without a definition says what a definition needs', () => {
   const nothing = undefined as unknown as typeof sound
   assert.match(errorOf(() => defineMachine(nothing)).message, /at least name, version, initial and reducers/)
-})
-
-// Upgrades
-
-const own = incarnation(1)
-
-interface Old {
-  count: number
-}
-interface New {
-  counts: number[]
-  steps: string[]
-}
-
-const first = defineMachine({
-  name: 'tally',
-  version: 1,
-  initial: (): Old => ({ count: 0 }),
-  reducers: {
-    add(state, by: number) {
-      state.count += by
-      return state.count
-    },
-  },
-})
-
-/** Can run versions 1 to 3. From version 2 on, the state has another shape. */
-const third = defineMachine({
-  name: 'tally',
-  version: 3,
-  minimumVersion: 1,
-  initial: (version): Old | New => (version === 1 ? { count: 0 } : { counts: [], steps: [] }),
-  reducers: {
-    add(state, by: number, ctx) {
-      if ('count' in state) {
-        state.count += by
-        return state.count
-      }
-      state.counts.push(by * ctx.version)
-      return state.counts.length
-    },
-  },
-  migrate(state, from, ctx) {
-    if (from === 1) return { counts: [state.count], steps: [`1 to ${ctx.version}`] }
-    state.steps.push(`${from} to ${ctx.version}`)
-    return undefined
-  },
-  limits: (version) => (version === 3 ? { sessionTimeoutMs: 5 } : {}),
-})
-
-function participants(version: number): Parameters<typeof view>[0] {
-  return { participants: [process(1)], version }
-}
-
-test('a newer program that runs an older version has the same states as the older program', () => {
-  const [older, newer] = [new ReplicatedState(first), new ReplicatedState(third)]
-  for (const replicated of [older, newer]) {
-    replicated.apply(1, view(participants(1)), own)
-    replicated.apply(2, commands([['add', 5]]), own)
-  }
-  assert.is(newer.digest(), older.digest())
-  assert.equal(newer.state, { count: 5 })
-})
-
-test('a VIEW entry that raises the version migrates step by step, then the new reducers run', () => {
-  const replicated = new ReplicatedState(third)
-  replicated.apply(1, view(participants(1)), own)
-  replicated.apply(2, commands([['add', 5]]), own)
-  replicated.apply(3, view(participants(3)), own)
-  assert.equal(replicated.state, { counts: [5], steps: ['1 to 2', '2 to 3'] })
-  replicated.apply(4, commands([['add', 1]], { first: 2 }), own)
-  assert.equal(replicated.state, { counts: [5, 3], steps: ['1 to 2', '2 to 3'] })
-  assert.is(replicated.versions.machine, 3)
-})
-
-test('each step of a migration draws different random numbers, even if one entry runs several steps', () => {
-  const drawing = defineMachine({
-    name: 'drawing',
-    version: 3,
-    minimumVersion: 1,
-    initial: () => ({ ids: [] as string[] }),
-    reducers: {},
-    migrate(state, _from, { id }) {
-      state.ids.push(id())
-    },
-  })
-  const replicated = new ReplicatedState(drawing)
-  replicated.apply(1, view(participants(1)), own)
-  replicated.apply(2, view(participants(3)), own)
-  assert.is(new Set(replicated.state.ids).size, 2)
-})
-
-test('an older snapshot is restored as it is, and migrated when the group raises its version', () => {
-  const older = new ReplicatedState(first)
-  older.apply(1, view(participants(1)), own)
-  const newer = new ReplicatedState(third)
-  newer.restore(older.snapshot())
-  assert.equal([newer.versions.machine, newer.state], [1, { count: 0 }])
-  newer.apply(2, view(participants(2)), own)
-  assert.equal(newer.state, { counts: [0], steps: ['1 to 2'] })
-})
-
-test('limits change with the version that the group runs, not with the program', () => {
-  const replicated = new ReplicatedState(third)
-  const away = (timeMs: number, version: number) => view({ participants: [process(2)], timeMs, version })
-  replicated.apply(1, view(participants(2)), own)
-  replicated.apply(2, away(2000, 2), own)
-  replicated.apply(3, away(2100, 3), own)
-  assert.is(replicated.session(own), 0)
-})
-
-test('a program that is too old for a group or a snapshot refuses it', () => {
-  const newer = new ReplicatedState(third)
-  newer.apply(1, view(participants(2)), own)
-  const older = new ReplicatedState(first)
-  for (const act of [
-    () => older.restore(newer.snapshot()),
-    () => older.apply(1, view(participants(2)), own),
-  ]) {
-    const error = errorOf(act)
-    assert.is(error.code, 'VersionTooNew')
-    assert.match(
-      error.message,
-      /has version 2, but this program has version 1 of machine 'tally' \(lowest supported: 1\)\. Start a newer program/,
-    )
-  }
-})
-
-test('a program that is too new for a snapshot refuses it', () => {
-  const older = new ReplicatedState(first)
-  older.apply(1, view(participants(1)), own)
-  const latest = defineMachine({ name: 'tally', version: 4, initial: () => ({}), reducers: {} })
-  const error = errorOf(() => new ReplicatedState(latest).restore(older.snapshot()))
-  assert.is(error.code, 'VersionTooOld')
-  assert.match(error.message, /First upgrade the group with a program that runs versions 1 to 4$/)
-})
-
-test('a migration that fails leaves the state unchanged', () => {
-  const broken = defineMachine({
-    name: 'tally',
-    version: 2,
-    minimumVersion: 1,
-    initial: () => ({ count: 0 }),
-    reducers: {},
-    migrate(state) {
-      state.count = -1
-      throw new Error('no way')
-    },
-  })
-  const replicated = new ReplicatedState(broken)
-  replicated.apply(1, view(participants(1)), own)
-  const before = replicated.snapshot()
-  const error = errorOf(() => replicated.apply(2, view(participants(2)), own))
-  assert.match(error.message, /failed at entry 2, in migrate: no way/)
-  assert.equal(replicated.snapshot(), before)
 })
 
 test('readers get tables without the methods that write', () => {

@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 import type { Draft, Immutable } from 'immer'
 import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
-import { ApplicationState, type MachineFunctions, type ReducerFunction } from './application-state.ts'
+import type { MachineFunctions, ReducerFunction } from './application-state.ts'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './context.ts'
 import { checkEvents, type EventDeclaration } from './declare-events.ts'
 import { refuseReturnedState } from './determinism/returned-state.ts'
@@ -17,7 +17,9 @@ import { isReserved } from './effects.ts'
 import { type GivenInput, inputParser, type ParsedInput, type Schema } from './input-schemas.ts'
 import { checkRejections, type ReservedRejectionCode, refuseUndeclaredCodes } from './rejections.ts'
 import type { MembershipChange } from './sessions.ts'
+import type { MigratedState, Reusable, SuccessorRules } from './successor.ts'
 import type { ReadonlyTable, Table } from './tables/table.ts'
+import { checkVersions } from './versions.ts'
 
 /**
  * Defines a replicated state machine: a state, and the commands that change it.
@@ -54,6 +56,7 @@ export function defineMachine<
   EffectNames extends string = never,
   Event = unknown,
   Code extends string = string,
+  Previous extends Machine | undefined = undefined,
 >(
   definition: MachineDefinition<
     State,
@@ -65,42 +68,80 @@ export function defineMachine<
     Effects,
     EffectNames,
     Event,
-    Code
-  >,
-): Machine<
-  ReadonlyState<State>,
-  ReducerCommands<All, Inputs>,
-  EffectWork<Effects>,
-  Immutable<Event>,
-  Code | ReservedRejectionCode
-> {
+    Code,
+    Previous
+  > &
+    NoInfer<SuccessorRules<Previous, State, Timers, Effects, Event>>,
+): DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, NoInfer<Previous>> {
   if (typeof definition !== 'object' || definition === null)
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
   refuseProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
-  const { name, version, minimumVersion = version } = definition
-  checkVersions(name, version, minimumVersion)
+  const { version, previous, migrate, ...reusable } = definition
+  const { name, limits = {}, inputs = {}, timers = {}, effects = {} } = reusable
+  checkVersions(name, version, previous)
   checkEvents(definition.events)
   const rejections = checkRejections(definition.rejections)
   const functions = checkFunctions(definition, rejections)
-  if (minimumVersion < version && definition.migrate === undefined)
+  if (migrate !== undefined && previous === undefined)
     badOption(
-      `machine '${name}' has minimumVersion ${minimumVersion}, below its version ${version}. So it needs ` +
-        'migrate(state, from), which may do nothing if the shape of the state stays the same',
+      `machine '${name}' has migrate, but no previous. Name the version whose state it migrates, or remove it`,
     )
-  const limits = (version: number) => completeLimits(definition.limits?.(version) ?? {})
-  limits(version)
-  return {
+  const machine: Machine & { readonly definition: object } = {
     name,
     version,
-    minimumVersion,
-    limits,
-    since: checkSince(definition.since, version, functions),
+    previous,
+    definition: { ...reusable, inputs, timers, effects },
+    limits: completeLimits(limits),
     parseInput: inputParser(definition.inputs ?? {}, functions.reducers),
     effects: effectRules(definition.effects ?? {}),
-    rejections: rejections as readonly Code[] | null,
-    open: () => new ApplicationState(functions),
+    rejections,
+    functions,
+  }
+  return machine as DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, Previous>
+}
+
+/** The result of `defineMachine`. */
+export interface DefinedMachine<
+  State,
+  All,
+  Timers,
+  Inputs,
+  Effects,
+  Event,
+  Code extends string,
+  Previous extends Machine | undefined,
+> extends Machine<
+    ReadonlyState<State>,
+    ReducerCommands<All, Inputs>,
+    EffectWork<Effects>,
+    Immutable<Event>,
+    Code | ReservedRejectionCode
+  > {
+  readonly previous: Previous
+  /**
+   * The definition without `version`, `previous` and `migrate`. The next version can reuse what stays the same:
+   *
+   * ```ts
+   * defineMachine({ ...v1.definition, version: 2, previous: v1, reducers: { ...v1.definition.reducers, double } })
+   * ```
+   */
+  readonly definition: Pick<
+    MachineDefinition<State, All, string, Timers, string, Inputs, Effects, string, Event, Code>,
+    'name' | 'initial' | 'events' | 'rejections' | 'limits'
+  > & {
+    onMembership?(
+      state: DraftState<State>,
+      change: MembershipChange,
+      context: Context<AnyTimers, AnyEffects, Immutable<Event>>,
+    ): void
+    readonly timers: Reusable<OrEmpty<Timers>>
+    readonly effects: { readonly [Name in keyof OrEmpty<Effects>]: Reusable<OrEmpty<Effects>[Name]> }
+    readonly inputs: OrEmpty<Inputs>
+    readonly reducers: Reusable<All>
   }
 }
+
+type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
 
 /**
  * The function behind one command. It changes `state` in place, as an immer draft, and returns the command's result.
@@ -144,20 +185,19 @@ export interface MachineDefinition<
   EffectNames extends string = string,
   Event = unknown,
   Code extends string = string,
+  Previous = Machine | undefined,
 > {
   /** Identifies the machine for replicas and storages. It must never change. */
   readonly name: string
-  /** A positive integer. Raise it if a change makes the same commands lead to another state or to other results. */
+  /** A positive integer. Raise it by one if a change makes the same commands lead to another state or other results. */
   readonly version: number
-  /** Lowest version that this program can still run. Default: `version`. If it is lower, `migrate` is required. */
-  readonly minimumVersion?: number
   /**
-   * Returns the state in which a group begins. It must be the same on every node.
-   *
-   * The argument can be any version from `minimumVersion` to `version`. A new replica may apply the log from its first
-   * entry. It then begins with the group's first version, and migrates the state at the same entries as the others.
+   * The machine with the version before this one, unchanged. The group runs it until all voters have this version.
+   * Timers and effects that are pending then continue with this version's functions of the same names.
    */
-  initial(version: number): State
+  readonly previous?: Previous
+  /** Returns the state in which a group begins. It must be the same on every node. */
+  initial(): State
   /**
    * The type of the events that `ctx.emit` accepts and `replica.events()` yields: a Standard Schema, or
    * `declareEvents<Type>()`. Only the compiler checks events. Default: any value.
@@ -221,28 +261,28 @@ export interface MachineDefinition<
       NoInfer<Code>
     >
   }
-  /**
-   * The version that introduced each command, such as `{ double: 2 }`. List all commands that came after version
-   * `minimumVersion`. An older program stops if it must apply one of them. So `submit` refuses a command until the
-   * group runs the version that introduced it.
-   */
-  readonly since?: { readonly [Name in keyof All]?: number }
   /** Called when processes join or leave the group, at the same log entry on every replica. */
   onMembership?(
     state: DraftState<State>,
     change: MembershipChange,
     context: OwnContext<Timers, Effects, Event>,
   ): void
-  /** Migrates a state of version `from` to the next version: changes it in place, or returns a new one. */
-  migrate?(
-    // biome-ignore lint/suspicious/noExplicitAny: the state of an older version can have any type.
-    state: any,
-    from: number,
+  /**
+   * Returns the state with which this version continues that of `previous`. It is required unless the old state is a
+   * valid new one. It can pass a table on, or make a new one. All tables get the indexes that `initial` defines.
+   *
+   * ```ts
+   * migrate: (old) => ({ ...old, notes: new Table([...old.notes].map(([key, text]) => [key, { text }])) }),
+   * ```
+   *
+   * Each replica first tries it. If it throws, the group keeps its version, and the replica emits `machine-failed`.
+   */
+  readonly migrate?: (
+    old: NoInfer<StateOf<Previous>>,
     context: OwnContext<Timers, Effects, Event>,
-    // biome-ignore lint/suspicious/noConfusingVoidType: a change in place returns nothing.
-  ): NoInfer<State | ReadonlyState<State>> | void
-  /** Returns the limits of a version. Omitted limits have their defaults (see `defaultMachineLimits`). */
-  limits?(version: number): Partial<MachineLimits>
+  ) => NoInfer<MigratedState<State>>
+  /** Omitted limits have their defaults (see `defaultMachineLimits`). */
+  readonly limits?: Partial<MachineLimits>
 }
 
 type OwnContext<Timers, Effects, Event> = Context<
@@ -296,17 +336,16 @@ export interface Machine<
 > {
   readonly name: string
   readonly version: number
-  readonly minimumVersion: number
-  limits(version: number): MachineLimits
-  /** Returns the version that introduced a command; 0 if every version has it. */
-  since(command: string): number
+  /** The version before this one; `undefined` if the program cannot run it. */
+  readonly previous: Machine | undefined
+  readonly limits: MachineLimits
   /** Returns the input as the command's schema parses it. Throws `InvalidInput` if it does not fit. */
   parseInput(command: string, input: unknown): unknown
   readonly effects: ReadonlyMap<string, EffectRules>
   /** The codes that the machine declares, and the reserved ones. `null` if it declares none, and so allows any code. */
   readonly rejections: readonly Code[] | null
-  /** Returns a new state, which is empty until `begin` or `restore` fills it. */
-  open(): ApplicationState
+  /** Only Quorate calls these. */
+  readonly functions: MachineFunctions
   readonly [stateType]?: State
   readonly [commandTypes]?: CommandTypes
   readonly [effectTypes]?: EffectTypes
@@ -372,7 +411,7 @@ type AnyTable = Table<any>
 const definitionNames = namesOf<AnyDefinition>({
   name: true,
   version: true,
-  minimumVersion: true,
+  previous: true,
   initial: true,
   events: true,
   rejections: true,
@@ -380,7 +419,6 @@ const definitionNames = namesOf<AnyDefinition>({
   effects: true,
   inputs: true,
   reducers: true,
-  since: true,
   onMembership: true,
   migrate: true,
   limits: true,
@@ -388,29 +426,17 @@ const definitionNames = namesOf<AnyDefinition>({
 
 type AnyDefinition = MachineDefinition<unknown, unknown>
 
-function checkVersions(name: string, version: number, minimumVersion: number): void {
-  if (typeof name !== 'string' || name === '') badOption('a machine needs a name')
-  if (!isVersion(version))
-    badOption(`the version of machine '${name}' must be a positive integer (got ${inspect(version)})`)
-  if (!isVersion(minimumVersion) || minimumVersion > version)
-    badOption(
-      `minimumVersion of machine '${name}' must be between 1 and its version ${version} (got ${inspect(minimumVersion)})`,
-    )
-}
-
-export const isVersion = (version: number): boolean => Number.isSafeInteger(version) && version >= 1
-
 function checkFunctions(
   definition: { readonly [Option in keyof AnyDefinition]: unknown },
   rejections: Machine['rejections'],
 ): MachineFunctions {
-  const { name, initial, reducers, onMembership, migrate, limits } = definition
+  const { name, initial, reducers, onMembership, migrate } = definition
   const [timers, effects] = [definition.timers ?? {}, definition.effects ?? {}]
   if (typeof initial !== 'function')
     badOption(`machine '${name}' needs initial(), which returns the first state`)
   if (typeof reducers !== 'object' || reducers === null)
     badOption(`machine '${name}' needs reducers: an object with a function for each command. It may be empty`)
-  for (const [option, value] of Object.entries({ onMembership, migrate, limits }))
+  for (const [option, value] of Object.entries({ onMembership, migrate }))
     if (value !== undefined && typeof value !== 'function')
       badOption(`${option} must be a function if it is set (got ${inspect(value)})`)
   if (typeof timers !== 'object')
@@ -425,13 +451,12 @@ function checkFunctions(
     badOption("no command can be named 'then', because `await replica.submit` would submit it")
   // The cast is needed because the compiler cannot check commands that come from the log.
   return {
-    machine: name,
     hasParts: false,
     reducers: reducerMap(reducers, rejections),
     timers: reducerMap(timers),
     ...effectFunctions(effects),
     initial,
-    onMembership: () => (onMembership === undefined ? [] : [onMembership]),
+    onMembership: onMembership === undefined ? [] : [onMembership],
     migrate,
   } as unknown as MachineFunctions
 }
@@ -453,27 +478,9 @@ function checkReducer(what: string, reducer: unknown): void {
     badOption(`the ${what} must be a plain, synchronous function. Do asynchronous work before submit`)
 }
 
-function checkSince(
-  since: { readonly [command: string]: number | undefined } = {},
-  version: number,
-  { reducers }: MachineFunctions,
-): Machine['since'] {
-  if (typeof since !== 'object' || since === null)
-    badOption(`since must be an object such as { add: 2 } (got ${inspect(since)})`)
-  const versions = new Map(Object.entries(since))
-  for (const [command, from] of versions) {
-    if (!reducers.has(command))
-      badOption(`since['${command}'] is set, but there is no reducer with this name`)
-    if (from !== undefined && !(isVersion(from) && from <= version))
-      badOption(
-        `since['${command}'] must be between 1 and the machine's version ${version} (got ${inspect(from)})`,
-      )
-  }
-  return (command) => versions.get(command) ?? 0
-}
-
 function completeLimits(limits: Partial<MachineLimits>): MachineLimits {
-  if (typeof limits !== 'object') badOption(`limits(version) must return an object (got ${inspect(limits)})`)
+  if (typeof limits !== 'object' || limits === null)
+    badOption(`limits must be an object such as { timersMax: 1000 } (got ${inspect(limits)})`)
   refuseProblem('', unknownName(Object.keys(limits), limitNames, 'limits.'))
   const complete = { ...defaultMachineLimits, ...limits }
   for (const [name, value] of Object.entries(complete))

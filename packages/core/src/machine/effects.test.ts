@@ -11,7 +11,7 @@ const machine = defineMachine({
   name: 'jobs',
   version: 1,
   initial: () => ({ outcomes: [] as string[] }),
-  limits: () => ({ effectsMax: 3 }),
+  limits: { effectsMax: 3 },
   effects: {
     run: {
       done(state, job: string, outcome: EffectOutcome<number>, { start, stop }) {

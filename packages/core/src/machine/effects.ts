@@ -287,6 +287,17 @@ export class Effects {
     if (this.#byKey.get(effect.key) === effect) this.#set(effect.key, undefined)
   }
 
+  /** Removes an effect without calling its `done`. Its performer aborts the attempt. */
+  drop(effect: Effect): void {
+    if (effect.performer !== null) this.#release(effect)
+    this.#set(effect.key, undefined)
+    const ended = this.#ended
+    this.journal.note(() => {
+      this.#ended = ended
+    })
+    this.#ended = ended.filter((each) => each.effect !== effect)
+  }
+
   /** Assigns waiting effects in order, as long as performers have room. */
   assign(nowMs: number, nextToken: () => number): void {
     const assignable = this.#assignable()

@@ -4,7 +4,7 @@ import { messageOf, QuorateError } from '../errors.ts'
 import type { Index, Versions, VoterClock } from '../model/entry.ts'
 import type { GroupId } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
-import { type Answer, failedAnswer, RejectedAnswer } from './answers.ts'
+import { type Answer, failedAnswer, notCalled, RejectedAnswer } from './answers.ts'
 import type { CronSchedule } from './cron.ts'
 import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { defaultMachineLimits, type Machine, type MachineLimits } from './define-machine.ts'
@@ -13,6 +13,7 @@ import { IdempotencyKeys } from './idempotency.ts'
 import { type GroupMember, Session, SessionTable } from './sessions.ts'
 import type { TableTree } from './tables/table-tree.ts'
 import { type Timer, Timers } from './timers.ts'
+import { lowestVersion } from './versions.ts'
 
 export interface GroupState {
   /** Identifies the group and its generation; `null` before the first VIEW entry. */
@@ -69,6 +70,8 @@ type SavedSession = readonly [
   rejections: readonly SavedRejection[],
   /** Places of the failed commands in `results`. */
   failures: readonly number[],
+  /** Places of the commands that were meant for another version; left out if there are none. */
+  uncalled?: readonly number[],
 ]
 /** An array, because there may be 100,000 timers, and objects would repeat the names of the properties. */
 type SavedTimer = readonly [
@@ -137,31 +140,45 @@ export function restoreGroupState(
 }
 
 /** Throws if the machine cannot run version `needed`. The message begins with `what`, such as 'The group'. */
-export function checkVersion({ name, version, minimumVersion }: Machine, needed: number, what: string): void {
-  const runs = `this program has version ${version} of machine '${name}' (lowest supported: ${minimumVersion})`
+export function checkVersion(machine: Machine, needed: number, what: string): void {
+  const { name, version } = machine
+  const lowest = lowestVersion(machine)
+  const runs = `this program has version ${version} of machine '${name}' (lowest supported: ${lowest})`
   if (needed > version)
     throw new QuorateError(
       'VersionTooNew',
       `${what} has version ${needed}, but ${runs}. Start a newer program`,
     )
-  if (needed !== 0 && needed < minimumVersion)
+  if (needed !== 0 && needed < lowest)
     throw new QuorateError(
       'VersionTooOld',
       `${what} has version ${needed}, but ${runs}. First upgrade the group with a program that runs versions ` +
-        `${needed} to ${minimumVersion}`,
+        `${needed} to ${lowest}`,
     )
 }
 
 function saveSession({ process, index, absentSinceMs, lowest, answers }: Session): SavedSession {
   const { nodeid, pid, incarnation } = process
   const results = answers.map((answer) =>
-    answer instanceof RejectedAnswer || answer === failedAnswer ? undefined : answer,
+    answer instanceof RejectedAnswer || typeof answer === 'symbol' ? undefined : answer,
   )
   const rejections = answers.flatMap((answer, place): SavedRejection[] =>
     answer instanceof RejectedAnswer ? [[place, answer.code, answer.message, answer.data]] : [],
   )
-  const failures = answers.flatMap((answer, place) => (answer === failedAnswer ? [place] : []))
-  return [nodeid, pid, incarnation, index, absentSinceMs, lowest, results, rejections, failures]
+  const placesOf = (kind: symbol) => answers.flatMap((answer, place) => (answer === kind ? [place] : []))
+  const [failures, uncalled] = [placesOf(failedAnswer), placesOf(notCalled)]
+  const saved = [
+    nodeid,
+    pid,
+    incarnation,
+    index,
+    absentSinceMs,
+    lowest,
+    results,
+    rejections,
+    failures,
+  ] as const
+  return uncalled.length === 0 ? saved : [...saved, uncalled]
 }
 
 function saveTimer({ key, atMs, isTimeOfDay, sequence, command, cron }: Timer): SavedTimer {
@@ -184,11 +201,23 @@ function restoreGroup(saved: SavedGroup): GroupState {
 }
 
 function restoreSession(saved: SavedSession): Session {
-  const [nodeid, pid, incarnation, index, absentSinceMs, lowest, results, rejections, failures] = saved
+  const [
+    nodeid,
+    pid,
+    incarnation,
+    index,
+    absentSinceMs,
+    lowest,
+    results,
+    rejections,
+    failures,
+    uncalled = [],
+  ] = saved
   const answers = [...results]
   for (const [place, code, message, data] of rejections)
     answers[place] = new RejectedAnswer(code, message, data)
   for (const place of failures) answers[place] = failedAnswer
+  for (const place of uncalled) answers[place] = notCalled
   const session = new Session({ nodeid, pid, incarnation }, index, lowest, answers)
   session.absentSinceMs = absentSinceMs
   return session

@@ -15,14 +15,14 @@ import {
   type HistoryRecord,
 } from './history.ts'
 import { commands, process, type Submitted, tick, view } from './machine.test-support.ts'
+import { MachineView } from './machine-view.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import type { MembershipChange } from './sessions.ts'
 import { Table } from './tables/table.ts'
 
-const shop = defineMachine({
+const firstShop = defineMachine({
   name: 'shop',
-  version: 2,
-  minimumVersion: 1,
+  version: 1,
   initial: () => ({ stock: new Table<number | string>(), note: '' }),
   timers: {
     expire(state, item: string) {
@@ -61,8 +61,8 @@ const shop = defineMachine({
   onMembership(_state, { members }) {
     if (members.length === 2) throw new Error('two is a crowd')
   },
-  migrate() {},
 })
+const shop = defineMachine({ ...firstShop.definition, version: 2, previous: firstShop })
 
 /** A replicated state with a history, to which process 1 sends commands. */
 class Recorded<M extends Machine> {
@@ -74,7 +74,7 @@ class Recorded<M extends Machine> {
 
   constructor(machine: M, limits: Partial<HistoryLimits> = {}) {
     this.log = new HistoryLog({ ...defaultHistoryLimits, ...limits }, 'parts' in machine)
-    this.history = new History(this.log, null, (state) => state as StateOf<M>)
+    this.history = new History(this.log, new MachineView(machine))
     this.replicated = new ReplicatedState(machine, { history: this.log })
     this.apply(view({ participants: [process(1)] }))
   }
@@ -203,9 +203,8 @@ test('a part of a combined machine has its own records and states', () => {
     reducers: { add: (state, by: number) => (state.value += by) },
     onMembership() {},
   })
-  const recorded = new Recorded(
-    combine({ name: 'all', parts: { shop, counter }, releases: [{ shop: 2, counter: 1 }] }),
-  )
+  const all = combine({ name: 'all', version: 1, parts: { shop, counter } })
+  const recorded = new Recorded(all)
   recorded.submit(['counter/add', 2], ['shop/write', 'hello'])
   equal(
     recorded.records.map(({ part, name }) => [part, name]),
@@ -214,7 +213,7 @@ test('a part of a combined machine has its own records and states', () => {
       ['shop', 'write'],
     ],
   )
-  const ofCounter = new History(recorded.log, 'counter', (state) => (state as { counter: object }).counter)
+  const ofCounter = new History(recorded.log, new MachineView(all, counter, 'counter'))
   const [entry] = ofCounter.entries()
   equal(entry?.state, { value: 2 })
   equal(

@@ -10,10 +10,11 @@ import type { GroupId } from '../model/group.ts'
 import type { Process } from '../model/identity.ts'
 import { type Answer, notCalled, RejectedAnswer } from './answers.ts'
 import { commandsOf } from './commands.ts'
-import type { EntryContext, PartEvent } from './context.ts'
+import type { EntryContext } from './context.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
 import { isReserved } from './effects.ts'
 import { explain, type Phase } from './machine-failure.ts'
+import type { MachineView } from './machine-view.ts'
 import type { ReplicatedState } from './replicated-state.ts'
 import { internalsOf, Table } from './tables/table.ts'
 
@@ -96,14 +97,12 @@ export interface HistoryBatch<State = unknown> {
  */
 export class History<State> {
   readonly #log: HistoryLog
-  readonly #part: string | null
-  readonly #select: (state: unknown) => State
+  readonly #view: MachineView
 
-  /** Only `Replica` calls this. `part` is the part of a combined machine that is shown; `null` for all. */
-  constructor(log: HistoryLog, part: string | null, select: (state: unknown) => State) {
+  /** Only `Replica` calls this. */
+  constructor(log: HistoryLog, view: MachineView) {
     this.#log = log
-    this.#part = part
-    this.#select = select
+    this.#view = view
   }
 
   /**
@@ -137,7 +136,7 @@ export class History<State> {
   at(index: Index): State | undefined {
     if (index > this.last) return undefined
     const entry = this.#log.entries[this.#log.placeAfter(index) - 1]
-    return entry && this.#select(entry.state)
+    return entry && (this.#view.select(entry.state, entry.version) as State)
   }
 
   /** Iterates over the entries before the index `before`, the newest first. Default: all entries. */
@@ -206,20 +205,20 @@ export class History<State> {
     }
   }
 
-  #show({ index, timeMs, timeOfDayMs, state, calls, events }: LoggedEntry): HistoryEntry<State> {
-    const [log, part] = [this.#log, this.#part]
+  #show({ index, timeMs, timeOfDayMs, state, version, calls, events }: LoggedEntry): HistoryEntry<State> {
+    const [log, view] = [this.#log, this.#view]
+    const { part } = view
     return {
       index,
       timeMs,
       timeOfDayMs,
-      state: this.#select(state),
+      state: this.#view.select(state, version) as State,
       get records() {
-        const records = log.recordsOf(calls)
+        const records = log.recordsOf(calls, version)
         return part === null ? records : records.filter((each) => each.part === null || each.part === part)
       },
       get events() {
-        if (part === null) return events
-        return (events as readonly PartEvent[]).flatMap((each) => (each.part === part ? [each.event] : []))
+        return view.selectEvents(events, version)
       },
     }
   }
@@ -235,6 +234,8 @@ interface Calls extends Pick<EntryContext, 'phase' | 'origin'> {
 }
 
 interface LoggedEntry extends Omit<HistoryEntry, 'records'> {
+  /** The version of the machine after the entry. */
+  readonly version: number
   readonly calls: readonly Calls[]
   /** Estimated memory of the entry, without what its state shares with the previous state. */
   readonly bytes: number
@@ -313,7 +314,7 @@ export class HistoryLog {
     const { state, index } = replicated
     this.last = index
     this.groupId = replicated.groupId
-    if (state !== before || this.recordsOf(this.#calls).length > 0)
+    if (state !== before || this.recordsOf(this.#calls, replicated.versions.machine).length > 0)
       this.#add(
         replicated,
         events,
@@ -323,15 +324,19 @@ export class HistoryLog {
   }
 
   /** Returns what an entry did, without the commands of Quorate itself. */
-  recordsOf(calls: readonly Calls[]): HistoryRecord[] {
+  recordsOf(calls: readonly Calls[], version: number): HistoryRecord[] {
     return calls.flatMap(({ phase, origin, commands, answers, errors }) =>
-      [...commandsOf({ commands, count: answers.length })].flatMap(({ name: fullName, input }, place) => {
-        const answer = answers[place]
-        if (answer === notCalled || isReserved(fullName)) return []
-        const end = this.#hasParts ? fullName.indexOf('/') : -1
-        const [part, name] = [end < 0 ? null : fullName.slice(0, end), fullName.slice(end + 1)]
-        return [{ kind: kinds[phase], part, name, input, origin, outcome: outcomeOf(answer, errors[place]) }]
-      }),
+      [...commandsOf({ commands, count: answers.length }, version)].flatMap(
+        ({ name: fullName, input }, place) => {
+          const answer = answers[place]
+          if (answer === notCalled || isReserved(fullName)) return []
+          const end = this.#hasParts ? fullName.indexOf('/') : -1
+          const [part, name] = [end < 0 ? null : fullName.slice(0, end), fullName.slice(end + 1)]
+          return [
+            { kind: kinds[phase], part, name, input, origin, outcome: outcomeOf(answer, errors[place]) },
+          ]
+        },
+      ),
     )
   }
 
@@ -364,12 +369,21 @@ export class HistoryLog {
   }
 
   #add(
-    { index, timeMs, timeOfDayOffsetMs, state }: ReplicatedState,
+    { index, timeMs, timeOfDayOffsetMs, state, versions }: ReplicatedState,
     events: readonly unknown[],
     bytes: number,
   ): void {
     const timeOfDayMs = timeMs + timeOfDayOffsetMs
-    this.entries.push({ index, timeMs, timeOfDayMs, state, calls: this.#calls, events, bytes })
+    this.entries.push({
+      index,
+      timeMs,
+      timeOfDayMs,
+      state,
+      version: versions.machine,
+      calls: this.#calls,
+      events,
+      bytes,
+    })
     this.#calls = []
     this.last = index
     this.#bytes += bytes

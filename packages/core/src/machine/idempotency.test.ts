@@ -12,7 +12,7 @@ const till = defineMachine({
   name: 'till',
   version: 1,
   initial: () => ({ sum: 0 }),
-  limits: () => ({ idempotencyKeyMs: 60_000, idempotencyBytesMax: 2_000 }),
+  limits: { idempotencyKeyMs: 60_000, idempotencyBytesMax: 2_000 },
   reducers: {
     add(state, by: number) {
       if (state.sum + by < 0) throw new Rejection('too-low', 'Not enough', { sum: state.sum })
@@ -166,7 +166,7 @@ test('the history shows the first copy as an ordinary command, and no other', ()
   const group = new Group()
   group.send([keyed('a', 'add', 2), keyed('a', 'add', 2)])
   group.send([keyed('a', 'add', 2)])
-  const records = group.history.entries.flatMap(({ calls }) => group.history.recordsOf(calls))
+  const records = group.history.entries.flatMap(({ calls }) => group.history.recordsOf(calls, 1))
   assert.equal(
     records.filter(({ kind }) => kind === 'command').map(({ name, input }) => [name, input]),
     [['add', 2]],

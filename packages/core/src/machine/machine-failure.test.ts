@@ -212,7 +212,10 @@ test('an exhausted stack undoes the entry and stops the replica', () => {
 test('a command without a reducer stops the replica, and the error says which program is needed', () => {
   const error = errorOf(() => new Ledger().submit(['add', 1], ['vanished', 1]))
   assert.is(error.code, 'UnknownReducer')
-  assert.match(error.message, /Entry 2 needs the command 'vanished'.*'ledger' does not have.*had version 1/)
+  assert.match(
+    error.message,
+    /Entry 2 needs the command 'vanished', which version 1 of machine 'ledger' lacks/,
+  )
 })
 
 test('an entry out of order is refused', () => {
@@ -229,20 +232,29 @@ test('an error in initial() is reported as MachineFailed', () => {
   assert.match(error.message, /initial\(\) of machine 'hopeless' failed: no state/)
 })
 
-/** A negative value cannot be migrated to version 3. */
-const migrating = defineMachine({
+const first = defineMachine({
   name: 'migrating',
-  version: 3,
-  minimumVersion: 1,
+  version: 1,
   initial: () => ({ value: 1 }),
   reducers: {
     set(state, value: number) {
       state.value = value
     },
   },
-  migrate(state, from) {
-    if (from === 2 && state.value < 0) throw new RangeError('negative')
-    state.value *= 10
+})
+const second = defineMachine({
+  ...first.definition,
+  version: 2,
+  previous: first,
+  migrate: ({ value }) => ({ value: 10 * value }),
+})
+const migrating = defineMachine({
+  ...first.definition,
+  version: 3,
+  previous: second,
+  migrate(old) {
+    if (old.value < 0) throw new RangeError('negative')
+    return old
   },
 })
 

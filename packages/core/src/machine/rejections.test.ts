@@ -16,7 +16,7 @@ const pool = defineMachine({
   name: 'pool',
   version: 1,
   initial: () => ({ free: ['a'] }),
-  limits: () => ({ timersMax: 1 }),
+  limits: { timersMax: 1 },
   timers: { wake() {} },
   reducers: {
     take(state, _, { rejection }) {
@@ -83,7 +83,7 @@ test('a machine without rejections allows any code', () => {
 })
 
 test('a combined machine has the codes of all its parts', () => {
-  const both = combine({ name: 'both', parts: { pool, door }, releases: [{ pool: 1, door: 1 }] })
+  const both = combine({ name: 'both', version: 1, parts: { pool, door } })
   same<RejectionCodeOf<typeof both>, 'pool-full' | 'not-found' | 'locked' | ReservedRejectionCode>(true)
   equal(both.rejections?.toSorted(), [
     'locked',
@@ -92,7 +92,7 @@ test('a combined machine has the codes of all its parts', () => {
     'too-many-effects',
     'too-many-timers',
   ])
-  const mixed = combine({ name: 'mixed', parts: { pool, lax }, releases: [{ pool: 1, lax: 1 }] })
+  const mixed = combine({ name: 'mixed', version: 1, parts: { pool, lax } })
   same<RejectionCodeOf<typeof mixed>, string>(true)
   is(mixed.rejections, null)
 })

@@ -107,7 +107,7 @@ const machine = defineMachine({
   initial,
   timers: reducers,
   reducers,
-  limits: () => ({ sessionTimeoutMs }),
+  limits: { sessionTimeoutMs },
 })
 
 function scheduleBy(ctx: Context): NaiveSchedule {

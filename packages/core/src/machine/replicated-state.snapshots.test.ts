@@ -82,7 +82,7 @@ test('a snapshot that arrives in chunks is restored once it is complete', () => 
 test('a wrong snapshot causes the same error in chunks as in one piece, and leaves the state unchanged', () => {
   const ledger = new Ledger()
   const other = (name: string, version: number) =>
-    defineMachine({ name, version, migrate: () => undefined, initial: () => ({}), reducers: {} })
+    defineMachine({ name, version, initial: () => ({}), reducers: {} })
   const newer = new ReplicatedState(other('ledger', 2))
   newer.apply(1, view({ participants: [process(1)], version: 2 }), one)
   const further = new Ledger()

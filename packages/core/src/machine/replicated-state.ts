@@ -11,7 +11,7 @@ import { type GroupId, sameGroup } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { clocksAfter, timeOfDayOffset } from '../model/time-of-day.ts'
 import { type Answer, type CommandOutcome, outcomesOf } from './answers.ts'
-import type { ApplicationState } from './application-state.ts'
+import { ApplicationState } from './application-state.ts'
 import { CommandBatch, type CommandSource, encodeCommand } from './commands.ts'
 import { EntryContext, type EntryContextOptions } from './context.ts'
 import { ChunkDecoder } from './data/chunk-decoder.ts'
@@ -19,7 +19,7 @@ import type { ChunkEncoder } from './data/chunk-encoder.ts'
 import { encode } from './data/encode.ts'
 import type { Machine } from './define-machine.ts'
 import { runGuarded } from './determinism/guard.ts'
-import type { Effects } from './effects.ts'
+import { type Effects, isReserved } from './effects.ts'
 import {
   checkVersion,
   emptyGroupState,
@@ -29,9 +29,10 @@ import {
 } from './group-state.ts'
 import type { HistoryLog } from './history.ts'
 import { KeyedCommands } from './idempotency.ts'
-import { explain, type MachineFailure } from './machine-failure.ts'
+import { DroppedAtSwitch, explain, type MachineFailure } from './machine-failure.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
-import { type CronTimer, DueTimers } from './timers.ts'
+import { type CronTimer, DueTimers, decodeTimer } from './timers.ts'
+import { findVersion } from './versions.ts'
 
 /** The results of an entry, besides the new state. */
 export interface Applied {
@@ -69,6 +70,9 @@ const lostRevisionsMax = 2 ** 32
 /** If the time of day is set back by more than this, the search for cron times starts over. */
 const setBackMsMin = 1000
 
+const orphanRemedy =
+  'Keep the function in the new version, or end what needs it in migrate, with ctx.cancel or ctx.stop'
+
 export class ReplicatedState<State = unknown> {
   readonly #machine: Machine<State>
   readonly #application: ApplicationState
@@ -86,7 +90,7 @@ export class ReplicatedState<State = unknown> {
     this.#machine = machine
     this.#history = history
     this.#group = emptyGroupState(guard)
-    this.#application = machine.open()
+    this.#application = new ApplicationState(machine)
     this.#begin()
     history?.restart(this)
   }
@@ -165,10 +169,6 @@ export class ReplicatedState<State = unknown> {
     return this.#group.members
   }
 
-  hasCommand(name: string): boolean {
-    return this.#application.functions.reducers.has(name)
-  }
-
   /** Returns the index of the VIEW entry that opened a process's session; 0 if the process has none. */
   session(incarnation: Incarnation): Index {
     return this.#group.sessions.get(incarnation)?.index ?? 0
@@ -221,7 +221,10 @@ export class ReplicatedState<State = unknown> {
     let version = versions.machine
     try {
       this.#run(guard, () => {
-        for (; version < target; version++) this.#migrate(version, context)
+        for (; version < target; version++) {
+          const [orphan] = this.#migrate(version, context)
+          if (orphan !== undefined) throw new QuorateError('BadOption', `${orphan}. ${orphanRemedy}`)
+        }
       })
       return { version, failure: null }
     } catch (error) {
@@ -252,8 +255,8 @@ export class ReplicatedState<State = unknown> {
   /** Replaces this state by the snapshot that a decoder has read. The decoder cannot be used again. */
   restoreFrom(decoder: ChunkDecoder): void {
     const { group, application } = restoreGroupState(this.#machine, decoder.finish())
-    const version = group.versions.machine || this.#machine.version
-    this.#run(group.guard, () => this.#application.restore(application, version))
+    const machine = findVersion(this.#machine, group.versions.machine)
+    this.#run(group.guard, () => this.#application.restore(application, machine))
     this.#application.finalize()
     this.#group = group
     this.#history?.restart(this)
@@ -266,9 +269,9 @@ export class ReplicatedState<State = unknown> {
   }
 
   #begin(): void {
-    const { name, version } = this.#machine
+    const { name } = this.#machine
     try {
-      this.#run(this.#group.guard, () => this.#application.begin(version))
+      this.#run(this.#group.guard, () => this.#application.begin(this.#machine))
       this.#application.finalize()
     } catch (cause) {
       const code = cause instanceof QuorateError ? cause.code : 'MachineFailed'
@@ -288,8 +291,7 @@ export class ReplicatedState<State = unknown> {
     ofEntry: Pick<EntryContextOptions, 'index' | 'nowMs' | 'clocks' | 'seed' | 'revision'>,
   ): EntryContext {
     const { timers, effects, limits } = this.#group
-    const { functions } = this.#application
-    return new EntryContext({ ...ofEntry, timers, effects, limits, functions })
+    return new EntryContext({ ...ofEntry, timers, effects, limits, application: this.#application })
   }
 
   #runAtomically<T>(context: EntryContext, guard: boolean, perform: () => T): T {
@@ -322,22 +324,24 @@ export class ReplicatedState<State = unknown> {
 
   /** Runs the machine's functions for an entry. Returns the rest of the work, which cannot fail. */
   #perform(body: EntryBody, context: EntryContext): Completion {
-    this.#fireTimers(context)
+    // Only one version runs in an entry. Timers that are due at a switch fire in the next entry.
+    const isSwitch = body.type === 'view' && body.versions.machine !== this.#group.versions.machine
+    if (!isSwitch) this.#fireTimers(context)
     let complete: Completion = () => none
     if (body.type === 'commands') complete = this.#performCommands(body, context)
     if (body.type === 'view') complete = this.#performView(body, context)
-    this.#advanceEffects(context, body.type === 'view' ? body.versions : this.#group.versions)
+    this.#advanceEffects(context)
     return complete
   }
 
   #fireTimers(context: EntryContext): void {
-    const { timers, versions, limits } = this.#group
+    const { timers, limits } = this.#group
     const offsetMs = context.timeOfDay - context.now
     // If the time of day was set back, some past cron times come again. So search for them again.
     if (offsetMs < this.timeOfDayOffsetMs - setBackMsMin)
       timers.restartCrons(context.now + this.timeOfDayOffsetMs, context.timeOfDay)
     if (timers.nextMs(offsetMs) > context.now) return
-    context.beginPhase('timers', versions.machine)
+    context.beginPhase('timers')
     const due = new DueTimers(timers, context.now, offsetMs, limits.timersPerEntryMax)
     this.#call(due, context)
     due.finish()
@@ -350,9 +354,9 @@ export class ReplicatedState<State = unknown> {
   }
 
   /** Runs `done` for effects that have ended, and assigns those that wait. */
-  #advanceEffects(context: EntryContext, { machine: version }: Versions): void {
+  #advanceEffects(context: EntryContext): void {
     const { effects } = this.#group
-    context.beginPhase('effects', version)
+    context.beginPhase('effects')
     effects.endLeases(context.now)
     const ended = effects.ended()
     if (ended.count > 0) this.#call(ended, context)
@@ -381,19 +385,25 @@ export class ReplicatedState<State = unknown> {
     const { keys, limits, versions } = this.#group
     const { from, to } = session.due(body, limits.openCommandsMax)
     if (from === to) return null
-    context.beginPhase('commands', versions.machine, session.process)
-    const batch = new CommandBatch(body.commands, body.count, from - body.first, to - body.first)
+    context.beginPhase('commands', session.process)
+    const batch = new CommandBatch(
+      body.commands,
+      body.count,
+      from - body.first,
+      to - body.first,
+      versions.machine,
+    )
     return new KeyedCommands(batch, keys, limits, context.now)
   }
 
   #performView(view: ViewBody, context: EntryContext): Completion {
     const { machine: version } = view.versions
     const isRaised = version !== this.#group.versions.machine
-    const limits = isRaised ? this.#machine.limits(version) : this.#group.limits
+    const limits = isRaised ? findVersion(this.#machine, version).limits : this.#group.limits
     if (isRaised) this.#raiseVersion(version, context)
     if (view.guard && !this.#group.guard) this.#application.startGuard()
     const change = membershipChange(this.#group.members, view)
-    context.beginPhase('membership', version)
+    context.beginPhase('membership')
     this.#application.changeMembership(change, context)
     this.#history?.called(context, encodeCommand('onMembership', change))
     this.#group.effects.setMembers(change.members)
@@ -407,16 +417,38 @@ export class ReplicatedState<State = unknown> {
 
   #raiseVersion(version: number, context: EntryContext): void {
     const from = this.#group.versions.machine
-    if (from === 0) this.#application.begin(version)
-    else {
-      for (let step = from; step < version; step++) this.#migrate(step, context)
-      this.#history?.called(context, encodeCommand('migrate', { from, to: version }))
+    if (from === 0) {
+      this.#application.begin(findVersion(this.#machine, version))
+      return
     }
+    const orphans: string[] = []
+    for (let step = from; step < version; step++) orphans.push(...this.#migrate(step, context))
+    this.#history?.called(context, encodeCommand('migrate', { from, to: version }))
+    // These have begun after the trial. The switch is committed now, and refusing it would stop every replica.
+    for (const orphan of orphans) context.fail(new DroppedAtSwitch(orphan))
   }
 
-  #migrate(from: number, context: EntryContext): void {
-    context.beginPhase('migration', from + 1)
-    this.#application.migrate(from, context)
+  /** Migrates to the next version. Drops the timers and effects for which it has no function, and describes them. */
+  #migrate(from: number, context: EntryContext): readonly string[] {
+    const next = findVersion(this.#machine, from + 1)
+    context.beginPhase('migration')
+    this.#application.migrate(next, context)
+    const { timers, effects } = this.#group
+    const orphans: string[] = []
+    const lacks = `which version ${next.version} lacks`
+    for (const timer of timers.all()) {
+      const name = String(decodeTimer(timer).name)
+      if (next.functions.timers.has(name)) continue
+      timers.cancel(timer.key)
+      orphans.push(`the pending timer '${timer.key}' needs timers.${name}, ${lacks}`)
+    }
+    for (const effect of effects.all()) {
+      const { key, name, isStopped } = effect
+      if (isReserved(name) || next.functions.effects.has(name)) continue
+      effects.drop(effect)
+      if (!isStopped) orphans.push(`the pending effect '${key}' needs effects.${name}, ${lacks}`)
+    }
+    return orphans
   }
 
   #failure(cause: unknown, context: EntryContext): QuorateError {

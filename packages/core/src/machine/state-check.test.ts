@@ -262,7 +262,7 @@ test('the trial of a migration fails if the new state has objects as keys or in 
       defineMachine({
         name: 'm',
         version: 2,
-        minimumVersion: 1,
+        previous: defineMachine({ name: 'm', version: 1, initial: () => ({}), reducers: {} }),
         initial: (): { kept: unknown } => ({ kept: null }),
         reducers: {},
         migrate: () => ({ kept: make() }),

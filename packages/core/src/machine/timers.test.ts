@@ -108,7 +108,7 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
     limits: defaultMachineLimits,
     seed: 1,
     revision: 0,
-    functions: { timers: new Map([['end', () => {}]]), placements: new Map() },
+    application: { functions: { timers: new Map([['end', () => {}]]), placements: new Map() } },
   })
   context.beginCall(0, 'test')
   context.schedule('a', { afterMs: 10 }, 'end', 'input'.repeat(100))
@@ -147,7 +147,7 @@ test('an entry fires at most timersPerEntryMax timers, and the next entries fire
     name: 'crowd',
     version: 1,
     initial: () => ({ fired: [] as number[] }),
-    limits: () => ({ timersPerEntryMax: 2 }),
+    limits: { timersPerEntryMax: 2 },
     timers: {
       fire(state, place: number) {
         state.fired.push(place)
@@ -216,7 +216,7 @@ test('a command that schedules too many timers is rejected, and the other comman
     name: 'bounded',
     version: 1,
     initial: () => ({ planned: 0 }),
-    limits: () => ({ timersMax: 1 }),
+    limits: { timersMax: 1 },
     timers: { fire() {} },
     reducers: {
       plan(state, key: string, ctx) {

@@ -200,10 +200,9 @@ export class DueTimers implements CommandSource {
     this.name = null
     const { dueMs, next } = this.#fire(timer)
     if (!this.#timers.replace(timer, next) || dueMs === null) return
-    const command = new CommandBatch(timer.command, 1)
-    command.read(0)
-    this.name = command.name
-    this.input = command.input
+    const { name, input } = decodeTimer(timer)
+    this.name = name
+    this.input = input
     this.dueMs = dueMs
   }
 
@@ -224,6 +223,13 @@ export class DueTimers implements CommandSource {
     const { dueMs, next } = fireCron(timer.cron, this.#timeOfDay)
     return { dueMs, next: next && withCron(timer, next) }
   }
+}
+
+/** Returns the name and the input of the timer's function. */
+export function decodeTimer({ command }: Timer): Pick<CommandSource, 'name' | 'input'> {
+  const batch = new CommandBatch(command, 1)
+  batch.read(0)
+  return batch
 }
 
 const withCron = (timer: Timer, cron: CronSchedule): Timer => ({

@@ -116,7 +116,7 @@ function checkReplayedState(digests: readonly InputOf<'digest'>[], { digest: bef
   process.emitWarning(
     `Replaying the stored log gives another state than before the restart, at entry ${before.index}. Confirmed results may ` +
       'have changed. If a reducer was changed without a new version of the machine, return to the previous ' +
-      'program. Then release the changed reducer with a higher version',
+      'program. Then release the changed reducer in the next version, with the old definition as previous',
     { code: 'QUORATE_HISTORY_CHANGED' },
   )
 }

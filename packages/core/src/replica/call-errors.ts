@@ -3,7 +3,7 @@
 import { inspect } from 'node:util'
 import { messageOf, type Outcome, QuorateError, Rejection } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
-import { explain, type MachineFailure } from '../machine/machine-failure.ts'
+import { DroppedAtSwitch, explain, type MachineFailure } from '../machine/machine-failure.ts'
 import type { Index } from '../model/entry.ts'
 import type { GiveUpReason } from './call-options.ts'
 import { describeObstacle, nodes } from './describe.ts'
@@ -34,6 +34,8 @@ export function commandFailed(failure: MachineFailure | null): QuorateError {
 
 export function describeMachineFailure(index: Index, { phase, name, error }: MachineFailure): string {
   const why = explain(error)
+  if (error instanceof DroppedAtSwitch)
+    return `The group has switched to a new version at entry ${index}, but ${why}. It was dropped. Do its work by other means`
   if (phase === 'migration')
     return `The state cannot be migrated: ${why}. The group keeps its version. Start a program whose migrate works`
   const what = { timers: `The timer '${name}'`, effects: `The function 'done' of the effect '${name}'` }[
@@ -83,18 +85,15 @@ export function divergedAgainHint(machine: Machine): string {
   return (
     ` This happened ${divergencesMax} times within ${divergencesWithinMs / 60_000} minutes, although the replica started over. ` +
     'Find out what differs on this node: the build of the program, the version of Node.js, a variable or a file that a ' +
-    `reducer reads, or a floating-point function. ${hintOnInitial(machine)}To find reducers that ` +
+    `reducer reads, or a floating-point function. ${hintOnPrevious(machine)}To find reducers that ` +
     'use clocks, randomness or I/O, set the option guard to true on all nodes. If nothing differs, test the RAM. ' +
     'Then open the replica again'
   )
 }
 
-function hintOnInitial({ name, version, minimumVersion }: Machine): string {
-  if (minimumVersion === version) return ''
-  return (
-    `Also check initial(version) of machine '${name}': for each version from ${minimumVersion} to ${version}, it must ` +
-    'return the first state of that version. '
-  )
+function hintOnPrevious({ name, previous }: Machine): string {
+  if (previous === undefined) return ''
+  return `Also check that 'previous' of machine '${name}' is exactly the definition that the older programs run. `
 }
 
 export function notAFunction(what: string, given: unknown, example: string): QuorateError {
@@ -141,18 +140,6 @@ export function withCallerStack<T>(answer: Promise<T>): Promise<T> {
 /** Copies an error, so that each call gets an error with its own stack trace. */
 export function copyOf({ code, message, cause }: QuorateError, outcome?: Outcome): QuorateError {
   return new QuorateError(code, message, { cause, outcome })
-}
-
-/** Error of a command for which other replicas may have no reducer yet. The command would stop them. */
-export function commandTooNew({ name, since }: Machine, command: string, version: number): QuorateError {
-  const runs =
-    version === 0 ? 'the version that the group runs is not known yet' : `the group runs version ${version}`
-  return new QuorateError(
-    'VersionTooOld',
-    `The command '${command}' exists since version ${since(command)} of machine '${name}', but ${runs}. Submit it once ` +
-      'every replica has been upgraded and is ready',
-    { outcome: 'unapplied' },
-  )
 }
 
 export function noQuorum(participation: Participation): QuorateError {

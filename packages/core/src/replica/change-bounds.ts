@@ -80,7 +80,7 @@ const limitPairs = [
 ] as const
 
 function checkLimits(limits: ReplicaLimits, machine: Machine, voters: number): void {
-  const { openCommandsMax } = machine.limits(machine.version)
+  const { openCommandsMax } = machine.limits
   if (limits.openCommandsMax > openCommandsMax)
     badOption(
       `limits.openCommandsMax is ${limits.openCommandsMax}, but the machine allows only ${openCommandsMax} open commands of ` +

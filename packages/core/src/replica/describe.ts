@@ -75,7 +75,8 @@ type WarningTexts = {
 }
 
 const impureReducer =
-  'Look for a reducer that uses anything other than its arguments, such as a variable of the module.'
+  'Look for a reducer that uses anything other than its arguments, such as a variable of the module. If the programs ' +
+  'differ, look for a definition that was changed without a new version.'
 
 const warningTexts: WarningTexts = {
   'intact-minority': ({ intact }) =>

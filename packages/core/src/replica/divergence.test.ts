@@ -291,8 +291,8 @@ test(
     const { error } = await stopped
     assert.is(error.code, 'Diverged')
     assert.match(error.message, /3 times within 10 minutes.*Find out what differs on this node/)
-    // The error mentions `initial(version)` only if the machine supports several versions.
-    assert.not.match(error.message, /initial/)
+    // The error mentions `previous` only if the machine supports several versions.
+    assert.not.match(error.message, /previous/)
     assert.is(await failureOf(replica.submit.add(1)), 'Diverged unapplied')
     await until(() => nodes[0].replica.status.members.length === 2, 'node 2 has left')
     assert.is(await nodes[0].replica.submit.add(1), 31)

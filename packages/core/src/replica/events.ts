@@ -5,7 +5,6 @@ import { channel } from 'node:diagnostics_channel'
 import { inspect } from 'node:util'
 import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption, isolated, QuorateError } from '../errors.ts'
-import type { PartEvent } from '../machine/context.ts'
 import type { DrainEnd } from '../machine/nodes.ts'
 import { type ReadonlyTable, Table, type TableChange } from '../machine/tables/table.ts'
 import type { Index } from '../model/entry.ts'
@@ -51,7 +50,7 @@ export interface VoteHeld {
 /**
  * A function of the machine threw an error, and no caller waits for its result. Its changes were undone on every
  * replica. A cron timer fires again at its next time. Any other timer has ended, and `done` of an effect is not called
- * again. While `migrate` fails, the group stays at its version.
+ * again. While the trial of a migration fails, the group stays at its version.
  */
 export interface MachineFailed {
   readonly notice: 'machine-failed'
@@ -229,6 +228,9 @@ export interface Emitted<Event = unknown> {
 export type EmittedStream<Event = unknown> = AsyncIterableIterator<Emitted<Event>, void, void> &
   AsyncDisposable
 
+/** Returns those events of an entry that a stream yields. */
+type EventSelector = (events: readonly unknown[]) => readonly unknown[]
+
 type EventLimits = () => { readonly unreadEventsMax: number }
 
 export class MachineEvents {
@@ -242,9 +244,8 @@ export class MachineEvents {
     this.#limits = limits
   }
 
-  /** @param part name of a part of a combined machine, to receive only its events; `null` for all events */
-  stream(part: string | null): EmittedStream {
-    const reader: Reader = new Reader(this.#limits, part, () => this.#readers.delete(reader))
+  stream(select: EventSelector): EmittedStream {
+    const reader: Reader = new Reader(this.#limits, select, () => this.#readers.delete(reader))
     if (this.#ended) reader.end()
     else this.#readers.add(reader)
     return reader
@@ -262,7 +263,7 @@ export class MachineEvents {
   emit(index: Index, events: readonly unknown[]): void {
     if (this.#emittedTo === null || index <= this.#emittedTo) return
     this.#emittedTo = index
-    for (const event of events) for (const reader of this.#readers) reader.add(index, event)
+    for (const reader of this.#readers) for (const event of reader.select(events)) reader.add(index, event)
   }
 
   end(): void {
@@ -278,22 +279,20 @@ const done: Result = { done: true, value: undefined }
 /** A stream of events. It is not a generator, because a generator's `return` does not end a pending `next`. */
 class Reader implements EmittedStream {
   readonly #limits: EventLimits
-  readonly #part: string | null
+  readonly select: EventSelector
   readonly #leave: () => void
   readonly #unread: Emitted[] = []
   readonly #waiting: ((result: Result) => void)[] = []
   #overflowed = false
   #ended = false
 
-  constructor(limits: EventLimits, part: string | null, leave: () => void) {
+  constructor(limits: EventLimits, select: EventSelector, leave: () => void) {
     this.#limits = limits
-    this.#part = part
+    this.select = select
     this.#leave = leave
   }
 
-  add(index: Index, emitted: unknown): void {
-    const { part, event } = this.#part === null ? { part: null, event: emitted } : (emitted as PartEvent)
-    if (part !== this.#part) return
+  add(index: Index, event: unknown): void {
     const waiting = this.#waiting.shift()
     if (waiting !== undefined) waiting({ done: false, value: { index, event } })
     else if (this.#unread.length < this.#limits().unreadEventsMax) this.#unread.push({ index, event })
@@ -369,7 +368,7 @@ export class StateSubscriptions {
     }
   }
 
-  /** Like `add`, for the entries of a table. If an older version of the machine lacks the table, it counts as empty. */
+  /** Like `add`, for the entries of a table. A table that is `undefined` counts as empty. */
   addTable<Value>(
     select: () => ReadonlyTable<Value> | undefined,
     listener: (change: TableChange<Value>) => void,

@@ -3,6 +3,7 @@
 
 import { QuorateError } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
+import { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
 import { sameVoters, type VoterSet } from '../model/group.ts'
 import type { Storage } from '../ports/storage.ts'
@@ -113,7 +114,7 @@ async function join<M extends Machine>(options: BeforeJoin, nodeid: number): Pro
     runtime = new ReplicaRuntime({ ...options, channel, failureDetection })
     runtime.start(self)
     if (runtime.ended !== null) throw startError(runtime.ended)
-    return new Replica<M>(runtime)
+    return new Replica<M>(runtime, new MachineView(runtime.options.machine))
   } catch (error) {
     try {
       await Promise.all([channel?.close(), failureDetection?.close()])

@@ -27,7 +27,7 @@ const narrow = defineMachine({
   version: 1,
   initial: () => ({}),
   reducers: {},
-  limits: () => ({ openCommandsMax: 10 }),
+  limits: { openCommandsMax: 10 },
 })
 
 // biome-ignore lint/suspicious/noExplicitAny: callers without TypeScript can pass anything.

@@ -38,17 +38,19 @@ export function workOf(
   if (typeof options !== 'object' || options === null)
     refuse(`options must be an object (got ${inspect(options)})`)
   const { concurrency = 1 } = options
-  const named = Object.entries(handlers).map(([name, handler]) => [prefix + name, handler] as const)
-  const names = named.map(([name]) => name)
+  const named = Object.entries(handlers)
   refuseProblem('replica.perform: ', unknownName(Object.keys(options), optionNames, 'option '))
   const effect = `effect in machine '${machine}' named `
-  refuseProblem('replica.perform: ', unknownName(names, [...effects.keys()], effect))
+  refuseProblem('replica.perform: ', unknownName(Object.keys(handlers), [...effects.keys()], effect))
   if (!Number.isSafeInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
     refuse(`concurrency must be an integer from 1 to ${concurrencyMax} (got ${inspect(concurrency)})`)
   const work = named.map(([name, handler]): [string, Work] => {
     if (typeof handler !== 'function')
       refuse(`the handler of '${name}' must be a function (got ${inspect(handler)})`)
-    return [name, { handler: handler as EffectHandler, rules: effects.get(name) as EffectRules, concurrency }]
+    return [
+      prefix + name,
+      { handler: handler as EffectHandler, rules: effects.get(name) as EffectRules, concurrency },
+    ]
   })
   return new Map(work)
 }

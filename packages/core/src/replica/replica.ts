@@ -2,12 +2,11 @@
 
 import { nodeidsProblem, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption, QuorateError } from '../errors.ts'
-import type { CombinedMachine, Parts } from '../machine/combine.ts'
-import { partPrefix } from '../machine/context.ts'
+import type { Parts } from '../machine/combine.ts'
 import type { Commands, EventOf, Machine, StateOf } from '../machine/define-machine.ts'
 import { History } from '../machine/history.ts'
 import { checkLabels } from '../machine/labels.ts'
-import { ReplicatedState } from '../machine/replicated-state.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { ReadonlyTable, TableChange } from '../machine/tables/table.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Stored } from '../ports/storage.ts'
@@ -47,7 +46,8 @@ export interface Caller<M extends Machine> {
    * const total = await replica.read((state) => state.total)
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`
+   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`; `VersionTooOld`, `VersionTooNew`: see
+   * {@link Replica.previous}
    */
   read<T>(select: Selector<M, T>, call?: CallOptions): Promise<T>
 }
@@ -59,6 +59,10 @@ export type PartOf<M, Name extends string> = M extends { readonly parts: infer A
   ? All[Name]
   : Machine
 
+/** The type of `replica.previous`. */
+export type PreviousReplica<M extends Machine> = ReplicaOf<M['previous']>
+type ReplicaOf<M> = M extends Machine ? Replica<M> : undefined
+
 /**
  * One member of a replicated group. {@link openReplica} returns it. Calls with invalid arguments fail with `BadOption`.
  * After the replica has ended, calls fail with the code of `status.ended`, such as `Closed`.
@@ -66,18 +70,44 @@ export type PartOf<M, Name extends string> = M extends { readonly parts: infer A
 export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDisposable {
   readonly submit: Commands<M>
   readonly #runtime: ReplicaRuntime
-  /** Name of the machine's part that this object shows; `null` for the whole machine. */
-  readonly #part: string | null
-  /** Prefix of the part's commands, timers and effects; empty for the whole machine. */
-  readonly #prefix: string
-  /** Initial state of the part. Readers see it until the group runs a version of the machine that has the part. */
-  #firstState: unknown
+  /** The version of the machine, or of one of its parts, that this object shows. */
+  readonly #view: MachineView
+  #previous: Replica | undefined
 
-  constructor(runtime: ReplicaRuntime, part: string | null = null) {
+  constructor(runtime: ReplicaRuntime, view: MachineView) {
     this.#runtime = runtime
-    this.#part = part
-    this.#prefix = part === null ? '' : partPrefix(part)
-    this.submit = submitters(runtime, {}, this.#prefix)
+    this.#view = view
+    this.submit = submitters(runtime, {}, view)
+  }
+
+  /**
+   * The version of the machine that the group runs, as this replica has applied it; 0 while it is unknown. For
+   * `replica.part(name)`, this is the version of the part, and 0 until the group has the part.
+   */
+  get version(): number {
+    return this.#view.version(this.#runtime.version)
+  }
+
+  /**
+   * A replica object for the machine's `previous` version; `undefined` if it has none. Through it, a new program serves
+   * the old version until the group switches.
+   *
+   * ```ts
+   * if (replica.version === 1) await replica.previous.submit.add(5)
+   * else await replica.submit.add({ amount: 5 })
+   * ```
+   *
+   * - Before the switch, the new version's `submit` and `read` fail with `VersionTooOld`, and its `state` is the initial
+   *   one. If the new version has no `migrate`, they work at once, except for commands that the old version lacks.
+   * - After the switch, the old version's `submit` and `read` fail with `VersionTooNew`. Its `state` is the initial one,
+   *   and its subscriptions and events are silent.
+   *
+   * Both errors have the outcome `unapplied`. A command that is in flight at the switch can get them, too.
+   */
+  get previous(): PreviousReplica<M> {
+    const view = this.#previous === undefined ? this.#view.previous : undefined
+    if (view !== undefined) this.#previous = new Replica(this.#runtime, view)
+    return this.#previous as PreviousReplica<M>
   }
 
   /**
@@ -90,14 +120,10 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * ```
    */
   part<Name extends PartNames<M>>(name: Name): Replica<PartOf<M, Name>> {
-    const names = this.#part === null ? Object.keys(this.#parts) : []
-    if (names.length === 0) badOption('replica.part: only a machine made by combine has parts')
-    refuseProblem('replica.part: ', unknownName([name], names, 'part '))
-    return new Replica<PartOf<M, Name>>(this.#runtime, name)
-  }
-
-  get #parts(): Parts {
-    return (this.#runtime.options.machine as Partial<CombinedMachine>).parts ?? {}
+    const { parts } = this.#view
+    if (parts.size === 0) badOption('replica.part: only a machine made by combine has parts')
+    refuseProblem('replica.part: ', unknownName([name], [...parts.keys()], 'part '))
+    return new Replica<PartOf<M, Name>>(this.#runtime, parts.get(name) as MachineView)
   }
 
   /**
@@ -107,11 +133,11 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * After the event `diverged` or the warning `archived`, this is the machine's initial state until the group's state
    * arrives.
    *
-   * `replica.part(name).state` is the part's initial state until the group runs a version of the machine that has the
-   * part.
+   * It is also the initial state while the group runs a version with another shape (see `previous`), or a version that
+   * lacks this part.
    */
   get state(): StateOf<M> {
-    return this.#select(this.#runtime.loop.replicated.state)
+    return this.#view.select(this.#runtime.loop.replicated.state, this.#runtime.version) as StateOf<M>
   }
 
   /**
@@ -128,7 +154,7 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
     const { history } = this.#runtime.options
     if (history === null)
       badOption('replica.history: open the replica with the option history, such as { entriesMax: 1000 }')
-    return new History(history, this.#part, (state) => this.#select(state))
+    return new History(history, this.#view)
   }
 
   /**
@@ -140,7 +166,7 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * ```
    */
   timesOf(timer: string): readonly number[] {
-    return this.#runtime.loop.replicated.timesOf(this.#prefix + timer)
+    return this.#runtime.loop.replicated.timesOf(this.#view.prefix + timer)
   }
 
   /**
@@ -153,16 +179,7 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    */
   *timers(): Generator<{ readonly key: string; readonly dueMs: number }, undefined> {
     for (const { key, dueMs } of this.#runtime.loop.replicated.timersInOrder())
-      if (key.startsWith(this.#prefix)) yield { key: key.slice(this.#prefix.length), dueMs }
-  }
-
-  #select(state: unknown): StateOf<M> {
-    if (this.#part === null) return state as StateOf<M>
-    const ofPart = (state as Record<string, unknown>)[this.#part]
-    // Made only once, because `subscribe` would report a new object as a change.
-    if (ofPart === undefined)
-      this.#firstState ??= new ReplicatedState(this.#parts[this.#part] as Machine).state
-    return (ofPart ?? this.#firstState) as StateOf<M>
+      if (key.startsWith(this.#view.prefix)) yield { key: key.slice(this.#view.prefix.length), dueMs }
   }
 
   get status(): ReplicaStatus {
@@ -186,7 +203,7 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    */
   with(options: SubmitOptions): Caller<M> {
     checkSubmitOptions(options)
-    const submit: Commands<M> = submitters(this.#runtime, options, this.#prefix)
+    const submit: Commands<M> = submitters(this.#runtime, options, this.#view)
     const { idempotency: _, ...call } = options
     return { submit, read: (select, own) => this.read(select, { ...call, ...own }) }
   }
@@ -194,7 +211,11 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
   read<T>(select: Selector<M, T>, call: CallOptions = {}): Promise<T> {
     if (typeof select !== 'function')
       return Promise.reject(notAFunction('replica.read: select', select, '(state) => state'))
-    return this.#runtime.read(() => select(this.state), call)
+    return this.#runtime.read(() => {
+      const refusal = this.#view.readRefusal(this.#runtime.version)
+      if (refusal !== null) throw refusal
+      return select(this.state)
+    }, call)
   }
 
   /**
@@ -220,7 +241,7 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
     if (typeof listener !== 'function')
       throw notAFunction('replica.subscribe: listener', listener, '(total) => {}')
     if (typeof equal !== 'function') throw notAFunction('replica.subscribe: equal', equal, 'Object.is')
-    return this.#runtime.subscriptions.add(() => select(this.state), listener, equal)
+    return this.#runtime.subscriptions.add(this.#follow(select), listener, equal)
   }
 
   /**
@@ -243,7 +264,16 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
       throw notAFunction('replica.changes: select', select, '(state) => state.jobs')
     if (typeof listener !== 'function')
       throw notAFunction('replica.changes: listener', listener, '({ key, after }) => {}')
-    return this.#runtime.subscriptions.addTable(() => select(this.state), listener)
+    return this.#runtime.subscriptions.addTable(this.#follow(select), listener)
+  }
+
+  /** After the switch to a later version, the selected value stays as it was. Otherwise, all data would seem deleted. */
+  #follow<T>(select: Selector<M, T>): () => T {
+    let value = select(this.state)
+    return () => {
+      if (!this.#view.isOutdated(this.#runtime.version)) value = select(this.state)
+      return value
+    }
   }
 
   /**
@@ -260,7 +290,9 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * @throws {QuorateError} `Overloaded`, from the iteration, if more than `limits.unreadEventsMax` events are unread
    */
   events(): EmittedStream<EventOf<M>> {
-    return this.#runtime.machineEvents.stream(this.#part) as EmittedStream<EventOf<M>>
+    return this.#runtime.machineEvents.stream((events) =>
+      this.#view.selectEvents(events, this.#runtime.version),
+    ) as EmittedStream<EventOf<M>>
   }
 
   /**
@@ -283,7 +315,7 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    */
   perform(handlers: EffectHandlers<M>, options: PerformOptions = {}): () => Promise<void> {
     this.#runtime.checkOpen()
-    const work = workOf(handlers, options, this.#runtime.options.machine, this.#prefix)
+    const work = workOf(handlers, options, this.#view.machine, this.#view.prefix)
     return this.#runtime.performer.add(work)
   }
 
@@ -421,12 +453,18 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
   }
 
   /**
-   * Returns the applied state as a snapshot for a backup, while commands continue. The chunks of the snapshot are
-   * encoded one by one, when they are read.
+   * Returns a snapshot for a backup, while commands continue. It has every write that was confirmed before this call,
+   * whichever version the group runs. The chunks of the snapshot are encoded one by one, when they are read.
+   *
+   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`
    */
-  capture(): Stored {
-    const { group, machine } = this.#runtime.options
-    return capture(this.#runtime.loop, { group, nodeid: this.#runtime.nodeid, machine: machine.name })
+  capture(call: CallOptions = {}): Promise<Stored> {
+    const runtime = this.#runtime
+    const { group, machine } = runtime.options
+    return runtime.read(
+      () => capture(runtime.loop, { group, nodeid: runtime.nodeid, machine: machine.name }),
+      call,
+    )
   }
 
   /**
@@ -494,20 +532,19 @@ type Submitter = (input?: unknown) => Promise<unknown>
 function submitters<M extends Machine>(
   runtime: ReplicaRuntime,
   call: SubmitOptions,
-  prefix: string,
+  view: MachineView,
 ): Commands<M> {
   const known = new Map<string | symbol, Submitter>()
   const get = (_: object, name: string | symbol): Submitter | undefined => {
     const submitter = known.get(name)
     if (submitter !== undefined || typeof name === 'symbol') return submitter
-    const command = prefix + name
-    if (runtime.loop.replicated.hasCommand(command)) {
-      known.set(name, (input) => runtime.submit(command, input, call))
+    if (view.hasCommand(name)) {
+      known.set(name, (input) => runtime.submit(view, name, input, call))
       return known.get(name)
     }
     // `await` and `JSON.stringify` look up these names on any object.
     if (name === 'then' || name === 'toJSON') return undefined
-    const message = `The machine has no command '${command}'. Add a reducer of that name`
+    const message = `The machine has no command '${view.prefix}${name}'. Add a reducer of that name`
     throw new QuorateError('BadOption', message, { outcome: 'unapplied' })
   }
   return new Proxy({}, { get }) as Commands<M>

@@ -14,7 +14,9 @@ import { random53 } from '../digest.ts'
 import { messageOf, QuorateError, type QuorateErrorCode } from '../errors.ts'
 import { forbidInMachine } from '../machine/determinism/guard.ts'
 import type { MachineFailure } from '../machine/machine-failure.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
+import { lowestVersion } from '../machine/versions.ts'
 import type { Index } from '../model/entry.ts'
 import type { Incarnation, Member, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
@@ -24,7 +26,6 @@ import type { HeldVote } from '../ports/vote-lock.ts'
 import type { Notice } from '../protocol/output.ts'
 import { rankOf } from '../protocol/round/takeover.ts'
 import {
-  commandTooNew,
   copyOf,
   describeMachineFailure,
   divergedAgainHint,
@@ -114,7 +115,7 @@ export class ReplicaRuntime {
       limits,
       commandBytesMax: this.#commandBytesMax,
       input,
-      parseInput: options.machine.parseInput,
+      version: () => this.version,
     })
     this.reads = new Reads({ clock, limits, input })
     const effects = () => this.loop.replicated.effects
@@ -198,6 +199,11 @@ export class ReplicaRuntime {
     this.#started = true
   }
 
+  /** The version of the whole machine that this replica has applied; 0 before the first entry. */
+  get version(): number {
+    return this.loop.replicated.versions.machine
+  }
+
   /** The leader; `null` if nobody leads, or while this replica has no quorum. */
   get leader(): Leader | null {
     const { replicated, engine } = this.loop
@@ -222,9 +228,9 @@ export class ReplicaRuntime {
     if (this.ended !== null) throw copyOf(this.ended)
   }
 
-  submit(name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
+  submit(view: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     forbidInMachine('replica.submit', 'each replica would submit a command of its own. Use ctx.schedule')
-    return this.#answer(this.#submit(name, input, call))
+    return this.#answer(this.#submit(view, name, input, call))
   }
 
   read<T>(select: () => T, call: CallOptions): Promise<T> {
@@ -240,13 +246,12 @@ export class ReplicaRuntime {
     return this.options.guard ? withCallerStack(answer) : answer
   }
 
-  #submit(name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
+  #submit(view: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     if (this.ended !== null) return Promise.reject(copyOf(this.ended, 'unapplied'))
-    const { machine } = this.options
-    const { versions } = this.loop.replicated
-    if (machine.since(name) > versions.machine)
-      return Promise.reject(commandTooNew(machine, name, versions.machine))
-    return this.submissions.submit(name, input, call)
+    return this.submissions.submit(
+      () => view.parse(name, input, this.version, this.participation.primary),
+      call,
+    )
   }
 
   #read<T>(select: () => T, call: CallOptions): Promise<T> {
@@ -415,7 +420,7 @@ export class ReplicaRuntime {
       voters,
       protocolVersions,
       votersFromNodeList: configuredNodes !== null,
-      machineVersions: { lowest: machine.minimumVersion, highest: machine.version },
+      machineVersions: { lowest: lowestVersion(machine), highest: machine.version },
       guard,
       messageBytesMax,
     }

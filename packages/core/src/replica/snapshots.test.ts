@@ -317,7 +317,7 @@ test('a capture does not include commands that are applied later', () =>
   withReplica(async (replica) => {
     await replica.submit.add(5)
     const { applied } = replica.status
-    const captured = replica.capture()
+    const captured = await replica.capture()
     await replica.submit.add(7)
     const { index, state } = await stateAtEnd(counter, captured)
     assert.equal([index, state], [applied, { value: 5, names: [] }])
@@ -334,7 +334,8 @@ test('encoding a capture yields to the event loop after each chunk', () =>
     })
     let next = counting
     const chunks: number[] = []
-    for await (const { length } of (replica.capture().snapshot as NonNullable<Stored['snapshot']>).chunks)
+    for await (const { length } of ((await replica.capture()).snapshot as NonNullable<Stored['snapshot']>)
+      .chunks)
       chunks.push(length)
     clearImmediate(next)
     assert.ok(chunks.length > 3 && Math.max(...chunks) <= 64, `${chunks}`)

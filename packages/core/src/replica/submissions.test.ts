@@ -263,17 +263,21 @@ function alone(openCommandsMax: number, openBytesMax: number) {
     overload: 'wait',
     clock: systemClock,
     commandBytesMax: 10_000,
-    parseInput: (_, input) => input,
+    version: () => 1,
     limits: () => ({ openCommandsMax, openBytesMax }),
     input(input) {
       if (input.type !== 'submit') return
       const command = new CommandBatch(input.command, 1)
       command.read(0)
-      sent.push(command.name)
+      sent.push(String(command.name))
     },
   })
   const submit = (name: string, bytes: number, signal?: AbortSignal) =>
-    submissions.submit(name, 'x'.repeat(bytes), { signal }).catch(() => {})
+    submissions
+      .submit(() => ({ name, given: null, variants: [{ input: 'x'.repeat(bytes) }], refusal: null }), {
+        signal,
+      })
+      .catch(() => {})
   const answer = (number: number) => submissions.outcomes([{ type: 'result', number, result: null }])
   return { sent, submissions, submit, answer }
 }

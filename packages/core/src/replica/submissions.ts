@@ -5,9 +5,9 @@
 import { digestOf } from '../digest.ts'
 import { type Outcome, QuorateError } from '../errors.ts'
 import type { CommandOutcome } from '../machine/answers.ts'
-import { encodeCommand } from '../machine/commands.ts'
-import type { Machine } from '../machine/define-machine.ts'
+import { encodeCommand, encodeVariants } from '../machine/commands.ts'
 import { type KeyedInput, keyedCommand, refusalError } from '../machine/idempotency.ts'
+import type { ParsedCommand } from '../machine/machine-view.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Input } from '../protocol/input.ts'
 import {
@@ -33,16 +33,18 @@ interface SubmissionsOptions {
   readonly overload: Overload
   readonly clock: Clock
   readonly commandBytesMax: number
-  readonly parseInput: Machine['parseInput']
+  /** The version of the machine that this replica has applied. */
+  version(): number
   limits(): { readonly openCommandsMax: number; readonly openBytesMax: number }
   input(input: Input): void
 }
 
 interface Submission {
   readonly name: string
+  readonly refusal: ParsedCommand['refusal']
   readonly command: Uint8Array
   readonly resolve: (result: unknown) => void
-  readonly reject: (error: Error) => void
+  readonly reject: (error: unknown) => void
   /** Stops waiting for the caller's deadline and signal. */
   disarm: () => void
   /** Identifies the command in the engine until it has a number. */
@@ -56,10 +58,11 @@ const nothing = (): void => {}
 /** Makes a submission without object spread (`...`), which would cost 60 % more processor time per command. */
 const submissionOf = (
   name: string,
+  refusal: Submission['refusal'],
   command: Uint8Array,
   resolve: Submission['resolve'],
   reject: Submission['reject'],
-): Submission => ({ name, command, resolve, reject, disarm: nothing, request: 0, number: 0 })
+): Submission => ({ name, refusal, command, resolve, reject, disarm: nothing, request: 0, number: 0 })
 
 export class Submissions {
   readonly #options: SubmissionsOptions
@@ -86,11 +89,18 @@ export class Submissions {
   }
 
   /** Submits a command. The caller has checked `call`. */
-  submit(name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
+  submit(parse: () => ParsedCommand, call: SubmitOptions): Promise<unknown> {
     return new Promise((resolve, reject) => {
       throwIfAborted(call)
       const { overload, clock } = this.#options
-      const submission = submissionOf(name, this.#prepare(name, input, call), resolve, reject)
+      const parsed = parse()
+      const submission = submissionOf(
+        parsed.name,
+        parsed.refusal,
+        this.#prepare(parsed, call),
+        resolve,
+        reject,
+      )
       if (this.#queue.size === 0 && this.#fits(submission)) this.#start(submission)
       else if (overload === 'wait') this.#queue.add(submission)
       else throw overloaded(this.#admitted, this.#bytes)
@@ -103,6 +113,7 @@ export class Submissions {
     return new Promise((resolve, reject) => {
       const submission = submissionOf(
         name,
+        null,
         this.#checkSize(name, encodeCommand(name, input)),
         resolve,
         reject,
@@ -134,6 +145,8 @@ export class Submissions {
           refusalError(outcome.rejection) ?? withCommandName(outcome.rejection, submission.name),
         )
       else if (outcome.type === 'failed') submission?.reject(commandFailed(outcome.failure))
+      else if (outcome.type === 'other-version')
+        submission?.reject(submission.refusal?.(this.#options.version()))
       else if (submission !== undefined)
         throw new Error(`The open command ${outcome.number} is ${outcome.type}`)
     }
@@ -180,15 +193,17 @@ export class Submissions {
     return count === 0 || (count < openCommandsMax && this.#bytes + command.length <= openBytesMax)
   }
 
-  /** Parses the input, and encodes the command with its idempotency key, if it has one. */
-  #prepare(name: string, given: unknown, { idempotency }: SubmitOptions): Uint8Array {
-    const input = this.#options.parseInput(name, given)
-    if (idempotency === undefined) return this.#checkSize(name, encodeCommand(name, input))
+  /** Encodes the command with its idempotency key, if it has one. */
+  #prepare({ name, given, variants }: ParsedCommand, { idempotency }: SubmitOptions): Uint8Array {
+    if (idempotency === undefined) return this.#checkSize(name, encodeVariants(name, variants))
     const { client, key, notAfterMs = null } = idempotency
     // A schema may add other defaults to the next copy, such as a random id.
     const digest = digestOf(encodeCommand(name, given))
-    const keyed: KeyedInput = [client, key, notAfterMs, digest, name, input]
-    return this.#checkSize(name, encodeCommand(keyedCommand, keyed))
+    const keyed = variants.map((variant) => ({
+      ...variant,
+      input: [client, key, notAfterMs, digest, name, variant.input] satisfies KeyedInput,
+    }))
+    return this.#checkSize(name, encodeVariants(keyedCommand, keyed))
   }
 
   #checkSize(name: string, command: Uint8Array): Uint8Array {

@@ -2,36 +2,55 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { z } from 'zod'
 import { QuorateError } from '../errors.ts'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
+import { combine } from '../machine/combine.ts'
 import { defineMachine, type Machine } from '../machine/define-machine.ts'
+import { Table } from '../machine/tables/table.ts'
 import { until } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import type { Replica } from './replica.ts'
 
 const test = suite('upgrade')
 
-const initial = () => ({ value: 0 })
-const add = (state: { value: number }, by: number): number => {
-  state.value += by
-  return state.value
-}
-const older = defineMachine({ name: 'tally', version: 1, initial, reducers: { add } })
-const newer = defineMachine({
+const older = defineMachine({
   name: 'tally',
-  version: 2,
-  minimumVersion: 1,
-  initial,
+  version: 1,
+  initial: () => ({ value: 0 }),
+  inputs: { add: z.number().default(1) },
   reducers: {
-    add,
-    double(state) {
-      state.value *= 2
+    add(state, by, { emit }) {
+      emit(by)
+      state.value += by
       return state.value
     },
   },
-  since: { double: 2 },
-  migrate: () => undefined,
+})
+
+/** Keeps the state, and has another default and another command. */
+const newer = defineMachine({
+  ...older.definition,
+  version: 2,
+  previous: older,
+  inputs: { add: z.number().default(100) },
+  reducers: { ...older.definition.reducers, double: (state) => (state.value *= 2) },
+})
+
+/** Has another state, and another input of `add`. */
+const reshaped = defineMachine({
+  name: 'tally',
+  version: 2,
+  previous: older,
+  initial: () => ({ values: new Table<number>() }),
+  migrate: ({ value }) => ({ values: new Table([['old', value]]) }),
+  reducers: {
+    add({ values }, { key, by }: { key: string; by: number }, { emit }) {
+      emit({ key })
+      values.set(key, (values.get(key) ?? 0) + by)
+    },
+  },
 })
 
 const nodes = [1, 2, 3]
@@ -43,73 +62,168 @@ async function refusal(call: Promise<unknown>): Promise<string> {
   return `${code}, ${outcome}: ${message}`
 }
 
-test('a new command is refused until all programs know it, and stops no replica', async () => {
-  const network = new MemoryNetwork({ nodes })
-  const open = <M extends Machine>(machine: M, nodeid: number): Promise<Replica<M>> =>
-    openReplica({ machine, group: 'tally', transport: network.node(nodeid), voters: nodes })
-  const old = await Promise.all([open(older, 2), open(older, 3)])
-  const upgraded = await open(newer, 1)
-  assert.match(await refusal(upgraded.submit.double()), /VersionTooOld, unapplied: .* is not known yet/)
-  await upgraded.submit.add(4)
-  assert.match(
-    await refusal(upgraded.submit.double()),
-    /^VersionTooOld, unapplied: The command 'double' exists since version 2 of machine 'tally', but the group runs version 1/,
-  )
-  assert.equal(await Promise.all(old.map((replica) => replica.read(({ value }) => value))), [4, 4])
-  const others: Replica<typeof newer>[] = []
-  for (const [place, replica] of old.entries()) {
-    await replica.close()
-    others.push(await open(newer, place + 2))
-    await others[place]?.ready()
+/** Two voters. Node 1 runs the new program, and node 2 the old one until `finish`. */
+async function halfUpgraded<Old extends Machine, New extends Machine>(before: Old, after: New) {
+  const network = new MemoryNetwork({ nodes: [1, 2] })
+  const disk = new MemoryDisk()
+  const options = { group: 'tally', voters: [1, 2], history: {} }
+  const openSecond = <M extends Machine>(machine: M) =>
+    openReplica({ ...options, machine, transport: network.node(2), storage: disk.open() })
+  let second: Replica = await openSecond(before)
+  const replica = await openReplica({ ...options, machine: after, transport: network.node(1) })
+  return {
+    replica,
+    /** @param meanwhile runs while the group has no quorum, so that its commands are applied after the switch */
+    async finish<T>(meanwhile: () => T): Promise<T> {
+      await second.close()
+      await until(() => !replica.status.primary, 'the quorum is lost')
+      const result = meanwhile()
+      second = await openSecond(after)
+      await until(() => replica.version === after.version, 'the group has switched')
+      return result
+    },
+    [Symbol.asyncDispose]: async () => void (await Promise.all([replica.close(), second.close()])),
   }
-  await until(() => upgraded.status.versions.machine === 2, 'all run version 2')
-  assert.is(await upgraded.submit.double(), 8)
-  for (const replica of others) assert.is(await replica.read(({ value }) => value), 8)
-  await Promise.all([upgraded, ...others].map((replica) => replica.close()))
+}
+
+test('without migrate, the new version works at once, with the schemas and commands of the running one', async () => {
+  await using group = await halfUpgraded(older, newer)
+  const { replica } = group
+  assert.is(replica.version, 0)
+  const [early, tooEarly] = [replica.submit.add(), refusal(replica.submit.double())]
+  assert.is(await early, 1)
+  const tooOld =
+    /^VersionTooOld, unapplied: The command 'double' belongs to version 2 of machine 'tally', but the group runs version 1/
+  assert.match(await tooEarly, tooOld)
+  assert.match(await refusal(replica.submit.double()), tooOld)
+  assert.match(await refusal(replica.submit.add('1' as never)), /^InvalidInput/)
+  assert.equal(
+    [replica.version, replica.state, await replica.read(({ value }) => value)],
+    [1, { value: 1 }, 1],
+  )
+  assert.is(await group.finish(() => replica.submit.add()), 101)
+  assert.is(await replica.submit.double(), 202)
+  const inputs = [...replica.history.entries()].flatMap(({ records }) =>
+    records.filter(({ name }) => name === 'add'),
+  )
+  assert.equal(
+    inputs.map(({ input }) => input),
+    [100, 1],
+  )
 })
 
-/** An `initial` that returns the initial state of the newest version, even if the log begins with an older one. */
-const newestState = () => ({ total: 0 })
+test('across a migrate, each version is served only while the group runs it', async () => {
+  await using group = await halfUpgraded(older, reshaped)
+  const { replica } = group
+  const { previous } = replica
+  const seen: unknown[] = []
+  previous.subscribe(
+    ({ value }) => value,
+    (value) => seen.push(value),
+  )
+  replica.changes(
+    ({ values }) => values,
+    ({ key, after }) => seen.push([key, after]),
+  )
+  const [oldEvents, newEvents] = [previous.events(), replica.events()]
+  assert.equal([previous.state, previous.previous], [{ value: 0 }, undefined])
+  assert.is(await previous.submit.add(4), 4)
+  assert.is(await previous.read(({ value }) => value), 4)
+  assert.match(await refusal(replica.submit.add({ key: 'a', by: 1 })), /^VersionTooOld, unapplied/)
+  assert.match(
+    await refusal(replica.read(() => assert.unreachable())),
+    /^VersionTooOld, unapplied: This read/,
+  )
+  assert.is(replica.state.values.size, 0)
+  const { last } = replica.history
+  assert.ok((await replica.capture()).start.index >= last)
 
-test('if `initial` ignores the version, the replica stops, and the error names `initial`', async () => {
-  const forgetful = defineMachine({
-    name: 'tally',
+  const inFlight = await group.finish(() => refusal(previous.submit.add(5)))
+  assert.match(
+    inFlight,
+    /^VersionTooNew, unapplied: The command 'add' belongs to version 1 .* runs version 2/,
+  )
+  await replica.submit.add({ key: 'a', by: 1 })
+  assert.equal(
+    [...(await replica.read(({ values }) => values))],
+    [
+      ['a', 1],
+      ['old', 4],
+    ],
+  )
+  assert.match(await refusal(previous.submit.add(1)), /^VersionTooNew, unapplied/)
+  assert.match(await refusal(previous.read(() => assert.unreachable())), /^VersionTooNew, unapplied/)
+  assert.equal([previous.version, previous.state], [2, { value: 0 }])
+  assert.equal([previous.history.at(last), replica.history.at(last)?.values.size], [{ value: 4 }, 0])
+  assert.equal(seen, [4, ['old', 4], ['a', 1]])
+  await replica.close()
+  for (const [stream, expected] of [
+    [oldEvents, [4]],
+    [newEvents, [{ key: 'a' }]],
+  ] as const) {
+    const events: unknown[] = []
+    for await (const { event } of stream) events.push(event)
+    assert.equal(events, expected)
+  }
+})
+
+test('a part that stays the same is served throughout, while another part migrates', async () => {
+  const before = combine({ name: 'all', version: 1, parts: { same: older, changed: older } })
+  const after = combine({
+    name: 'all',
     version: 2,
-    minimumVersion: 1,
-    initial: newestState,
-    reducers: {
-      add(state, by: number) {
-        state.total += by
-      },
-    },
-    migrate: () => undefined,
+    previous: before,
+    parts: { same: older, changed: reshaped },
   })
+  await using group = await halfUpgraded(before, after)
+  const { replica } = group
+  const [same, changed] = [replica.part('same'), replica.part('changed')]
+  assert.is(await changed.previous.submit.add(4), 4)
+  assert.is(await replica.submit['same/add'](2), 2)
+  assert.is(await same.read(({ value }) => value), 2)
+  assert.match(await refusal(replica.submit['changed/add']({ key: 'a', by: 1 })), /^VersionTooOld/)
+  assert.match(await refusal(replica.read(() => assert.unreachable())), /^VersionTooOld/)
+  assert.equal([replica.state.same.value, replica.state.changed.values.size], [2, 0])
+  assert.equal(replica.previous.state, { changed: { value: 4 }, same: { value: 2 } })
+  assert.is(await group.finish(() => same.submit.add(1)), 3)
+  assert.equal([same.version, changed.version, changed.state.values.get('old')], [1, 2, 4])
+  assert.match(await refusal(replica.previous.submit['same/add'](1)), /^VersionTooNew/)
+})
+
+test('a new group begins with the newest version, and applies a command that was submitted before', async () => {
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  await using replica = await openReplica({ machine: reshaped, group: 'tally', transport, voters: [1] })
+  await replica.submit.add({ key: 'a', by: 1 })
+  assert.equal([replica.version, [...replica.state.values]], [2, [['a', 1]]])
+})
+
+test('if `previous` is not what the old program runs, the replica stops, and the error names `previous`', async () => {
+  const edited = defineMachine({ ...older.definition, version: 1, initial: () => ({ value: 1 }) })
+  const machine = defineMachine({ ...older.definition, version: 2, previous: edited })
   const network = new MemoryNetwork({ nodes })
   const options = { group: 'tally', voters: nodes }
   const old = await Promise.all(
     [2, 3].map((nodeid) => openReplica({ ...options, machine: older, transport: network.node(nodeid) })),
   )
   const [first] = old as [Replica<typeof older>]
-  const upgraded = await openReplica({ ...options, machine: forgetful, transport: network.node(1) })
+  const upgraded = await openReplica({ ...options, machine, transport: network.node(1) })
   const stopped = upgraded.once('stopped')
   await first.submit.add(1)
   network.reform(nodes)
   const { code, message } = (await stopped).error
   assert.is(code, 'Diverged')
-  assert.match(message, /initial\(version\) of machine 'tally': for each version from 1 to 2, it must return/)
+  assert.match(message, /'previous' of machine 'tally' is exactly the definition that the older programs run/)
   assert.is(await first.submit.add(1), 2)
   await Promise.all([upgraded, ...old].map((replica) => replica.close()))
 })
 
-const machineWith = (minimumVersion: number, version: number) =>
-  defineMachine({
-    name: 'tally',
-    version,
-    minimumVersion,
-    initial,
-    reducers: { add },
-    migrate: () => undefined,
-  })
+function machineWith(
+  lowest: number,
+  version: number,
+): Machine<{ readonly value: number }, { add(by: number): number }> {
+  const previous = lowest < version ? machineWith(lowest, version - 1) : undefined
+  return defineMachine({ ...older.definition, version, previous })
+}
 
 for (const hasDisk of [false, true])
   test(`later programs need not support the group's first version, ${hasDisk ? 'with' : 'without'} disks`, async () => {
@@ -147,13 +261,12 @@ for (const hasDisk of [false, true])
 
 test('a group keeps its version while the state cannot be migrated, and a warning gives the reason', async () => {
   const strict = defineMachine({
-    name: 'tally',
+    ...older.definition,
     version: 2,
-    minimumVersion: 1,
-    initial,
-    reducers: { add },
+    previous: older,
     migrate({ value }) {
       if (value < 0) throw new RangeError('a negative value')
+      return { value }
     },
   })
   const network = new MemoryNetwork({ nodes: [1] })
@@ -169,7 +282,7 @@ test('a group keeps its version while the state cannot be migrated, and a warnin
   assert.ok(warning.notice === 'machine-failed')
   assert.is(warning.phase, 'migration')
   assert.match(warning.text, /The state cannot be migrated: a negative value. The group keeps its version/)
-  assert.is(await refused.submit.add(2), 1)
+  assert.is(await refused.previous.submit.add(2), 1)
   assert.is(refused.status.versions.machine, 1)
   await refused.close()
   const raised = await open(strict)
@@ -177,28 +290,5 @@ test('a group keeps its version while the state cannot be migrated, and a warnin
   assert.is(raised.status.versions.machine, 2)
   await raised.close()
 })
-
-const wrong: readonly [what: string, since: Record<string, number>, said: RegExp][] = [
-  ['an unknown command', { halve: 2 }, /since\['halve'\] is set, but there is no reducer/],
-  [
-    'a version above that of the machine',
-    { add: 3 },
-    /since\['add'\] must be between 1 and the machine's version 2/,
-  ],
-]
-
-for (const [what, since, said] of wrong) {
-  test(`defineMachine refuses an option 'since' with ${what}`, () => {
-    const define = () =>
-      defineMachine({
-        name: 'tally',
-        version: 2,
-        initial,
-        reducers: { add },
-        since: since as { add: number },
-      })
-    assert.throws(define, said)
-  })
-}
 
 test.run()

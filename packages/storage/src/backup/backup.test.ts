@@ -87,14 +87,13 @@ test('commands that are applied while a backup is being written are not in it', 
   let appliedAtRead = 0
   await folder.runGroup('-later', {}, async (replicas) => {
     const [replica] = replicas as [(typeof replicas)[0]]
-    const late: Pick<Replica, 'read' | 'capture'> = {
-      async read(select, call) {
-        const selected = await replica.read(select, call)
+    const late: Pick<Replica, 'capture'> = {
+      async capture(call) {
+        const stored = await replica.capture(call)
         appliedAtRead = replica.status.applied
         await note(replicas, 'later', 3)
-        return selected
+        return stored
       },
-      capture: () => replica.capture(),
     }
     is((await backUp(late as Replica, file('later'))).index, appliedAtRead)
     ok(replica.status.applied > appliedAtRead)

@@ -30,8 +30,7 @@ import { checkBackup, Damage } from './read-backup.ts'
  */
 export async function backUp(replica: Replica, file: string, work: LongWork = {}): Promise<BackupSummary> {
   const { signal } = work
-  // The state is captured within the read, before the replica can apply or replace anything.
-  const stored = await replica.read(() => replica.capture(), { signal })
+  const stored = await replica.capture({ signal })
   return writeBackup(resolve(file), encodeBackup(stored), work)
 }
 

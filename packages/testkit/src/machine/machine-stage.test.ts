@@ -133,17 +133,22 @@ test('`upgrade` migrates the state to the next version', () => {
   const machine = defineMachine({
     name: 'growing',
     version: 2,
-    minimumVersion: 1,
-    initial: (version) => (version === 1 ? { names: ['a'] } : { names: ['a'], count: 1 }),
-    reducers: {},
-    migrate(state) {
-      state.count = state.names.length
-    },
+    previous: defineMachine({
+      name: 'growing',
+      version: 1,
+      initial: () => ({ names: ['a'] }),
+      reducers: { add: ({ names }, name: string) => names.push(name) },
+    }),
+    initial: () => ({ names: ['new'], count: 1 }),
+    migrate: ({ names }) => ({ names, count: names.length }),
+    reducers: { clear: (state) => state.names.splice(0) },
   })
   const stage = new MachineStage(machine, { version: 1 })
-  equal(stage.state, { names: ['a'] })
+  stage.previous.submit.add('b')
+  equal(stage.previous.state, { names: ['a', 'b'] })
+  throws(() => stage.submit.clear(), /the group runs version 1/)
   stage.upgrade()
-  equal(stage.state, { names: ['a'], count: 1 })
+  equal(stage.state, { names: ['a', 'b'], count: 2 })
 })
 
 test('members that have left are reported to onMembership, and cannot submit', () => {

@@ -10,8 +10,10 @@ import {
   commandFailed,
   type EntryBody,
   encodeCommand,
+  encodeVariants,
   type Incarnation,
   type Machine,
+  MachineView,
   noBallot,
   ReplicatedState,
   searchCron,
@@ -24,6 +26,15 @@ export type StagedCommands<M> =
   M extends AnyMachine<infer _State, infer CommandTypes>
     ? { readonly [Name in keyof CommandTypes]: CommandTypes[Name] }
     : never
+
+/** The state and the commands of an older version of the machine, as `replica.previous` has them. */
+export type StagedPrevious<M> = M extends AnyMachine
+  ? {
+      readonly state: StateOf<M>
+      readonly submit: StagedCommands<M>
+      readonly previous: StagedPrevious<M['previous']>
+    }
+  : undefined
 
 export interface MachineStageOptions {
   /** Initial cluster time, in ms since 1970. Default: the beginning of 2026. */
@@ -68,7 +79,7 @@ export class MachineStage<M extends AnyMachine> {
    * command's `Rejection`, or a `QuorateError` with the code `InvalidInput` or `CommandFailed`.
    */
   readonly submit: StagedCommands<M>
-  readonly #machine: M
+  readonly #view: MachineView
   #version: number
   #nodeids: readonly number[] = []
   readonly #replicated: ReplicatedState<StateOf<M>>
@@ -83,7 +94,7 @@ export class MachineStage<M extends AnyMachine> {
     machine: M,
     { startMs = Date.UTC(2026, 0, 1), nodeids = [1], version = machine.version }: MachineStageOptions = {},
   ) {
-    this.#machine = machine
+    this.#view = new MachineView(machine)
     this.#replicated = new ReplicatedState(machine as Machine) as ReplicatedState<StateOf<M>>
     this.#nowMs = startMs
     this.#version = version
@@ -93,7 +104,24 @@ export class MachineStage<M extends AnyMachine> {
 
   /** The frozen state, as readers of a replica see it. */
   get state(): StateOf<M> {
-    return this.#replicated.state
+    return this.#view.select(this.#replicated.state, this.#version) as StateOf<M>
+  }
+
+  /** The machine's `previous` version. Use it to fill a stage that has the option `version`, before `upgrade`. */
+  get previous(): StagedPrevious<M['previous']> {
+    return this.#stagePrevious(this.#view) as StagedPrevious<M['previous']>
+  }
+
+  #stagePrevious({ previous: view }: MachineView): object | undefined {
+    if (view === undefined) return undefined
+    const select = () => view.select(this.#replicated.state, this.#version)
+    return {
+      get state() {
+        return select()
+      },
+      submit: this.#commands(view, this.#nodeids[0] as number),
+      previous: this.#stagePrevious(view),
+    }
   }
 
   /** Cluster time in ms since 1970. */
@@ -155,9 +183,15 @@ export class MachineStage<M extends AnyMachine> {
 
   /** Returns the commands of the machine as functions. The member on node `nodeid` submits them. */
   from(nodeid: number): StagedCommands<M> {
-    return new Proxy({} as never, {
-      get: (_, name) => (input: unknown) => this.#submit(nodeid, String(name), input),
-    })
+    return this.#commands(this.#view, nodeid)
+  }
+
+  #commands(view: MachineView, nodeid: number): never {
+    const submit = (name: string, input: unknown): unknown => {
+      const { variants } = view.parse(name, input, this.#version, true)
+      return this.#submitEncoded(nodeid, encodeVariants(name, variants))
+    }
+    return new Proxy({}, { get: (_, name) => (input: unknown) => submit(String(name), input) }) as never
   }
 
   /** @param reason why members that are not in `nodeids` have left */
@@ -192,8 +226,12 @@ export class MachineStage<M extends AnyMachine> {
     this.setMembers(this.#nodeids)
   }
 
-  /** Raises the version of the machine step by step, with a call of `migrate` for each step. */
-  upgrade(version: number = this.#machine.version): void {
+  /**
+   * Raises the version of the machine step by step, with a call of `migrate` for each step.
+   *
+   * @throws {QuorateError} `migrate` failed, or the new version lacks the function of a pending timer or effect
+   */
+  upgrade(version: number = this.#view.machine.version): void {
     this.#version = version
     this.setMembers(this.#nodeids)
   }
@@ -233,10 +271,13 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   #submit(nodeid: number, name: string, input: unknown): unknown {
+    return this.#submitEncoded(nodeid, encodeCommand(name, input))
+  }
+
+  #submitEncoded(nodeid: number, commands: Uint8Array): unknown {
     const origin = incarnationOf(nodeid)
     const session = this.#replicated.session(origin)
     const number = (this.#numbers.get(session) ?? 0) + 1
-    const commands = encodeCommand(name, this.#machine.parseInput(name, input))
     this.#numbers.set(session, number)
     const { outcomes } = this.#apply(
       {

@@ -63,7 +63,7 @@ export const jobs = defineMachine({
   initial: initialState,
   rejections,
   // Each job has up to four timers, and each run one.
-  limits: () => ({ timersMax: 4 * jobsMax + 100_000, timersPerEntryMax }),
+  limits: { timersMax: 4 * jobsMax + 100_000, timersPerEntryMax },
   timers: { due, startAfter, startNext, beginAttempt, giveUp, overdue },
   effects: {
     attempt: {

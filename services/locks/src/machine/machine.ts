@@ -20,7 +20,7 @@ export const locks = defineMachine({
   initial: initialState,
   events: declareEvents<LockEvent>(),
   rejections,
-  limits: () => ({ timersMax, timersPerEntryMax }),
+  limits: { timersMax, timersPerEntryMax },
   timers: {
     checkLease,
     clearSession,

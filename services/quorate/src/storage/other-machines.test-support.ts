@@ -5,12 +5,11 @@ import { defineMachine } from '@quorate/core'
 /** A machine with another name. */
 export const other = defineMachine({ name: 'other', version: 1, initial: () => ({}), reducers: {} })
 
+const empty = { name: 'ledger', initial: () => ({}), reducers: {} }
+
 /** A later version of `ledger` that no longer supports version 1. */
 export const newer = defineMachine({
-  name: 'ledger',
+  ...empty,
   version: 4,
-  minimumVersion: 3,
-  initial: () => ({}),
-  reducers: {},
-  migrate: (state: object) => state,
+  previous: defineMachine({ ...empty, version: 3 }),
 })

@@ -28,7 +28,7 @@ const totals = defineMachine({
   initial: () => ({ sum: 0, list: [1, 2, 3], madeAt: new Date(0) }),
   reducers: { add: (state, by: number) => (state.sum += by) },
 })
-const machine = combine({ name: 'demo', parts: { notes, totals }, releases: [{ notes: 1, totals: 1 }] })
+const machine = combine({ name: 'demo', version: 1, parts: { notes, totals } })
 
 interface Context {
   group: DevGroup<typeof machine>

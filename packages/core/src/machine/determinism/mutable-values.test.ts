@@ -63,8 +63,8 @@ const machine = defineMachine({
     origin(_state, _: undefined, { origin }) {
       ;(origin as { nodeid: number }).nodeid = 99
     },
-    version(_state, _: undefined, context) {
-      ;(context as { version: number }).version = 99
+    revision(_state, _: undefined, context) {
+      ;(context as { revision: number }).revision = 99
     },
     random(_state, _: undefined, context) {
       context.random = () => 4
@@ -138,7 +138,7 @@ test('without the guard, writes are not noticed', () => {
 })
 
 test('the error about a frozen object says what a reducer can change', () => {
-  for (const command of ['changeFrozen', 'changeFrozenMap', 'origin', 'version', 'random']) {
+  for (const command of ['changeFrozen', 'changeFrozenMap', 'origin', 'revision', 'random']) {
     assert.match(failure([command]), new RegExp(`^${command}: .*may change the draft`))
   }
   assert.not.match(failure(['throwOther']), /draft/)

@@ -6,7 +6,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
 import { encodeCommand } from '../commands.ts'
-import { defineMachine, type ReadonlyState } from '../define-machine.ts'
+import { defineMachine } from '../define-machine.ts'
 import { commands, errorOf, incarnation, process as member, tick, view } from '../machine.test-support.ts'
 import { ReplicatedState } from '../replicated-state.ts'
 import { type Act, type Box, BoxOffice, type Seat, seat } from './box-office.test-support.ts'
@@ -260,88 +260,71 @@ test('a table is frozen and not a draft, on every replica', () => {
 
 const shared = new Table<Seat>([['a1', seat('shared')]])
 
-interface Grown {
-  seats?: Table<Seat>
-  places?: Table<Seat>
-  names: { [seat: string]: string }
-}
+const ungrown = defineMachine({
+  name: 'grown',
+  version: 1,
+  initial: () => ({ names: { a1: 'ann', b1: 'bob' } }),
+  reducers: {},
+})
+const withTable = defineMachine({
+  name: 'grown',
+  version: 2,
+  previous: ungrown,
+  initial: () => ({ seats: shared }),
+  migrate: ({ names }) => ({
+    seats: new Table(Object.entries(names).map(([name, holder]) => [name, seat(holder)])),
+  }),
+  reducers: {},
+})
+const withTwoTables = defineMachine({
+  name: 'grown',
+  version: 3,
+  previous: withTable,
+  initial: () => ({ places: shared, archive: shared }),
+  migrate: ({ seats }) => ({ places: seats, archive: seats }),
+  reducers: { sell: ({ places }, name: string) => void places.set(name, seat(name)) },
+})
 
-const grown = (migrate: (state: Grown, from: number) => Grown | undefined) =>
-  defineMachine({
-    name: 'grown',
-    version: 3,
-    minimumVersion: 1,
-    initial: (version): Grown =>
-      version === 1 ? { names: { a1: 'ann', b1: 'bob' } } : { names: {}, seats: shared, places: shared },
-    migrate,
-    reducers: {
-      sell: ({ seats, places }, name: string) => void (places ?? seats)?.set(name, seat(name)),
-    },
-  })
-
-/** Returns a state that a single log entry has migrated from version 1 to 3. */
-function migrated(migrate: (state: Grown, from: number) => Grown | undefined) {
-  const replicated = new ReplicatedState<ReadonlyState<Grown>>(grown(migrate))
+test('a migration can make, rename and copy tables', () => {
+  const replicated = new ReplicatedState(withTwoTables)
   replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
   replicated.apply(2, view({ participants: [member(1)], version: 3 }), one)
   replicated.apply(3, commands([['sell', 'c1']]), one)
-  return replicated
-}
-
-function toTable(state: Grown): Table<Seat> {
-  return new Table(Object.entries(state.names).map(([name, holder]) => [name, seat(holder)]))
-}
-
-test('a migration can make, fill, rename and remove tables', () => {
-  const inPlace = migrated((state, from) => {
-    if (from === 1) state.seats = toTable(state)
-    if (from === 1) return
-    state.seats?.delete('a1')
-    state.places = state.seats as Table<Seat>
-    delete state.seats
-  })
-  const returned = migrated((state, from) => {
-    if (from === 1) return { ...state, seats: toTable(state) }
-    state.seats?.delete('a1')
-    return { names: state.names, places: state.seats as Table<Seat> }
-  })
-  for (const { state } of [inPlace, returned]) {
-    assert.equal(Object.keys(state), ['names', 'places'])
-    assert.equal(
-      [...(state.places as Table<Seat>)].map(([key]) => key),
-      ['b1', 'c1'],
-    )
-  }
-  assert.is(inPlace.digest(), returned.digest())
+  const keys = Object.entries(replicated.state).map(([name, table]) => [
+    name,
+    [...table].map(([key]) => key).join(),
+  ])
+  assert.equal(keys, [
+    ['places', 'a1,b1,c1'],
+    ['archive', 'a1,b1'],
+  ])
 })
 
-test('a migration that puts one table at two places fails and changes nothing', () => {
-  const replicated = new ReplicatedState<ReadonlyState<Grown>>(
-    grown((state, from) => {
-      if (from === 1) state.seats = toTable(state)
-      else state.places = state.seats as Table<Seat>
-    }),
-  )
-  replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
-  const before = replicated.snapshot()
-  const raise = () => replicated.apply(2, view({ participants: [member(1)], version: 3 }), one)
+test('a migration cannot write into a table of the old state', () => {
+  const writing = defineMachine({
+    ...withTable.definition,
+    version: 3,
+    previous: withTable,
+    migrate: ({ seats }) => ({ seats: (seats as Table<Seat>).set('c1', seat('cleo')) }),
+  })
+  const replicated = new ReplicatedState(writing)
+  replicated.apply(1, view({ participants: [member(1)], version: 2 }), one)
   assert.match(
-    errorOf(raise).message,
-    /state\.(seats|places) has a Table that is also at another place\. Make a copy/,
+    String(replicated.tryMigration().failure?.error),
+    /Only the machine's reducers can write into state\.seats/,
   )
-  assert.equal(replicated.snapshot(), before)
 })
 
 test('if initial() uses one constant table for two properties, each property of each replica gets a copy', () => {
   const replicas = [1, 2].map(() => {
-    const replicated = new ReplicatedState<ReadonlyState<Grown>>(grown(() => undefined))
+    const replicated = new ReplicatedState(withTwoTables)
     replicated.apply(1, view({ participants: [member(1)], version: 3 }), one)
     return replicated
   })
-  const [first, second] = replicas as [ReplicatedState<Grown>, ReplicatedState<Grown>]
-  first.apply(2, commands([['sell', 'b1']]), one)
+  const [first, second] = replicas
+  first?.apply(2, commands([['sell', 'b1']]), one)
   shared.set('c1', seat('late'))
-  assert.equal([first.state.places?.size, first.state.seats?.size, second.state.places?.size], [2, 1, 1])
+  assert.equal([first?.state.places.size, first?.state.archive.size, second?.state.places.size], [2, 1, 1])
 })
 
 test('a table below the top level of the initial state is refused', () => {

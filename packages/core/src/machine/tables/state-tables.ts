@@ -24,10 +24,7 @@ interface ReadableState {
 export class StateTables {
   readonly journal: TableJournal = new TableJournal()
   readonly #hasParts: boolean
-  /**
-   * Owners of the tables, by place. An owner stays even if a migration removes its table, because undoing the migration
-   * brings the table back.
-   */
+  /** Owners of the tables, by place. */
   readonly #owners = new Map<string, TableOwner>()
   /** Tables for readers, by tree. Each tree has only one, so that `subscribe` can compare tables by `===`. */
   readonly #readableTables = new WeakMap<TableTree, Table<unknown>>()
@@ -42,19 +39,14 @@ export class StateTables {
     return this.#owners.size === 0
   }
 
-  /** Returns a copy of a state that `initial` or `migrate` returned, with its tables bound to their places. */
+  /** Returns a copy of a state that `initial` or `migrate` returned. Reducers can write into the copy's tables. */
   adopt(given: unknown, what: string): unknown {
-    return this.claim(
-      this.#hasParts
-        ? mapProperties(given, (part, name) => copyOfState(part, `${what} of ${name}`))
-        : copyOfState(given, what),
+    const copy = this.#hasParts
+      ? mapProperties(given, (part, name) => copyOfState(part, `${what} of ${name}`))
+      : copyOfState(given, what)
+    return this.#mapTables(copy, (table, place) =>
+      tableFrom(internalsOf(table).tree.copy(), this.#owner(place)),
     )
-  }
-
-  /** Binds each table to its place, so that reducers can write into it. Copies tables that are new to this state. */
-  claim<State>(state: State): State {
-    const claimed = new Set<TableTree>()
-    return this.#mapTables(state, (table, place) => this.#claimTable(table, place, claimed))
   }
 
   /** Returns the state of a snapshot, with tables in place of their trees. */
@@ -123,16 +115,6 @@ export class StateTables {
     return this.#map(state, (value, place) => (value instanceof Table ? change(value, place) : value))
   }
 
-  #claimTable(table: Table<unknown>, place: string, claimed: Set<TableTree>): Table<unknown> {
-    const { tree, owner } = internalsOf(table)
-    const isOwn = [...this.#owners.values()].includes(owner)
-    if (isOwn && claimed.has(tree))
-      badOption(`state.${place} has a Table that is also at another place. Make a copy: new Table(table)`)
-    claimed.add(tree)
-    if (owner === this.#owner(place)) return table
-    return tableFrom(isOwn ? tree : tree.copy(), this.#owner(place))
-  }
-
   #owner(place: string): TableOwner {
     const owner = this.#owners.get(place) ?? ownerOf(`state.${place}`, this.journal)
     this.#owners.set(place, owner)
@@ -148,7 +130,7 @@ export class StateTables {
 }
 
 /** Returns a frozen copy of the state of a machine that is not combined. The copy contains the same tables. */
-export function copyOfState(given: unknown, what: string): unknown {
+function copyOfState(given: unknown, what: string): unknown {
   const rest = mapProperties(given, (value) => (value instanceof Table ? null : value))
   const copy = frozenCopy(rest, what)
   const values = propertiesOf(given)

@@ -3,7 +3,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../../errors.ts'
-import { defineMachine, type ReadonlyState, type StateOf } from '../define-machine.ts'
+import { defineMachine, type StateOf } from '../define-machine.ts'
 import {
   commands,
   errorOf,
@@ -15,7 +15,7 @@ import {
   view,
 } from '../machine.test-support.ts'
 import { ReplicatedState } from '../replicated-state.ts'
-import { Table } from './table.ts'
+import { type ReadonlyTable, Table } from './table.ts'
 
 const test = suite('indexes of tables')
 
@@ -230,68 +230,64 @@ test('a restored table has its indexes', () => {
   assert.equal([failed(restored), restored.digest()], ['ac', replicated.digest()])
 })
 
-interface Growing {
-  jobs: Table<{ readonly state?: string; readonly meta?: { readonly status: string } }, { status: string }>
-}
+const ungrown = defineMachine({
+  name: 'growing',
+  version: 1,
+  initial: () => ({
+    jobs: new Table([
+      ['a', { meta: { status: 'old' } }],
+      ['b', { meta: { status: 'gone' } }],
+    ]).indexedBy({ status: ({ meta }) => meta.status }),
+  }),
+  reducers: {},
+})
 
-/** In version 2, jobs have another shape, and the index sorts them by another property. */
-const growing = (migrate: (state: Growing) => Growing | undefined) =>
-  defineMachine({
-    name: 'growing',
-    version: 2,
-    minimumVersion: 1,
-    initial: (version): Growing => ({
-      jobs: new Table<{ state?: string; meta?: { status: string } }>([
-        ['a', version === 1 ? { meta: { status: 'old' } } : { state: 'new' }],
-      ]).indexedBy(
-        version === 1
-          ? { status: ({ meta }) => meta?.status as string }
-          : { status: ({ state }) => `${state}!` },
-      ),
-    }),
-    migrate,
-    reducers: {
-      find: (state, status: string) => keysOf(state.jobs.where('status', status)),
-    },
-  })
+/** Jobs have another shape, which the old index function cannot read. */
+const reshaped = defineMachine({
+  name: 'growing',
+  version: 2,
+  previous: ungrown,
+  initial: () => ({
+    jobs: new Table<{ state: string }>().indexedBy({ status: ({ state }) => `${state}er!` }),
+  }),
+  migrate: ({ jobs }) => ({
+    jobs: new Table([...jobs.where('status', 'old')].map(([key, { meta }]) => [key, { state: meta.status }])),
+  }),
+  reducers: {},
+})
 
-const renew = ({ jobs }: Growing) => {
-  for (const [key, { meta }] of jobs) jobs.set(key, { state: `${meta?.status}er` })
-}
+const reindexed = defineMachine({
+  name: 'growing',
+  version: 2,
+  previous: ungrown,
+  initial: () => ({
+    jobs: new Table<{ meta: { status: string } }>().indexedBy({ status: ({ meta }) => `${meta.status}er!` }),
+  }),
+  reducers: {},
+})
 
-const ways: readonly (readonly [string, (state: Growing) => Growing | undefined])[] = [
-  ['in place', (state) => void renew(state)],
-  [
-    'into a new table',
-    ({ jobs }) => ({ jobs: new Table([...jobs].map(([key]) => [key, { state: 'older' }])) as never }),
-  ],
-]
-
-for (const [name, migrate] of ways)
+for (const [name, machine] of Object.entries({ 'into a new table': reshaped, 'without migrate': reindexed }))
   test(`after a migration ${name}, a table has the indexes of the new version`, () => {
-    const replicated = new ReplicatedState<ReadonlyState<Growing>>(growing(migrate))
+    type State = { readonly jobs: ReadonlyTable<unknown, { status: string }> }
+    const find = ({ jobs }: State) => ['old', 'older!'].map((each) => keysOf(jobs.where('status', each)))
+    const replicated = new ReplicatedState<State>(machine)
     replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
     const { state } = replicated
-    const find = (...status: string[]) =>
-      status.map((each) => keysOf(replicated.state.jobs.where('status', each)))
     assert.equal(replicated.tryMigration(), { version: 2, failure: null })
-    assert.equal(find('old', 'older!'), ['a', ''])
-    replicated.apply(2, view({ participants: [member(1)], version: 2 }), one)
-    assert.equal(find('old', 'older!'), ['', 'a'])
-    assert.is(keysOf(state.jobs.where('status', 'old')), 'a')
-    const restored = new ReplicatedState<ReadonlyState<Growing>>(growing(migrate))
+    assert.equal(find(replicated.state), ['a', ''])
+    const restored = new ReplicatedState<State>(machine)
     restored.restore(replicated.snapshot())
-    assert.is(keysOf(restored.state.jobs.where('status', 'older!')), 'a')
+    assert.equal(find(restored.state), ['a', ''])
+    replicated.apply(2, view({ participants: [member(1)], version: 2 }), one)
+    assert.equal(
+      [find(replicated.state), find(state)],
+      [
+        ['', 'a'],
+        ['a', ''],
+      ],
+    )
+    restored.restore(replicated.snapshot())
+    assert.equal(find(restored.state), ['', 'a'])
   })
-
-test('a migration that uses an index fails, and the error says why', () => {
-  const replicated = new ReplicatedState<ReadonlyState<Growing>>(
-    growing(({ jobs }) => void [...jobs.where('status', 'old')]),
-  )
-  replicated.apply(1, view({ participants: [member(1)], version: 1 }), one)
-  const { failure } = replicated.tryMigration()
-  assert.match(String(failure?.error), /state\.jobs\.where\('status', …\): .*A migration cannot use indexes/)
-  assert.is(keysOf(replicated.state.jobs.where('status', 'old')), 'a')
-})
 
 test.run()

@@ -252,7 +252,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
    * `undefined` to leave the entry out of the index. If it throws, `set` throws the same error.
    *
    * The functions are part of the machine: raise its version when you change one. A migrated state gets the indexes
-   * that `initial(version)` defines. A migration or a restart rebuilds them, in some seconds for a million entries.
+   * that `initial` defines. A migration or a restart rebuilds them, in some seconds for a million entries.
    *
    * @throws {QuorateError} `BadOption`: a reducer calls it, or a function returned a value that is not an index key
    */
@@ -363,8 +363,8 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
     const { path } = this.#owner
     if (names.length === 0)
       badOption(
-        `${path}.where('${index}', …): the table has no indexes. Define them in initial(version), with ` +
-          `indexedBy({ ${index}: … }). A migration cannot use indexes`,
+        `${path}.where('${index}', …): the table has no indexes. Define them in initial, with ` +
+          `indexedBy({ ${index}: … })`,
       )
     badOption(`${path}.where: ${unknownName([index], names, 'index ')}`)
   }
@@ -408,9 +408,7 @@ function inspectTable(
 
 function newTableOwner(): TableOwner {
   if (!mayMakeTable())
-    badOption(
-      'A reducer cannot make a Table. Make it in initial(version) or migrate(state, from), and fill it in the reducer',
-    )
+    badOption('A reducer cannot make a Table. Make it in initial or migrate, and fill it in the reducer')
   return noOwner
 }
 

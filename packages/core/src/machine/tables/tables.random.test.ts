@@ -27,6 +27,7 @@ import {
   tick,
   view,
 } from '../machine.test-support.ts'
+import { MachineView } from '../machine-view.ts'
 import {
   Bug,
   type NaiveCommand,
@@ -363,7 +364,7 @@ class Run {
   /** States that readers got earlier, and their contents at that time. */
   readonly #kept: { readonly state: ReadonlyState<State>; readonly before: unknown }[] = []
   readonly #historyLog = new HistoryLog({ entriesMax: 40, bytesMax: 1e9 }, false)
-  readonly #history = new History(this.#historyLog, null, (state) => state as State)
+  readonly #history = new History<State>(this.#historyLog, new MachineView(machine))
   /** The state of the naive model after each entry, by the entry's index. */
   readonly #copies = [plainNaive(this.#naive.state)]
   #follower = new ReplicatedState<ReadonlyState<State>>(machine, { history: this.#historyLog })

@@ -2,7 +2,7 @@
 
 import { inspect } from 'node:util'
 import { QuorateError } from '@quorate/core'
-import { refuseProblem, unknownName } from '@quorate/core/simulation'
+import { isMachine, refuseProblem, unknownName } from '@quorate/core/simulation'
 import { denseFaults } from '../world/faults.ts'
 import type { SimulateOptions } from './simulate.ts'
 
@@ -13,8 +13,7 @@ const names = [...Object.keys(leastOf), 'disks', 'faults', 'plan', 'begin', 'cli
 
 /** @throws {QuorateError} `BadOption`: an option is wrong, and the message says which */
 export function checkOptions(machine: unknown, options: SimulateOptions<never, never>): void {
-  if (typeof member(machine, 'open') !== 'function')
-    bad('the first argument must be a machine, as `defineMachine` returns it')
+  if (!isMachine(machine)) bad('the first argument must be a machine, as `defineMachine` returns it')
   if (!isObject(options)) bad('options are missing; give at least a client')
   refuseProblem('simulate: ', unknownName(Object.keys(options), names, 'option '))
   for (const [name, least] of Object.entries(leastOf)) checkWhole(name, member(options, name) ?? least, least)

@@ -148,13 +148,13 @@ export class ClientsWorkload<State, Commands> implements Workload {
 
   act(replica: Replica, random: Random): void {
     if (!replica.isStarted) return
-    const { nodeid, waiting, loop } = replica
+    const { nodeid, waiting } = replica
     const client: SimulatedClient<State, Commands> = {
       nodeid,
       random,
       waiting,
       submit: (name, ...[input]) => {
-        if (!loop.replicated.hasCommand(name))
+        if (!this.#group.programs.newest.functions.reducers.has(name))
           bad(
             `the machine has no command '${name}': define a reducer of that name, or let the client submit another`,
           )
@@ -248,7 +248,7 @@ export class ClientsWorkload<State, Commands> implements Workload {
   #submit(replica: Replica, name: string, input: unknown, answered: Answered): void {
     const invoked = this.#invoke(replica, { command: name, input })
     const { incarnation: origin } = replica.state.self
-    const submitted = replica.submit(name, input, (outcome) => {
+    const submitted = replica.submit(name, [{ input }], (outcome) => {
       this.#answer(replica, command, outcome)
       if (isAnswer(outcome)) answered(outcome)
     })

@@ -7,6 +7,8 @@ import {
   type Incarnation,
   type Index,
   type LoopEngineOptions,
+  listVersions,
+  lowestVersion,
   type Machine,
   majorityOf,
   noBallot,
@@ -44,14 +46,14 @@ export class Group {
   world!: World
 
   constructor(
-    machines: readonly Machine[],
+    machine: Machine,
     setting: Setting,
     workload: (group: Group) => Workload,
     Loop: typeof ProductionLoop = ProductionLoop,
   ) {
     this.setting = setting
     this.Loop = Loop
-    this.programs = new Programs(setting.upgrade ? machines : machines.slice(-1), this)
+    this.programs = new Programs(setting.upgrade ? listVersions(machine) : [machine], this)
     this.invariants = new Invariants(this)
     this.faultModel = new FaultModel(setting.voters)
     this.workload = workload(this)
@@ -100,7 +102,7 @@ export function engineOptions(
     votersFromNodeList: false,
     storeId: (random.bits53() || 1) as StoreId,
     protocolVersions: { lowest: 1, highest: 1 },
-    machineVersions: { lowest: machine.minimumVersion, highest: machine.version },
+    machineVersions: { lowest: lowestVersion(machine), highest: machine.version },
     guard: workload.guard,
     ...openingBounds(setting, random),
     messageBytesMax: Number.POSITIVE_INFINITY,

@@ -6,7 +6,7 @@ import type { Place } from '../world/process.ts'
 import { Random } from '../world/random.ts'
 import { Group } from './group.ts'
 import { openingBounds, tune } from './operators.ts'
-import { TestWorkload, testMachines } from './protocol-run.ts'
+import { TestWorkload, testMachine } from './protocol-run.ts'
 import { Replica } from './replica.ts'
 import { drawSetting, replicaCount } from './setting.ts'
 
@@ -45,7 +45,7 @@ function started(nodeid: number, group: Group): Replica {
 
 function scene(seed: number): { readonly group: Group; readonly replicas: readonly [Replica, Replica] } {
   const setting = drawSetting(seed, { nodes: 3, learners: 0, strangers: 0 })
-  const group = new Group(testMachines, setting, (each) => new TestWorkload(each))
+  const group = new Group(testMachine, setting, (each) => new TestWorkload(each))
   return { group, replicas: [started(1, group), started(2, group)] }
 }
 

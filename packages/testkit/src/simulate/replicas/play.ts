@@ -24,8 +24,8 @@ export interface SeedOptions {
 }
 
 interface PlayOptions extends SeedOptions {
-  /** Versions of the machine, ascending. Without an upgrade, only the last one runs. */
-  readonly machines: readonly Machine[]
+  /** The newest version. In a run with an upgrade, nodes begin with the oldest of its `previous` versions. */
+  readonly machine: Machine
   readonly setting: Setting
   readonly workload: (group: Group) => Workload
   readonly faults?: Partial<FaultPlan> | undefined
@@ -41,7 +41,7 @@ export interface Played extends RunResult {
 
 export function play(options: PlayOptions): Played {
   const { seed, setting, plan = wholePlan(seed, setting.steps), traceLines = 0, faults = {} } = options
-  const group = new Group(options.machines, setting, options.workload, options.Loop)
+  const group = new Group(options.machine, setting, options.workload, options.Loop)
   const { replicas } = group
   const progress = new Progress(group)
   const result = runPlan({

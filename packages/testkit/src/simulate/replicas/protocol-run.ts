@@ -1,7 +1,7 @@
 // The simulation of the protocol itself (`npm run simulate`). A seed determines the setting, the faults, and what
 // clients do.
 
-import type { Context } from '@quorate/core'
+import type { Context, LeaveReason } from '@quorate/core'
 import {
   defineMachine,
   type Incarnation,
@@ -25,7 +25,7 @@ export interface ProtocolRunOptions extends SeedOptions, SettingChoice {}
 export function playProtocol(options: ProtocolRunOptions): Played {
   return play({
     ...options,
-    machines: testMachines,
+    machine: testMachine,
     setting: drawSetting(options.seed, options),
     workload: (group) => new TestWorkload(group),
   })
@@ -45,7 +45,7 @@ const readOneIn = 3
 const withdrawOneIn = 24
 const timerOneIn = 6
 
-/** Clients of `testMachines`. The machine returns the index of each command, to check the invariants I5 and I6. */
+/** Clients of `testMachine`. The machine returns the index of each command, to check the invariants I5 and I6. */
 export class TestWorkload implements Workload {
   /** The determinism guard is off for speed. */
   readonly guard = false
@@ -92,7 +92,7 @@ export class TestWorkload implements Workload {
     this.#places.set(origin, place)
     const name = { origin, place }
     const invokedAt = this.#group.instant
-    replica.submit(command, name, (outcome) => this.#answered(replica, name, invokedAt, outcome))
+    replica.submit(command, [{ input: name }], (outcome) => this.#answered(replica, name, invokedAt, outcome))
   }
 
   #answered(replica: Replica, name: CommandName, invokedAt: number, outcome: Outcome): void {
@@ -130,33 +130,52 @@ interface MachineEvent {
   readonly name: CommandName
 }
 
+interface TestState {
+  count: number
+  /** Hash of all commands in their order. */
+  mix: number
+  timers: number
+  joined: number
+  left: Record<LeaveReason, number>
+  migrations: number
+}
+
 const timerMs = 50
 /** These limits are so low that runs reach them. */
 const limits = { sessionTimeoutMs: 1500, sessionsMax: 8, openCommandsMax: 3 }
 
-/** Versions of a machine that uses every feature of the replicated state. Each can also behave like earlier ones. */
-export const testMachines: readonly Machine[] = [1, 2, 3].map(testMachine)
+/** The third version of a machine that uses every feature of the replicated state. */
+export const testMachine: Machine = defineVersion(3)
 
-function testMachine(version: number): Machine {
+function defineVersion(version: number): Machine<TestState> {
+  const previous = version > 1 ? defineVersion(version - 1) : undefined
+  const write = (state: TestState, name: CommandName, context: Context): Ordered => {
+    state.count += 1
+    // Each version computes another hash. So a replica that applies an entry with the wrong version gets another state.
+    state.mix = (Math.imul(state.mix ^ name.origin, 29 + 2 * version) + name.place) | 0
+    context.emit({ what: 'command', name })
+    return { index: context.index }
+  }
   return defineMachine({
     name: 'tests',
     version,
-    minimumVersion: 1,
-    initial: () => ({
+    previous,
+    initial: (): TestState => ({
       count: 0,
-      /** Hash of all commands in their order. */
       mix: 0,
       timers: 0,
       joined: 0,
       left: { left: 0, 'process-died': 0, 'node-lost': 0 },
       migrations: 0,
     }),
-    limits: (each) => ({ ...limits, openCommandsMax: limits.openCommandsMax + each }),
-    migrate(state, from) {
-      state.migrations += 1
-      state.mix = (state.mix ^ from) | 0
-      return undefined
-    },
+    limits: { ...limits, openCommandsMax: limits.openCommandsMax + version },
+    ...(previous && {
+      migrate: (old: TestState) => ({
+        ...old,
+        migrations: old.migrations + 1,
+        mix: old.mix ^ previous.version,
+      }),
+    }),
     onMembership(state, { joined, left }) {
       state.joined += joined.length
       for (const { reason } of left) state.left[reason] += 1
@@ -175,12 +194,4 @@ function testMachine(version: number): Machine {
       },
     },
   })
-}
-
-function write(state: { count: number; mix: number }, name: CommandName, context: Context): Ordered {
-  state.count += 1
-  // Each version computes another hash. So a replica that applies an entry with the wrong version gets another state.
-  state.mix = (Math.imul(state.mix ^ name.origin, 29 + 2 * context.version) + name.place) | 0
-  context.emit({ what: 'command', name })
-  return { index: context.index }
 }

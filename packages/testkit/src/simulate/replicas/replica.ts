@@ -5,9 +5,10 @@ import type { QuorateError, StorageWrite, TransportEvent } from '@quorate/core'
 import {
   type Ballot,
   type CommandOutcome,
-  encodeCommand,
+  encodeVariants,
   type Index,
   type Input,
+  type InputVariant,
   type Loop,
   type LoopListener,
   type MachineFailure,
@@ -88,11 +89,11 @@ export class Replica implements Subject, LoopListener {
     return this.#commands.size + this.#reads.size
   }
 
-  submit(name: string, input: unknown, answer: (outcome: Outcome) => void): Submitted {
+  submit(name: string, variants: readonly InputVariant[], answer: (outcome: Outcome) => void): Submitted {
     const request = ++this.#lastRequest
     const command: Command = { answer, number: undefined }
     this.#commands.set(request, command)
-    this.loop.input({ type: 'submit', request, command: encodeCommand(name, input) })
+    this.loop.input({ type: 'submit', request, command: encodeVariants(name, variants) })
     return command
   }
 

@@ -102,7 +102,7 @@ function playOnce<State, Commands>(
   // No operator forces a round, so confirmed commands are never lost.
   const fixed = { policy: 'majority', operator: 'never', upgrade: false, strangers: 0 } as const
   const played = play({
-    machines: [machine],
+    machine,
     seed,
     setting: drawSetting(seed, { nodes, learners, disks, steps, ...fixed }),
     plan,
