@@ -18,22 +18,18 @@ import { waitUntil } from './support/wait-until.ts'
 
 const service = `
 import { defineMachine } from '@quorate/core'
-import { allow, createService, main } from '@quorate/server'
+import { defineService, serve } from '@quorate/server'
+import { z } from 'zod'
 
 const machine = defineMachine({
   name: 'counter',
   version: 1,
   initial: () => ({ count: 0 }),
+  inputs: { add: z.void() },
   reducers: { add: (state) => ++state.count },
 })
 
-await main(createService({
-  name: 'counter',
-  description: 'Counts.',
-  port: 8080,
-  machine,
-  routes: (app, node) => void app.post('/add', allow('client'), async () => ({ count: await node.submit.add() })),
-}))
+await serve(defineService({ machine, commands: { add: 'client' } }))
 `
 
 /** Returns the path of the bundle, which is alone in its folder. */
@@ -77,7 +73,7 @@ test('with --dev, the bundle answers commands, and serves the page with its asse
   const child = spawn(process.execPath, [program, '--dev', '--port', '0'], { env, cwd: '/' })
   try {
     const url = await waitForOutput(child, /Open (http:[^#]*)\/#token/)
-    equal(await (await fetch(`${url}/add`, { method: 'POST' })).json(), { count: 1 })
+    equal(await (await fetch(`${url}/commands/add`, { method: 'POST' })).json(), { result: 1 })
     is((await fetch(`${url}/openapi.json`)).status, 200)
     const page = await (await fetch(`${url}/`)).text()
     for (const [ending, type] of [
@@ -111,8 +107,13 @@ onCorosync('on Corosync, the bundle keeps its state in --storage, and leaves no 
   for (const count of [1, 2]) {
     const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
     await waitForOutput(child, /^(?=.*answers at)(?=.*part of a majority)/s)
-    const { stdout } = await node.exec('curl', ['--silent', '-X', 'POST', 'http://127.0.0.1:8080/add'])
-    equal(JSON.parse(stdout), { count })
+    const { stdout } = await node.exec('curl', [
+      '--silent',
+      '-X',
+      'POST',
+      'http://127.0.0.1:8080/commands/add',
+    ])
+    equal(JSON.parse(stdout), { result: count })
     equal(readdirSync(TMPDIR), [])
     await stop(child)
     is(child.exitCode, 0)

@@ -81,8 +81,11 @@ test('every TypeScript example compiles as it stands', async () => {
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(project))
   // Each file is named after its page, so that errors show the page: README.md.1.ts is the first example of README.md.
   for (const { path, text } of pages)
-    for (const [i, [, example]] of [...text.matchAll(/^```ts\n(.*?)^```/gms)].entries())
-      writeFileSync(join(folder, `${path.replaceAll('/', '.')}.${i + 1}.ts`), `${example}\nexport {}\n`)
+    for (const [i, [, example = '']] of [...text.matchAll(/^```ts\n(.*?)^```/gms)].entries()) {
+      // Others can import an example whose first line names its file, as in `// service.ts`.
+      const name = /^\/\/ ([\w-]+\.ts)\b/.exec(example)?.[1] ?? `${path.replaceAll('/', '.')}.${i + 1}.ts`
+      writeFileSync(join(folder, name), `${example}\nexport {}\n`, { flag: 'wx' })
+    }
   await run(tool('tsc'), ['-p', '.'], folder)
 })
 

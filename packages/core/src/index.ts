@@ -57,7 +57,7 @@ export {
   type RecordOutcome,
 } from './machine/history.ts'
 export type { Idempotency } from './machine/idempotency.ts'
-export type { Schema } from './machine/input-schemas.ts'
+export { parseInput, type Schema } from './machine/input-schemas.ts'
 export type { DrainEnd } from './machine/nodes.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
 export type { GroupMember, MembershipChange } from './machine/sessions.ts'

@@ -14,7 +14,8 @@ import {
   type Option,
   ProgramError,
 } from '@quorate/command-line'
-import { addConnectionOptions, clientOptions } from './connection.ts'
+import { readNodeOptions } from '@quorate/command-line/nodes'
+import { addConnectionOptions } from './connection.ts'
 import type { Io } from './io.ts'
 
 /**
@@ -100,7 +101,7 @@ async function candidates(program: AnyCommand, words: readonly string[]): Promis
 function typedOptions(words: readonly string[]): ClientOptions {
   const command = createProgram('complete', '').helpOption(false).allowUnknownOption().allowExcessArguments()
   addConnectionOptions(command)
-  return clientOptions(command.parse(words.map(expand), { from: 'user' }))
+  return readNodeOptions(command.parse(words.map(expand), { from: 'user' }))
 }
 
 /** Removes quotes, and expands `~/` and environment variables. Shells do not do this for completions. */

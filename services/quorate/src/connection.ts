@@ -1,16 +1,10 @@
 // Connects the commands to the nodes: the connection options, their environment variables, and error messages.
 
 import { once } from 'node:events'
-import { accessSync, constants, readFileSync } from 'node:fs'
-import { type ClientOptions, type LockClientOptions, ServiceError } from '@quorate/client'
-import {
-  type AnyCommand,
-  InvalidArgumentError,
-  Option,
-  ProgramError,
-  readEnvironment,
-  UsageError,
-} from '@quorate/command-line'
+import { accessSync, constants } from 'node:fs'
+import { type LockClientOptions, ServiceError } from '@quorate/client'
+import { type AnyCommand, ProgramError } from '@quorate/command-line'
+import { addNodeOptions, readNodeOptions } from '@quorate/command-line/nodes'
 import type { Io } from './io.ts'
 
 /** Socket file that a node of the Debian package opens. */
@@ -27,58 +21,8 @@ function ownNode(): string {
   }
 }
 
-interface ConnectionOptions {
-  readonly url: readonly string[]
-  readonly tokenFile?: string
-  readonly token?: string
-  readonly ca?: string
-}
-
 /** Adds the options with which a command finds the nodes. */
-export function addConnectionOptions(command: AnyCommand): void {
-  const own: readonly string[] = [ownNode()]
-  const options = [
-    new Option('--url <url>', 'address of a node; repeat it for each node, the nearest first')
-      .default(own, own.join(' '))
-      .argParser((text, urls: readonly string[]) => [...(urls === own ? [] : urls), ...parseUrls(text)]),
-    new Option('--token-file <file>', 'file that contains the access token'),
-    new Option('--token <token>', 'the access token itself, which other users of this host can see'),
-    new Option('--ca <file>', "certificate of the authority that signed the nodes' certificates, in PEM"),
-  ]
-  for (const option of options) command.addOption(readEnvironment(option).helpGroup('Connection:'))
-}
-
-/**
- * Returns the options of a client. The command line takes precedence over the environment.
- *
- * @throws {UsageError} a file cannot be read, or the token is not a single word
- */
-export function clientOptions(command: AnyCommand): ClientOptions {
-  const { url: urls, ca, token, tokenFile } = command.opts() as unknown as ConnectionOptions
-  const isInFile = tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli'
-  const found = isInFile ? read(tokenFile).trim() : token
-  if (found !== undefined && !/^[!-~]+$/.test(found))
-    throw new UsageError(`The access token${isInFile ? ` in ${tokenFile}` : ''} must be a single word.`)
-  return { urls, token: found, ca: ca === undefined ? undefined : read(ca) }
-}
-
-function parseUrls(text: string): readonly string[] {
-  const urls = text.trim().split(/\s+/)
-  for (const url of urls)
-    if (!/^(https?:\/\/[^/]|unix:\/)/.test(url) || !URL.canParse(url))
-      throw new InvalidArgumentError(
-        'It must be a URL such as http://10.0.0.1:8090 or unix:/run/quorate/operator.',
-      )
-  return urls
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch (error) {
-    throw new UsageError(`Cannot read ${path}: ${(error as Error).message}`)
-  }
-}
+export const addConnectionOptions = (command: AnyCommand): void => addNodeOptions(command, ownNode())
 
 /** How long to try while no node answers. This is short, because a person waits and can repeat the command. */
 const deadlineMs = 1_000
@@ -123,7 +67,7 @@ export async function withClient<Client extends Closable>(
   io: Io,
   use: (client: Client) => Promise<void>,
 ): Promise<void> {
-  const client = new create({ ...clientOptions(command), deadlineMs, warn: io.problem })
+  const client = new create({ ...readNodeOptions(command), deadlineMs, warn: io.problem })
   await using _ = closing(client, io)
   try {
     await unlessAborted(io.signal, () => use(client))

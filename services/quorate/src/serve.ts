@@ -4,7 +4,7 @@ import type { Command } from '@quorate/command-line'
 import { type CombinedMachine, combine } from '@quorate/core'
 import { jobRoutes, jobs } from '@quorate/jobs'
 import { lockHolder, lockRoutes, locks } from '@quorate/locks'
-import { createService, type Routes, type Service, type ServiceNode } from '@quorate/server'
+import { type Routes, type Service, type ServiceNode, serveCommand } from '@quorate/server'
 import { store, storeRoutes } from '@quorate/store'
 import { addJobOptions, type JobOptions, runnerOptions } from './job/serve-options.ts'
 import { version } from './version.ts'
@@ -51,7 +51,7 @@ export function examples(urls: readonly string[], token: string | null = null): 
   ]
 }
 
-export const serve: Command = createService({
+export const serve: Command = serveCommand({
   ...service,
   routes,
   addOptions: addJobOptions,

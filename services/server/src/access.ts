@@ -76,7 +76,13 @@ export function stillAdmitted(request: FastifyRequest, tokens: TokenSource): () 
 /** @throws {RequestError} the token is missing or unknown, or its role is too low */
 function admit(request: FastifyRequest, tokens: Tokens, role: Role): Identity {
   const identity = identityOf(request, tokens)
-  if (roles.indexOf(identity.role) >= roles.indexOf(role)) return identity
+  checkRole(identity, role)
+  return identity
+}
+
+/** @throws {RequestError} the client's role is lower than `role` */
+export function checkRole(identity: Identity, role: Role): void {
+  if (roles.indexOf(identity.role) >= roles.indexOf(role)) return
   throw new RequestError(
     403,
     'forbidden',

@@ -72,10 +72,14 @@ export class DevGroup<M extends Machine> {
     await node.close()
   }
 
-  /** Starts a node that has crashed. `open` also uses it for the first start. */
-  async restart(nodeid: number): Promise<void> {
+  /**
+   * Starts a node that has crashed. `open` also uses it for the first start.
+   *
+   * @param service another version of the service, to play an upgrade. `node` keeps the types of the first version
+   */
+  async restart<Other extends Machine = M>(nodeid: number, service?: Service<Other>): Promise<void> {
     const { port: first = 0, host, group = 'dev', log, ...options } = this.#options
-    const node = await openNode(this.#service, {
+    const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
       ...options,
       group,
       transport: this.network.node(nodeid),

@@ -9,16 +9,16 @@ import { RequestError } from './failures.ts'
 import { type HttpLimits, Quota } from './limits.ts'
 
 /** Formats one server-sent event. */
-export const eventText = (name: string, data: object): string =>
+export const eventText = (name: string, data: unknown): string =>
   `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
 
 /** The events for one client. */
 export interface EventFeed {
   /**
    * Returns the next events, in the format of `eventText`, or `''` if there are none at present. Called when the client
-   * can receive more.
+   * can receive more. `null` ends the stream.
    */
-  next(): string
+  next(): string | null
   /** Called when the stream ends: the client has disconnected or is no longer admitted, or this node shuts down. */
   close(): void
 }
@@ -169,10 +169,13 @@ class EventStream extends Readable {
   readonly #send = (): void => {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    if (this.#isWaiting) this.#write(this.#next())
+    if (!this.#isWaiting || this.#isFinished) return
+    const text = this.#next()
+    if (text === null) this.finish()
+    else this.#write(text)
   }
 
-  #next(): string {
+  #next(): string | null {
     const hadMajority = this.#hasMajority
     this.#hasMajority = this.#replica?.status.primary !== false
     if (this.#hasMajority) return this.#feed.next()

@@ -100,7 +100,8 @@ function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: ()
     const { outcome } = error as unknown as QuorateError
     return { ...refusal, message, ...(code === 'TooLate' && outcome && { outcome }) }
   }
-  if (error instanceof QuorateError && code !== 'CommandFailed') return unavailable(error, hasMajority())
+  const isBug = code === 'CommandFailed' || code === 'BadOption'
+  if (error instanceof QuorateError && !isBug) return unavailable(error, hasMajority())
   if (statusCode !== undefined && statusCode < 500) return ofFramework(error, request.routeOptions.bodyLimit)
   request.log.error(error)
   return { status: 500, code: 'internal', message: 'Internal error. The log of this node has the details' }

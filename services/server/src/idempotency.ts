@@ -57,6 +57,10 @@ export function timeRoute(app: Routes, node: ServiceNode): void {
       },
       ...allow('reader'),
     },
-    () => node.read(() => ({ nowMs: Math.floor(node.replica.status.nowMs) })),
+    async () => {
+      // The estimate of a replica without a majority may be far from the group's time.
+      await node.replica.ready({ deadlineMs: node.limits.deadlineMs })
+      return { nowMs: Math.floor(node.replica.status.nowMs) }
+    },
   )
 }

@@ -3,6 +3,7 @@ export { main } from '@quorate/command-line'
 export { allow, hashOf, noTokens, type Role, type TokenSource, type Tokens } from './access.ts'
 export type { AccessOptions, ServiceRoutes } from './app.ts'
 export { conditionOf, tagOf } from './conditions.ts'
+export { defineService, type Query, query, type ServiceDefinition } from './derived/define-service.ts'
 export { DevGroup, type DevOptions } from './dev-group.ts'
 export { type EventFeed, type EventStreams, eventText, type StreamOptions } from './event-streams.ts'
 export { answerRejections, RequestError } from './failures.ts'
@@ -15,7 +16,7 @@ export { type NodeOptions, type OpenNode, openNode, type Service } from './node.
 export { logQuorum } from './operator-messages.ts'
 export { openOperatorSocket } from './operator-socket.ts'
 export type { Polls } from './polls.ts'
-export { createService, interruption, type ServiceProgram } from './program.ts'
+export { interruption, type ServiceProgram, serve, serveCommand } from './program.ts'
 export {
   type Describes,
   events,

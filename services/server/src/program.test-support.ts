@@ -3,10 +3,10 @@
 import { main } from '@quorate/command-line'
 import { allow } from './access.ts'
 import { counter, counterRoutes } from './counter.test-support.ts'
-import { createService } from './program.ts'
+import { serveCommand } from './program.ts'
 
 await main(
-  createService({
+  serveCommand({
     name: 'counter',
     description: 'Counts over HTTP.',
     port: 8080,

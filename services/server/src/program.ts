@@ -8,6 +8,7 @@ import { Cmap, liveConfig, nodeList } from '@quorate/cmap-config'
 import {
   type Command,
   createProgram,
+  main,
   Option,
   readEnvironment,
   seconds,
@@ -21,6 +22,8 @@ import { notifySystemd } from '@quorate/systemd'
 import { type Logger, pino } from 'pino'
 import { noTokens, optionalToken, TokenFile } from './access.ts'
 import type { AccessOptions, ServiceRoutes } from './app.ts'
+import type { DefinedService } from './derived/define-service.ts'
+import { addVerbs } from './derived/verbs.ts'
 import { DevGroup } from './dev-group.ts'
 import { drainBeforeStop } from './drains.ts'
 import { openNode, type Service } from './node.ts'
@@ -75,8 +78,30 @@ interface Options extends DevOption {
   readonly drainTimeout: number
 }
 
-/** Creates the program of a service, with all its options. Run it with `main`, or add it to another program. */
-export function createService<M extends Machine, Own = object>(service: ServiceProgram<M, Own>): Command {
+/**
+ * Runs the program of a service with the arguments of this process: a node, or one of the verbs `call` and `watch`.
+ *
+ * ```ts
+ * await serve(defineService({ machine, commands: { add: 'client' } }), { port: 8085 })
+ * ```
+ *
+ * @param program by default, the program has the name of the machine, and listens on port 8080
+ */
+export function serve<M extends Machine>(
+  service: Service<M> & DefinedService,
+  program: Partial<Pick<ServiceProgram<M>, 'name' | 'description' | 'port' | 'group' | 'configPrefix'>> = {},
+): Promise<void> {
+  const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
+  const command = serveCommand({ ...service, ...program, name, port, description })
+  addVerbs(command, service, port)
+  return main(command)
+}
+
+/**
+ * Creates a command that runs a node, with all its options. Use it instead of `serve` if the service has options of its
+ * own, or is part of a larger program. Run it with `main`.
+ */
+export function serveCommand<M extends Machine, Own = object>(service: ServiceProgram<M, Own>): Command {
   const program = createProgram(
     service.name,
     `${service.description} Runs one node on this host's Corosync, until SIGTERM. The voters are the nodes of corosync.conf.`,

@@ -55,6 +55,8 @@ export interface SharedConfig<State, Schema extends z.ZodType> {
   submit(settings: z.output<Schema>): Promise<unknown>
 }
 
+type PreviousNode<Previous> = Previous extends Machine ? ServiceNode<Previous> : undefined
+
 /** One node of a service: its replica, and what its routes need to answer requests. */
 export class ServiceNode<M extends Machine = Machine> {
   readonly replica: Replica<M>
@@ -146,6 +148,12 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Returns the node for the routes of one part of a combined machine, as in `lockRoutes(app, node.part('locks'))`. */
   part<Name extends PartNames<M>>(name: Name): ServiceNode<PartOf<M, Name>> {
     return new ServiceNode(this.replica.part(name), this.#host, `${this.#prefix}${name}.`)
+  }
+
+  /** The node for the machine's `previous` version, which the group runs until it switches: see `Replica.previous`. */
+  get previous(): PreviousNode<M['previous']> {
+    const replica: Replica | undefined = this.replica.previous
+    return (replica && new ServiceNode(replica, this.#host, this.#prefix)) as PreviousNode<M['previous']>
   }
 
   /**

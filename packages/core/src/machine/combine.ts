@@ -92,6 +92,7 @@ export function combine<const All extends Parts, Previous extends Machine | unde
       const part = all.find((each) => each.name === first)
       return part === undefined ? input : part.machine.parseInput(command.slice(first.length + 1), input)
     },
+    inputs: new Map(all.flatMap((part) => part.prefixed(part.machine.inputs))),
     effects: new Map(all.flatMap((part) => part.prefixed(part.machine.effects))),
     rejections: rejectionsOf(all),
     functions: combineFunctions(all, partsOf(previous)),

@@ -57,6 +57,7 @@ export function defineMachine<
   Event = unknown,
   Code extends string = string,
   Previous extends Machine | undefined = undefined,
+  Membership = unknown,
 >(
   definition: MachineDefinition<
     State,
@@ -69,10 +70,11 @@ export function defineMachine<
     EffectNames,
     Event,
     Code,
-    Previous
+    Previous,
+    Membership
   > &
     NoInfer<SuccessorRules<Previous, State, Timers, Effects, Event>>,
-): DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, NoInfer<Previous>> {
+): DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, NoInfer<Previous>, Membership> {
   if (typeof definition !== 'object' || definition === null)
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
   refuseProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
@@ -92,12 +94,13 @@ export function defineMachine<
     previous,
     definition: { ...reusable, inputs, timers, effects },
     limits: completeLimits(limits),
+    inputs: new Map(Object.entries(inputs)),
     parseInput: inputParser(definition.inputs ?? {}, functions.reducers),
     effects: effectRules(definition.effects ?? {}),
     rejections,
     functions,
   }
-  return machine as DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, Previous>
+  return machine as DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, Previous, Membership>
 }
 
 /** The result of `defineMachine`. */
@@ -110,6 +113,7 @@ export interface DefinedMachine<
   Event,
   Code extends string,
   Previous extends Machine | undefined,
+  Membership,
 > extends Machine<
     ReadonlyState<State>,
     ReducerCommands<All, Inputs>,
@@ -128,17 +132,13 @@ export interface DefinedMachine<
   readonly definition: Pick<
     MachineDefinition<State, All, string, Timers, string, Inputs, Effects, string, Event, Code>,
     'name' | 'initial' | 'events' | 'rejections' | 'limits'
-  > & {
-    onMembership?(
-      state: DraftState<State>,
-      change: MembershipChange,
-      context: Context<AnyTimers, AnyEffects, Immutable<Event>>,
-    ): void
-    readonly timers: Reusable<OrEmpty<Timers>>
-    readonly effects: { readonly [Name in keyof OrEmpty<Effects>]: Reusable<OrEmpty<Effects>[Name]> }
-    readonly inputs: OrEmpty<Inputs>
-    readonly reducers: Reusable<All>
-  }
+  > &
+    Reusable<unknown extends Membership ? unknown : { readonly onMembership: Membership }> & {
+      readonly timers: Reusable<OrEmpty<Timers>>
+      readonly effects: { readonly [Name in keyof OrEmpty<Effects>]: Reusable<OrEmpty<Effects>[Name]> }
+      readonly inputs: OrEmpty<Inputs>
+      readonly reducers: Reusable<All>
+    }
 }
 
 type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
@@ -186,6 +186,7 @@ export interface MachineDefinition<
   Event = unknown,
   Code extends string = string,
   Previous = Machine | undefined,
+  Membership = unknown,
 > {
   /** Identifies the machine for replicas and storages. It must never change. */
   readonly name: string
@@ -216,7 +217,7 @@ export interface MachineDefinition<
    */
   readonly timers?: Timers & {
     readonly [Name in TimerNames]: Reducer<
-      State,
+      NoInfer<State>,
       never,
       Record<TimerNames, AnyTimers>,
       Record<EffectNames, AnyEffects>,
@@ -231,7 +232,7 @@ export interface MachineDefinition<
    */
   readonly effects?: Effects & {
     readonly [Name in EffectNames]: EffectDefinition<
-      DraftState<State>,
+      DraftState<NoInfer<State>>,
       Context<NoInfer<Timers>, Record<EffectNames, AnyEffects>, NoInfer<Immutable<Event>>>
     >
   }
@@ -253,7 +254,7 @@ export interface MachineDefinition<
   /** One function for each command: `replica.submit.add(5)` runs `add`. */
   readonly reducers: All & {
     readonly [Name in Names]: Reducer<
-      State,
+      NoInfer<State>,
       Name extends keyof Inputs ? ParsedInput<Inputs[Name]> : never,
       NoInfer<Timers>,
       NoInfer<Effects>,
@@ -262,11 +263,12 @@ export interface MachineDefinition<
     >
   }
   /** Called when processes join or leave the group, at the same log entry on every replica. */
-  onMembership?(
-    state: DraftState<State>,
-    change: MembershipChange,
-    context: OwnContext<Timers, Effects, Event>,
-  ): void
+  readonly onMembership?: Membership &
+    ((
+      state: DraftState<NoInfer<State>>,
+      change: MembershipChange,
+      context: OwnContext<Timers, Effects, Event>,
+    ) => void)
   /**
    * Returns the state with which this version continues that of `previous`. It is required unless the old state is a
    * valid new one. It can pass a table on, or make a new one. All tables get the indexes that `initial` defines.
@@ -339,6 +341,8 @@ export interface Machine<
   /** The version before this one; `undefined` if the program cannot run it. */
   readonly previous: Machine | undefined
   readonly limits: MachineLimits
+  /** The schemas of the commands that have one. */
+  readonly inputs: ReadonlyMap<string, Schema>
   /** Returns the input as the command's schema parses it. Throws `InvalidInput` if it does not fit. */
   parseInput(command: string, input: unknown): unknown
   readonly effects: ReadonlyMap<string, EffectRules>

@@ -31,14 +31,25 @@ export function inputParser(
   }
   return (command, input) => {
     const schema = byCommand.get(command)
-    return schema === undefined ? input : parse(schema, command, input)
+    return schema === undefined ? input : parseInput(schema, command, input)
   }
 }
 
-function parse(schema: Schema, command: string, input: unknown): unknown {
+/**
+ * Returns an input as its schema parses it.
+ *
+ * @param command name of the input's command, for messages
+ * @throws {QuorateError} `InvalidInput`: the input does not fit; `BadOption`: the schema is asynchronous, or throws
+ */
+export function parseInput(schema: Schema, command: string, input: unknown): unknown {
   const result = schema['~standard'].validate(input)
-  if (types.isPromise(result))
-    badOption(`inputs.${command} is asynchronous. Do asynchronous checks before submit`)
+  if (types.isPromise(result)) {
+    // zod also returns a promise if a check throws. Without this handler, an input could end the process.
+    result.catch(() => {})
+    badOption(
+      `The schema of '${command}' is asynchronous, or has thrown an error. It must return its issues at once`,
+    )
+  }
   if (result.issues === undefined) return result.value
   const issues = result.issues.map(describeIssue).join('; ')
   throw new QuorateError('InvalidInput', `The input of '${command}' is not valid: ${issues}`, {

@@ -2,6 +2,7 @@
 
 export { Output } from '../jobs/output.ts'
 export { defaultGraceMs, renewalPart, shortSessionWarning } from '../locks/lifetimes.ts'
+export { ServiceCalls } from './calls.ts'
 export { headersOf, orNull } from './conditions.ts'
 export { checkDuration, checkText, encodeJson, encodeName, encodeQuery } from './encode.ts'
 export { errorOf, failureOf, reasonOf, resultOf } from './errors.ts'
@@ -14,3 +15,4 @@ export { Nodes, type Patience, pause, type Request } from './nodes.ts'
 export { randomId } from './random-id.ts'
 export { readAhead } from './read-ahead.ts'
 export { NoAnswer } from './transport.ts'
+export { type Codec, fromPlainForm, plainJson, typedJson } from './values.ts'

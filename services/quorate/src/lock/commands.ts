@@ -3,7 +3,8 @@
 import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
 import { type Command, seconds, UsageError, wholeNumber } from '@quorate/command-line'
-import { addConnectionOptions, clientOptions, withClient } from '../connection.ts'
+import { readNodeOptions } from '@quorate/command-line/nodes'
+import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { detailsOf, leaderText, lineOf } from './output.ts'
 import { runCommand } from './run.ts'
@@ -77,7 +78,7 @@ export function lockCommands(program: Command, io: Io): void {
           `--grace must be shorter than --ttl (got ${graceMs / 1_000} s and ${ttlMs / 1_000} s).`,
         )
       const acquire = { name, want: wantOf(name, options), waitMs: options.timeout, ttlMs, graceMs }
-      await runCommand(words, acquire, clientOptions(self), io)
+      await runCommand(words, acquire, readNodeOptions(self), io)
     })
 
   command('ls', 'list the locks in use')

@@ -4,9 +4,10 @@
 import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
 import type { AnyCommand } from '@quorate/command-line'
+import { readNodeOptions } from '@quorate/command-line/nodes'
 import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
 import { encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
-import { clientOptions, forShell, unlessAborted } from '../connection.ts'
+import { forShell, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { standstillMsMax } from '../status.ts'
 import { logLines } from './log-lines.ts'
@@ -58,7 +59,7 @@ export async function backUpGroup(
   io: Io,
 ): Promise<void> {
   // Other commands give up after a second. A nightly backup must outlast the pause that a dead host causes.
-  const connection = clientOptions(command)
+  const connection = readNodeOptions(command)
   const deadlineMs = Math.max(10_000, await unlessAborted(io.signal, () => standstillMsMax(connection)))
   const blocks = downloadBackup({ ...connection, deadlineMs, signal: io.signal })
   await save(file, blocks, options, io).catch((error: unknown) => {

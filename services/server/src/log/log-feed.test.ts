@@ -41,7 +41,8 @@ function stage() {
 /**
  * Returns the indexes of an event's records, the number of missed entries, and whether the history has started over.
  */
-function read(text: string): unknown {
+function read(event: string | null): unknown {
+  const text = `${event}`
   if (text === '') return null
   const { records, missed, restarted } = JSON.parse(text.split('data: ')[1] ?? '')
   return [[...new Set(records.map(({ index }: HistoryEntry) => index))], missed, restarted]

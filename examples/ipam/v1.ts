@@ -1,0 +1,138 @@
+// Version 1 of an IP address allocator: pools of addresses, and leases that expire unless their owner renews them.
+// A running group has applied these reducers, so this file must not change any more. v2.ts continues it.
+
+import { type Context, declareEvents, defineMachine, type EffectOutcome, Table } from '@quorate/core'
+import { defineService, query } from '@quorate/server'
+import { z } from 'zod'
+
+const name = z.string().min(1).max(100)
+const host = z.int().min(1).max(254)
+const forMs = z.int().min(100).max(86_400_000).default(3_600_000)
+const held = z.object({ address: z.ipv4(), token: z.int() })
+
+/** The addresses from `${network}.${first}` to `${network}.${last}`. */
+export const range = z.object({
+  network: z.string().regex(/^(\d{1,3}\.){2}\d{1,3}$/),
+  first: host,
+  last: host,
+})
+export type Range = z.infer<typeof range>
+
+export const newPool = z.object({ name, range, webhook: z.url({ protocol: /^https?$/ }).optional() })
+
+export interface Lease {
+  readonly address: string
+  readonly pool: string
+  readonly owner: string
+  /** Proves the ownership to `renew` and `release`. A later lease has a higher token. */
+  readonly token: number
+  readonly until: Date
+}
+
+/** The table of leases, by address. */
+export const newLeases = () => new Table<Lease>().indexedBy({ owner: (lease) => lease.owner })
+type Leases = ReturnType<typeof newLeases>
+
+/** The part of the state that all versions share. */
+interface WithLeases {
+  readonly leases: Leases
+  readonly pools: { get(name: string): { readonly webhook: string | undefined } | undefined }
+}
+
+/** Leases the first free address of the ranges. */
+export function grant(
+  leases: Leases,
+  ranges: readonly Range[],
+  { pool, owner, forMs }: { pool: string; owner: string; forMs: number },
+  ctx: Context,
+): Lease {
+  for (const { network, first, last } of ranges)
+    for (let host = first; host <= last; host++) {
+      const address = `${network}.${host}`
+      if (!leases.has(address))
+        return extend(leases, { address, pool, owner, token: ctx.revision }, forMs, ctx)
+    }
+  throw ctx.rejection('pool-full', `All addresses of '${pool}' are leased`)
+}
+
+function extend(leases: Leases, lease: Omit<Lease, 'until'>, forMs: number, ctx: Context): Lease {
+  const extended = { ...lease, until: new Date(ctx.timeOfDay + forMs) }
+  leases.set(lease.address, extended)
+  ctx.schedule(lease.address, { afterMs: forMs }, 'expire', lease.address)
+  return extended
+}
+
+function findLease(leases: Leases, { address, token }: z.infer<typeof held>, ctx: Context): Lease {
+  const lease = leases.get(address)
+  if (lease?.token !== token) throw ctx.rejection('not-held', `The lease of ${address} has ended`)
+  return lease
+}
+
+export const machine = defineMachine({
+  name: 'ipam',
+  version: 1,
+  initial: () => ({ pools: new Table<{ range: Range; webhook: string | undefined }>(), leases: newLeases() }),
+  events: declareEvents<{ expired: Lease }>(),
+  rejections: ['pool-exists', 'no-such-pool', 'pool-full', 'not-held'],
+  inputs: {
+    createPool: newPool,
+    allocate: z.object({ pool: name, owner: name, forMs }),
+    renew: held.extend({ forMs }),
+    release: held,
+  },
+  effects: {
+    notify: {
+      timeoutMs: 10_000,
+      retry: { attempts: 10 },
+      done(_: WithLeases, _input: { webhook: string; expired: Lease }, _outcome: EffectOutcome<void>) {},
+    },
+  },
+  timers: {
+    expire({ pools, leases }: WithLeases, address: string, ctx) {
+      const expired = leases.get(address)
+      if (expired === undefined) return
+      leases.delete(address)
+      ctx.emit({ expired })
+      const webhook = pools.get(expired.pool)?.webhook
+      if (webhook !== undefined) ctx.start(`${expired.token}`, 'notify', { webhook, expired })
+    },
+  },
+  reducers: {
+    createPool({ pools }, { name, range, webhook }, ctx) {
+      if (pools.has(name)) throw ctx.rejection('pool-exists', `There is a pool '${name}' already`)
+      pools.set(name, { range, webhook })
+    },
+    allocate({ pools, leases }, request, ctx) {
+      const pool = pools.get(request.pool)
+      if (pool === undefined) throw ctx.rejection('no-such-pool', `There is no pool '${request.pool}'`)
+      return grant(leases, [pool.range], request, ctx)
+    },
+    renew: ({ leases }: WithLeases, input, ctx) =>
+      extend(leases, findLease(leases, input, ctx), input.forMs, ctx),
+    release({ leases }: WithLeases, input, ctx) {
+      leases.delete(findLease(leases, input, ctx).address)
+      ctx.cancel(input.address)
+    },
+  },
+})
+
+/** Tells a pool's webhook that a lease has expired. If this throws, the group tries again, if possible on another node. */
+export async function notify(
+  { webhook, expired }: { webhook: string; expired: Lease },
+  { signal }: { signal: AbortSignal },
+) {
+  const headers = { 'content-type': 'application/json' }
+  const answer = await fetch(webhook, { method: 'POST', headers, body: JSON.stringify({ expired }), signal })
+  if (!answer.ok) throw new Error(`${webhook} answered ${answer.status}`)
+}
+
+export const service = defineService({
+  machine,
+  commands: { allocate: 'client', renew: 'client', release: 'client', createPool: 'operator' },
+  queries: {
+    leasesOf: query(name, ({ leases }, owner) => [...leases.where('owner', owner)].map(([, lease]) => lease)),
+  },
+  watches: { leases: (state) => state.leases },
+  events: 'reader',
+  perform: { notify },
+})

@@ -1,0 +1,124 @@
+// The typed client of any service that `defineService` has made. Its types come from the service's definition, and
+// nothing is generated.
+
+import {
+  type QueryOptions,
+  ServiceCalls,
+  ServiceRejection,
+  type StreamOptions,
+  type WatchOptions,
+} from './base/calls.ts'
+import type { OnceOptions } from './base/exactly-once.ts'
+import { Nodes, type NodesOptions } from './base/nodes.ts'
+import { typedJson } from './base/values.ts'
+
+/** The types of a service, as its callers see them. Each call is a function from the input to the result. */
+export interface ServiceTypes {
+  readonly commands: object
+  readonly queries: object
+  /** The result is what the watch yields. */
+  readonly watches: object
+  /** `never` if the service does not expose its events. */
+  readonly event: unknown
+  readonly rejectionCode: string
+}
+
+/** A result of `defineService`. Only the compiler has its property `types`. */
+export interface TypedService<Types extends ServiceTypes = ServiceTypes> {
+  readonly types?: Types
+}
+
+type Calls<All, Options, IsStream = false> = {
+  readonly [Name in keyof All]: All[Name] extends (...input: infer Input) => infer Result
+    ? (
+        ...args: [...Input, options?: Options]
+      ) => IsStream extends true ? AsyncGenerator<Result, void> : Promise<Awaited<Result>>
+    : never
+}
+
+/**
+ * A client of one service. Every call can throw a `ServiceError`. Its code is `unavailable` if no node has answered
+ * within `deadlineMs`, and `bad-request` if the input does not fit its schema.
+ */
+export interface Connection<Service extends TypedService> extends AsyncDisposable {
+  /**
+   * One function for each exposed command. It repeats the command until a node answers, and the group applies it only
+   * once. If it throws, the `outcome` of the error says whether the command may have been applied.
+   */
+  readonly submit: Calls<TypesOf<Service>['commands'], OnceOptions>
+  /** One function for each query. The answer includes every command that was confirmed before the call. */
+  readonly query: Calls<TypesOf<Service>['queries'], QueryOptions>
+  /**
+   * One function for each watch. For a table, it yields each entry and then each change. For another value, it yields
+   * the value and then each new one. After a lost connection, it continues at any node without a gap, and never goes
+   * back. Once it has started, it waits for a node without a time limit.
+   */
+  readonly watch: Calls<TypesOf<Service>['watches'], WatchOptions, true>
+  /**
+   * Yields the machine's events, from the start of the iteration on. It resumes like a watch.
+   *
+   * @throws {ServiceError} `too-old`, `superseded`: events were missed, and no node has them
+   */
+  events(options?: StreamOptions): AsyncGenerator<TypesOf<Service>['event'], void>
+  /** Returns whether the machine has rejected a command: with this code, or with any if none is given. */
+  isRejection<Code extends TypesOf<Service>['rejectionCode']>(
+    error: unknown,
+    code?: Code,
+  ): error is ServiceRejection<Code>
+  /** Closes the connections. Calls and watches that are still open fail with `unavailable`. */
+  close(): Promise<void>
+}
+
+type TypesOf<Service extends TypedService> = NonNullable<Service['types']>
+
+/** With Corosync's defaults, a group stands still for about 9 s when a host dies, and for 22 s with a token of 10 s. */
+const defaultDeadlineMs = 30_000
+
+/**
+ * Returns a client of a service. It opens connections when it needs them, and runs in Node.js and in browsers.
+ *
+ * ```ts
+ * import type { service } from './service.ts'
+ *
+ * await using ipam = connect<typeof service>(['http://10.0.0.1:8080', 'http://10.0.0.2:8080'], { token })
+ * const lease = await ipam.submit.allocate({ pool: 'lan', owner: 'ann' })
+ * for await (const { key, after } of ipam.watch.leases()) console.log(key, after)
+ * ```
+ *
+ * @param urls of the nodes, the nearest first. The client asks the same node until that node stops answering
+ * @param options `deadlineMs` defaults to 30,000 here
+ * @throws {TypeError} the list is empty, or an entry is not a URL
+ */
+export function connect<Service extends TypedService>(
+  urls: string | readonly string[],
+  { deadlineMs = defaultDeadlineMs, ...options }: NodesOptions = {},
+): Connection<Service> {
+  const nodes = new Nodes([urls].flat(), { ...options, deadlineMs })
+  const calls = new ServiceCalls(nodes, typedJson)
+  const close = async (): Promise<void> => nodes.close()
+  const connection = {
+    submit: byName(calls.submit.bind(calls)),
+    query: byName(calls.query.bind(calls)),
+    watch: byName(calls.watch.bind(calls)),
+    events: calls.events.bind(calls),
+    isRejection: (error: unknown, code?: string): error is ServiceRejection =>
+      error instanceof ServiceRejection && error.code === (code ?? error.code),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+  return connection as Connection<Service>
+}
+
+/** Returns an object that has a function for every name. Only the compiler knows which names the service has. */
+function byName<Options>(call: (name: string, input: unknown, options?: Options) => unknown): object {
+  return new Proxy(
+    {},
+    {
+      get(_, name) {
+        // `await` and `JSON.stringify` look up these names on any object.
+        if (typeof name === 'symbol' || name === 'then' || name === 'toJSON') return undefined
+        return (input: unknown, options?: Options) => call(name, input, options)
+      },
+    },
+  )
+}

@@ -1,0 +1,129 @@
+// The inputs of derived routes: how a request's JSON becomes a value, and how OpenAPI describes it.
+
+import { type Codec, fromPlainForm, plainJson, typedJson } from '@quorate/client/base'
+import { parseInput, QuorateError, type Schema } from '@quorate/core'
+import type { FastifyRequest } from 'fastify'
+import type { z } from 'zod'
+import { RequestError } from '../failures.ts'
+
+/** The type of a request's body also decides the format of the answer. */
+export const chooseCodec = ({ headers }: FastifyRequest): Codec =>
+  headers['content-type']?.startsWith(typedJson.mediaType) ? typedJson : plainJson
+
+/**
+ * Returns the input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the Date.
+ * The same holds for the other types that JSON lacks.
+ *
+ * @throws {RequestError} `bad-request`
+ */
+export function readInput(request: FastifyRequest, schema: Schema | null): unknown {
+  const codec = chooseCodec(request)
+  let input: unknown
+  try {
+    input = codec.decode(request.body)
+  } catch (error) {
+    throw new RequestError(400, 'bad-request', (error as Error).message)
+  }
+  if (schema === null && input !== undefined)
+    throw new RequestError(400, 'bad-request', `${request.routeOptions.url} takes no input. Send no body`)
+  return codec === plainJson && schema !== null ? restoreTypes(request, schema) : input
+}
+
+/** A problem that a schema reports. zod and valibot name the type that they expect, and zod the problems of a union. */
+interface Issue {
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
+  readonly expected?: unknown
+  readonly errors?: readonly (readonly Issue[])[]
+}
+
+const kinds = new Map(
+  Object.entries({ date: 'date', bigint: 'bigint', map: 'map', set: 'set', uint8array: 'bytes' }),
+)
+
+/** A schema looks into a Map only once it is one. So each level of nested Maps needs a round. */
+const roundsMax = 10
+
+function restoreTypes(request: FastifyRequest, schema: Schema): unknown {
+  const root = { input: request.body }
+  for (let round = 0; round < roundsMax; round++) {
+    if (!repair(root, ['input'], findIssues(schema, request.routeOptions.url, root.input))) break
+  }
+  return root.input
+}
+
+function findIssues(schema: Schema, url: string | undefined, input: unknown): readonly Issue[] {
+  try {
+    parseInput(schema, `${url}`, input)
+    return []
+  } catch (error) {
+    if (error instanceof QuorateError && error.code === 'InvalidInput') return error.cause as readonly Issue[]
+    throw error
+  }
+}
+
+/** Converts the values that have an issue, if they are the plain form of the expected type. Returns whether any was. */
+function repair(root: object, base: readonly unknown[], issues: readonly Issue[]): boolean {
+  const repaired = issues.filter(({ path = [], expected, errors = [] }) => {
+    const keys = [...base, ...path.map((part) => (typeof part === 'object' ? part.key : part))]
+    const kind = kinds.get(`${expected}`.toLowerCase())
+    if (kind === undefined) return errors.some((branch) => repair(root, keys, branch))
+    const key = keys.pop()
+    const parent = keys.reduce<unknown>(partOf, root)
+    const value = fromPlainForm(kind, partOf(parent, key))
+    if (value === undefined) return false
+    if (parent instanceof Map) parent.set(key, value)
+    else Object.assign(parent as object, { [key as string]: value })
+    return true
+  })
+  return repaired.length > 0
+}
+
+function partOf(whole: unknown, key: unknown): unknown {
+  if (whole instanceof Map) return whole.get(key)
+  return Object.hasOwn(whole ?? {}, key as string)
+    ? (whole as Record<string, unknown>)[key as string]
+    : undefined
+}
+
+/** The plain JSON of zod's types for which JSON Schema has none. */
+const plainForms: Readonly<Record<string, object>> = {
+  date: { type: 'string', format: 'date-time' },
+  bigint: { type: 'string', pattern: '^-?\\d+$' },
+  map: {
+    type: 'array',
+    items: { type: 'array', minItems: 2, maxItems: 2 },
+    description: 'Pairs of key and value',
+  },
+  set: { type: 'array' },
+}
+
+const zodOptions: z.core.ToJSONSchemaParams = {
+  unrepresentable: 'any',
+  override({ zodSchema: { _zod: zod }, jsonSchema }) {
+    const isBytes = (zod.bag as { Class?: unknown }).Class === Uint8Array
+    Object.assign(jsonSchema, isBytes ? { type: 'string', format: 'byte' } : plainForms[zod.def.type])
+  },
+}
+
+interface DescribedSchema {
+  readonly jsonSchema?: { input(options: object): object }
+}
+
+/** Returns the JSON Schema of an input. It allows anything if the schema's library cannot describe the input. */
+export function describeInput(schema: Schema): object {
+  const unknown = (why: string): object => ({
+    description: `The schema of this input cannot be shown: ${why}`,
+  })
+  const { jsonSchema, vendor } = schema['~standard'] as DescribedSchema & Schema['~standard']
+  if (jsonSchema === undefined) return unknown(`${vendor} does not implement Standard JSON Schema`)
+  try {
+    const options = { target: 'draft-2020-12', ...(vendor === 'zod' && { libraryOptions: zodOptions }) }
+    const { $schema: _, ...described } = jsonSchema.input(options) as { readonly $schema?: string }
+    // Its references would begin at the root of the OpenAPI document.
+    return JSON.stringify(described).includes('"$ref":')
+      ? unknown('it refers to other schemas, or to itself')
+      : described
+  } catch (error) {
+    return unknown((error as Error).message)
+  }
+}

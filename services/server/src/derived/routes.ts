@@ -1,0 +1,231 @@
+// The routes that `defineService` derives. The body of each request is the input.
+//
+// During an upgrade, a program has the interfaces of several versions. Each request goes to the one that the group runs.
+
+import { type Codec, typedJson } from '@quorate/client/base'
+import { type Machine, parseInput, Rejection, type Schema } from '@quorate/core'
+import type { FastifyReply, FastifyRequest, FastifySchema } from 'fastify'
+import { jsonSchemaTransform } from 'fastify-type-provider-zod'
+import { z } from 'zod'
+import { checkRole, type Role, roles } from '../access.ts'
+import type { ServiceRoutes } from '../app.ts'
+import { RequestError } from '../failures.ts'
+import { idempotencyHeaders } from '../idempotency.ts'
+import { events, failures, type Routes, stale } from '../schemas.ts'
+import type { ServiceNode } from '../service-node.ts'
+import { HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
+import { chooseCodec, describeInput, readInput } from './inputs.ts'
+
+/** Anything that a client can call. */
+interface Callable {
+  readonly role: Role
+  /** `null` if it takes no input. */
+  readonly schema: Schema | null
+}
+
+/** A query or a watch. */
+export interface Selection extends Callable {
+  select(state: unknown, input: unknown): unknown
+}
+
+/** The parts of one version of a machine that clients may use, by their names. */
+export interface Interface {
+  readonly machine: Machine
+  readonly commands: ReadonlyMap<string, Callable>
+  readonly queries: ReadonlyMap<string, Selection>
+  readonly watches: ReadonlyMap<string, Selection>
+  readonly events: Role | null
+  /** Handlers of the machine's effects. */
+  readonly handlers: object
+}
+
+/** One request, for the version that the group runs. */
+interface Call<Target> {
+  readonly node: ServiceNode
+  readonly machine: Machine
+  readonly name: string
+  readonly target: Target
+  readonly input: unknown
+  readonly codec: Codec
+  readonly request: FastifyRequest
+  readonly reply: FastifyReply
+}
+
+/** One kind of route. */
+interface Kind<Target extends Callable> {
+  targets(of: Interface): ReadonlyMap<string, Target>
+  url(name: string): string
+  /** Whether a GET does the same as a POST without a body. */
+  readonly isSafe: boolean
+  describe(name: string, machine: Machine): FastifySchema
+  answer(call: Call<Target>): Promise<FastifyReply>
+}
+
+const result = z.object({ result: z.unknown().optional() })
+
+const commands: Kind<Callable> = {
+  targets: ({ commands }) => commands,
+  url: (name) => `/commands/${name}`,
+  isSafe: false,
+  describe: (name, { rejections }) => ({
+    summary: `Submits the command ${name}`,
+    headers: idempotencyHeaders,
+    response: { 200: result, 409: describeRejection(rejections), ...failures },
+  }),
+  async answer({ node, name, input, codec, request, reply }) {
+    const submit = Reflect.get(node.submitFor(request), name) as (input: unknown) => Promise<unknown>
+    const result = await submit(input).catch((error) => {
+      if (!(error instanceof Rejection)) throw error
+      throw new Rejection(error.code, error.message, { data: codec.encode(error.data) })
+    })
+    return sendResult(reply, result, codec)
+  },
+}
+
+function describeRejection(codes: readonly string[] | null): z.ZodType {
+  // The enum only documents the codes: during an upgrade, the previous version may answer with others.
+  const code = z.string().meta(codes === null ? {} : { enum: [...codes] })
+  const error = z.looseObject({ code, message: z.string(), data: z.unknown().optional() })
+  return z.object({ error }).describe('The machine has rejected the command')
+}
+
+const queries: Kind<Selection> = {
+  targets: ({ queries }) => queries,
+  url: (name) => `/queries/${name}`,
+  isSafe: true,
+  describe: (name) => ({
+    summary: `Answers the query ${name}`,
+    querystring: stale,
+    response: { 200: result, ...failures },
+  }),
+  async answer(call) {
+    const { node, machine, request, reply, codec } = call
+    const { stale } = request.query as { readonly stale: boolean }
+    // While the group runs an older version, only a read can tell whether its state has this version's shape.
+    const isStale = stale && [0, machine.version].includes(node.replica.version)
+    return sendResult(reply, await node.lookInTurn(isStale, withInput(call)), codec)
+  },
+}
+
+const resumable = {
+  headers: z.looseObject({
+    'last-event-id': z
+      .string()
+      .optional()
+      .describe('The id of the last event "position" that the client has received, from any node'),
+  }),
+  response: { 200: events, ...failures },
+}
+
+const watches: Kind<Selection> = {
+  targets: ({ watches }) => watches,
+  url: (name) => `/watches/${name}`,
+  isSafe: true,
+  describe: (name) => ({
+    summary: `Reports the present state of ${name}, and then each change`,
+    ...resumable,
+  }),
+  answer: (call) => sendFeed(call, reportSelected(withInput(call), call.codec)),
+}
+
+const machineEvents: Kind<Callable> = {
+  targets: ({ events: role }) => new Map(role === null ? [] : [['events', { role, schema: null }]]),
+  url: () => '/events',
+  isSafe: true,
+  describe: () => ({ summary: "Reports the machine's events", ...resumable }),
+  answer: (call) => sendFeed(call, reportEvents(call.codec)),
+}
+
+/** @param interfaces the newest first */
+export const derivedRoutes =
+  (interfaces: readonly Interface[]): ServiceRoutes<Machine> =>
+  (app, node) => {
+    app.addContentTypeParser(
+      typedJson.mediaType,
+      { parseAs: 'string' },
+      app.getDefaultJsonParser('ignore', 'ignore'),
+    )
+    addRoutes(app, node, interfaces, commands)
+    addRoutes(app, node, interfaces, queries)
+    addRoutes(app, node, interfaces, watches)
+    addRoutes(app, node, interfaces, machineEvents)
+  }
+
+function addRoutes<Target extends Callable>(
+  app: Routes,
+  node: ServiceNode,
+  interfaces: readonly Interface[],
+  kind: Kind<Target>,
+): void {
+  for (const name of new Set(interfaces.flatMap((each) => [...kind.targets(each).keys()]))) {
+    const targets = interfaces.map((each) => kind.targets(each).get(name))
+    const newest = targets.findIndex((target) => target !== undefined)
+    const { schema } = targets[newest] as Target
+    const role = roles.find((role) => targets.some((target) => target?.role === role)) as Role
+    const handler = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
+      const running = findRunning(node, interfaces)
+      const target =
+        targets[running.place] ?? refuseMissing(kind.url(name), running.place > newest, running.node)
+      checkRole(request.identity, target.role)
+      const [input, codec] = [readInput(request, target.schema), chooseCodec(request)]
+      const { machine } = interfaces[running.place] as Interface
+      return kind.answer({ node: running.node, machine, name, target, input, codec, request, reply })
+    }
+    const route = { url: kind.url(name), handler }
+    const describe = (): FastifySchema => kind.describe(name, (interfaces[newest] as Interface).machine)
+    const swaggerTransform: typeof jsonSchemaTransform = (document) => {
+      const described = jsonSchemaTransform(document)
+      return schema === null
+        ? described
+        : { ...described, schema: { ...described.schema, body: describeInput(schema) } }
+    }
+    app.route({ ...route, method: 'POST', schema: describe(), config: { role, swaggerTransform } })
+    if (kind.isSafe && schema === null)
+      app.route({ ...route, method: 'GET', schema: describe(), config: { role } })
+  }
+}
+
+/** Returns the place of the interface for the version that the group runs, and the node as that version sees it. */
+function findRunning(
+  newest: ServiceNode,
+  interfaces: readonly Interface[],
+): { place: number; node: ServiceNode } {
+  const { version } = newest.replica
+  let [place, node] = [0, newest]
+  while (
+    version !== 0 &&
+    place + 1 < interfaces.length &&
+    (interfaces[place] as Interface).machine.version > version
+  ) {
+    place += 1
+    node = node.previous as ServiceNode
+  }
+  return { place, node }
+}
+
+function refuseMissing(url: string, isComing: boolean, { replica }: ServiceNode): never {
+  const lacks = `The group runs version ${replica.version} of the service, which has no ${url}`
+  if (!isComing) throw new RequestError(404, 'no-such-route', lacks)
+  throw new RequestError(503, 'VersionTooOld', `${lacks}. Upgrade all nodes first`)
+}
+
+/** @throws {QuorateError} `InvalidInput` */
+function withInput({ name, target, input }: Call<Selection>): (state: unknown) => unknown {
+  const parsed = target.schema === null ? undefined : parseInput(target.schema, name, input)
+  return (state) => target.select(state, parsed)
+}
+
+const sendResult = (reply: FastifyReply, result: unknown, codec: Codec): FastifyReply =>
+  reply.type(codec.mediaType).send(JSON.stringify({ result: codec.encode(result) }))
+
+async function sendFeed({ node, request, reply }: Call<Callable>, report: Report): Promise<FastifyReply> {
+  // After this read, the replica has applied every entry that the client can have seen at another node.
+  await node.read(() => undefined)
+  const position = request.headers['last-event-id'] as string | undefined
+  const failed = (error: unknown): void => request.log.error(error)
+  return node.streams.send(
+    request,
+    reply,
+    (wake) => new HistoryFeed({ replica: node.replica, report, position, wake, failed }),
+  )
+}

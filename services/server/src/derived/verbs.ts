@@ -1,0 +1,93 @@
+// The verbs `call` and `watch` of a service's program. They read and write plain JSON.
+
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { ServiceError, ServiceRejection } from '@quorate/client'
+import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
+import { type AnyCommand, Argument, type Command, ProgramError, UsageError } from '@quorate/command-line'
+import { addNodeOptions, readNodeOptions } from '@quorate/command-line/nodes'
+import type { DefinedService } from './define-service.ts'
+import type { Interface } from './routes.ts'
+
+/** Exit code if the machine has rejected a command. */
+const rejected = 3
+
+export function addVerbs(program: Command, { interfaces }: DefinedService, port: number): void {
+  const names = (kind: 'commands' | 'queries' | 'watches'): string[] => [
+    ...new Set(interfaces.flatMap((each: Interface) => [...each[kind].keys()])),
+  ]
+  const addVerb = (verb: string, description: string, choices: readonly string[]) => {
+    const command = program
+      .command(verb, { hidden: choices.length === 0 })
+      .description(description)
+      .addArgument(new Argument('<name>').choices(choices))
+      .argument('[input]', `the input as JSON, such as '{"size": 5}' or '"text"'`)
+    addNodeOptions(command, `http://127.0.0.1:${port}`)
+    return command
+  }
+  addVerb('call', 'submit a command or ask a query, and print the result as JSON', [
+    ...names('commands'),
+    ...names('queries'),
+  ])
+    .option(
+      '--idempotency-key <key>',
+      'apply the command only once, however often it is called with this key',
+    )
+    .addHelpText(
+      'after',
+      `\nExit codes: 0 done, 2 wrong arguments or input, ${rejected} rejected by the service, 1 other errors.`,
+    )
+    .action((name, input, { idempotencyKey }, command) =>
+      printEach(command, async function* (calls) {
+        const given = parseInput(input)
+        const isCommand = names('commands').includes(name)
+        yield await (isCommand ? calls.submit(name, given, { idempotencyKey }) : calls.query(name, given))
+      }),
+    )
+  const onStartOver = (): void => void process.stderr.write('Changes were missed. The watch starts over\n')
+  addVerb('watch', 'print the present state and then each change, as lines of JSON', names('watches')).action(
+    (name, input, _, command) =>
+      printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
+  )
+}
+
+function parseInput(text: string | undefined): unknown {
+  try {
+    return text === undefined ? undefined : JSON.parse(text)
+  } catch {
+    throw new UsageError(`The input must be JSON (got ${text}). A text needs double quotes, as in '"text"'.`)
+  }
+}
+
+async function printEach(
+  command: AnyCommand,
+  results: (calls: ServiceCalls) => AsyncIterable<unknown>,
+): Promise<void> {
+  const { urls, ...options } = readNodeOptions(command)
+  const nodes = new Nodes(urls, options)
+  async function* lines(): AsyncIterable<string> {
+    for await (const result of results(new ServiceCalls(nodes, plainJson)))
+      if (result !== undefined) yield `${JSON.stringify(result)}\n`
+  }
+  try {
+    await pipeline(Readable.from(lines()), process.stdout, { end: false })
+  } catch (error) {
+    // A reader that has closed the pipe, such as `head`, has all it wanted.
+    if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw explain(error)
+  } finally {
+    nodes.close()
+  }
+}
+
+function explain(error: unknown): unknown {
+  if (!(error instanceof ServiceError)) return error
+  const { code, message, outcome } = error
+  if (error instanceof ServiceRejection)
+    return new ProgramError(rejected, code === message ? code : `${code}: ${message}`)
+  if (code === 'bad-request') return new UsageError(message)
+  if (code === 'unauthorized')
+    return new Error(`${message}. Give a token with --token-file or $QUORATE_TOKEN_FILE`)
+  if (code !== 'unavailable') return error
+  const doubt = outcome === 'unknown' ? '. A command may have been applied' : ''
+  return new Error(`${message}${doubt}. Name the nodes with --url or $QUORATE_URL`)
+}

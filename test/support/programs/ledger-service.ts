@@ -1,0 +1,28 @@
+// The service of exactly-once.long.test.ts. Each result says how often its call was applied, and at which place.
+
+import { defineMachine, Table } from '@quorate/core'
+import { defineService, serve } from '@quorate/server'
+import { z } from 'zod'
+
+const ledger = defineMachine({
+  name: 'ledger',
+  version: 1,
+  initial: () => ({ count: 0, calls: new Table<{ place: number; times: number }>() }),
+  inputs: { book: z.string() },
+  reducers: {
+    book(state, call) {
+      const booking = { place: ++state.count, times: (state.calls.get(call)?.times ?? 0) + 1 }
+      state.calls.set(call, booking)
+      return booking
+    },
+  },
+})
+
+export const service = defineService({
+  machine: ledger,
+  commands: { book: 'client' },
+  queries: { calls: ({ calls }) => new Map(calls) },
+  watches: { calls: (state) => state.calls, count: (state) => state.count },
+})
+
+await serve(service)
