@@ -7,7 +7,7 @@ const urls =
   process.env['QUORATE_URL']?.split(' ') ?? [8095, 8096, 8097].map((port) => `http://127.0.0.1:${port}`)
 await using ipam = connect<typeof service>(urls, { token: process.env['QUORATE_TOKEN'] })
 
-// With a key of our own, the command is applied once even if this program runs again.
+// With a key of our own, the command is applied once even if this program runs again within an hour.
 const pool = { name: 'demo', range: { network: '10.0.0', first: 1, last: 2 } }
 await ipam.submit.createPool(pool, { idempotencyKey: 'create-demo' })
 

@@ -58,4 +58,5 @@ export const service = defineService({
   },
   watches: { leases: (state) => state.leases },
   events: 'reader',
+  perform: { notify: v1.notify },
 })
