@@ -48,6 +48,7 @@ export { Nemesis, type NemesisPlan } from './nemesis/nemesis.ts'
 export type { ControlledProcess } from './nemesis/steered.ts'
 export type {
   ClientOptions,
+  PreviousClientOptions,
   Rejected,
   SimulatedAnswer,
   SimulatedClient,

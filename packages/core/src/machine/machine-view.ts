@@ -51,6 +51,11 @@ export class MachineView {
     return previous && new MachineView(this.#program, previous, this.part)
   }
 
+  get initial(): unknown {
+    this.#initial ??= new ReplicatedState(this.machine).state
+    return this.#initial
+  }
+
   /** Returns the version of this machine or part that the group runs; 0 if it is unknown, or the group lacks the part. */
   version(groupVersion: number): number {
     return groupVersion === 0 ? 0 : (this.#running(groupVersion)?.version ?? 0)
@@ -67,8 +72,7 @@ export class MachineView {
     if (this.parts.size > 0 && (running as Machine).version < this.machine.version)
       return this.#combine(state as object, groupVersion)
     if (this.#fits(running)) return this.part === null ? state : (state as Record<string, unknown>)[this.part]
-    this.#initial ??= new ReplicatedState(this.machine).state
-    return this.#initial
+    return this.initial
   }
 
   /** Returns the events that belong to this view, among those of one entry. */

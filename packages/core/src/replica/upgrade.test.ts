@@ -167,6 +167,16 @@ test('across a migrate, each version is served only while the group runs it', as
   }
 })
 
+test('a command that the switch refuses does not use up its idempotency key', async () => {
+  await using group = await halfUpgraded(older, reshaped)
+  const { replica } = group
+  await replica.ready()
+  const once = { idempotency: { client: 'ann', key: 'order 1' } }
+  assert.match(await group.finish(() => refusal(replica.previous.with(once).submit.add(5))), /^VersionTooNew/)
+  for (const _copy of [1, 2]) await replica.with(once).submit.add({ key: 'a', by: 5 })
+  assert.is(replica.state.values.get('a'), 5)
+})
+
 test('a part that stays the same is served throughout, while another part migrates', async () => {
   const before = combine({ name: 'all', version: 1, parts: { same: older, changed: older } })
   const after = combine({

@@ -268,5 +268,8 @@ export const replicaEventKinds = [
   'read confirmed',
 ] as const
 
-/** `command rejected` is not in the list above, because it occurs only in simulations of a user's machine. */
-export type ReplicaEventKind = (typeof replicaEventKinds)[number] | 'command rejected'
+/** The last two kinds are not in the list above, because they occur only in simulations of a user's machine. */
+export type ReplicaEventKind =
+  | (typeof replicaEventKinds)[number]
+  | 'command rejected'
+  | 'refused for its version'

@@ -2,31 +2,45 @@
 
 import { inspect } from 'node:util'
 import { QuorateError } from '@quorate/core'
-import { isMachine, refuseProblem, unknownName } from '@quorate/core/simulation'
+import {
+  isMachine,
+  lowestVersion,
+  type Machine,
+  MachineView,
+  refuseProblem,
+  unknownName,
+} from '@quorate/core/simulation'
 import { denseFaults } from '../world/faults.ts'
-import type { SimulateOptions } from './simulate.ts'
+import type { AnySimulateOptions } from './simulate.ts'
 
 /** The options that are whole numbers, with their lowest values. */
 const leastOf = { seed: 0, seeds: 1, nodes: 1, learners: 0, steps: 0 } as const
 
-const names = [...Object.keys(leastOf), 'disks', 'faults', 'plan', 'begin', 'client', 'invariant', 'model']
+const clientNames = ['client', 'invariant', 'previous']
+const names = [
+  ...Object.keys(leastOf),
+  ...clientNames,
+  'disks',
+  'upgrade',
+  'faults',
+  'plan',
+  'begin',
+  'model',
+]
 
 /** @throws {QuorateError} `BadOption`: an option is wrong, and the message says which */
-export function checkOptions(machine: unknown, options: SimulateOptions<never, never>): void {
+export function checkOptions(machine: unknown, options: AnySimulateOptions): void {
   if (!isMachine(machine)) bad('the first argument must be a machine, as `defineMachine` returns it')
   if (!isObject(options)) bad('options are missing; give at least a client')
   refuseProblem('simulate: ', unknownName(Object.keys(options), names, 'option '))
   for (const [name, least] of Object.entries(leastOf)) checkWhole(name, member(options, name) ?? least, least)
-  const { client, invariant, model, disks = true, faults, plan } = options
-  if (typeof client !== 'function')
-    bad(
-      `client must be a function that submits and reads, such as ({ submit }) => submit('add', 1)${got(client)}`,
-    )
-  if (invariant !== undefined && typeof invariant !== 'function')
-    bad(`invariant must be a function${got(invariant)}`)
+  const { model, faults, plan, upgrade } = options
+  for (const name of ['disks', 'upgrade']) checkLike(name, member(options, name) ?? true, true)
+  if (upgrade === true && machine.previous === undefined)
+    bad('upgrade is true, but the machine has no previous')
+  checkClients(machine, options, '', upgrade !== false)
   if (model !== undefined && typeof member(model, 'step') !== 'function')
     bad(`model must be an object with initial and step${got(model)}`)
-  if (typeof disks !== 'boolean') bad(`disks must be true or false${got(disks)}`)
   if (plan !== undefined) checkPlan(plan)
   if (faults === undefined) return
   checkLike('faults', faults, denseFaults)
@@ -37,6 +51,30 @@ export function checkOptions(machine: unknown, options: SimulateOptions<never, n
 
 export function bad(message: string): never {
   throw new QuorateError('BadOption', `simulate: ${message}`)
+}
+
+/** Checks `client`, `invariant` and `previous` for one version of the machine. */
+function checkClients(machine: Machine, options: object, path: string, mayUpgrade: boolean): void {
+  const [client, invariant, previous] = clientNames.map((name) => member(options, name))
+  if (typeof client !== 'function')
+    bad(
+      `${path}client must be a function that submits and reads, such as ({ submit }) => submit('add', 1)${got(client)}`,
+    )
+  if (invariant !== undefined && typeof invariant !== 'function')
+    bad(`${path}invariant must be a function${got(invariant)}`)
+  if (previous === undefined) {
+    if (mayUpgrade && new MachineView(machine).readRefusal(lowestVersion(machine)) !== null)
+      bad(
+        `${path}previous is missing. The client of version ${machine.version} cannot use the group before migrate has ` +
+          'run. Give previous: { client } for the version before it, or upgrade: false',
+      )
+    return
+  }
+  if (machine.previous === undefined)
+    bad(`${path}previous was given, but version ${machine.version} of the machine has no previous`)
+  if (!isObject(previous)) bad(`${path}previous must be an object with a client${got(previous)}`)
+  refuseProblem('simulate: ', unknownName(Object.keys(previous), clientNames, `${path}previous.`))
+  checkClients(machine.previous, previous, `${path}previous.`, mayUpgrade)
 }
 
 function checkPlan(plan: unknown): void {

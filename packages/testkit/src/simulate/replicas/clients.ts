@@ -1,19 +1,21 @@
 // The clients of a user's machine. The user's function `client` decides what they submit and read. Their requests and
 // answers are recorded and checked.
 
-import type { Rejection } from '@quorate/core'
+import { QuorateError, type Rejection } from '@quorate/core'
 import {
   type EntryBody,
   type Incarnation,
   type Index,
+  type InputVariant,
   type Machine,
+  MachineView,
   ReplicatedState,
 } from '@quorate/core/simulation'
 import { commandsOf } from '@quorate/core/tools'
 import { show } from '../../checker/explain.ts'
 import { type Model, type Operation, unknownOutput } from '../../checker/history.ts'
 import { violationInOrder } from '../../checker/known-order.ts'
-import type { Random } from '../world/random.ts'
+import { Random } from '../world/random.ts'
 import { bad } from './check-options.ts'
 import type { Group, Workload } from './group.ts'
 import type { Generation } from './invariants/generations.ts'
@@ -21,7 +23,13 @@ import type { Outcome, Replica, Submitted } from './replica.ts'
 import { Violation } from './violation.ts'
 
 /** A command, or the name that the client gave to a read. */
-export type SimulatedInput = { readonly command: string; readonly input: unknown } | { readonly read: string }
+export type SimulatedInput = (
+  | { readonly command: string; readonly input: unknown }
+  | { readonly read: string }
+) & {
+  /** The version of the machine whose `client` asked. Left out if the machine has no `previous`. */
+  readonly version?: number
+}
 
 /** Output of a command that the machine has rejected: the message of the rejection. */
 export interface Rejected {
@@ -35,7 +43,10 @@ type Input<Command> = Command extends (...input: infer Inputs) => unknown ? Inpu
 
 type Result<Command> = Command extends (...input: never) => infer Returned ? Returned : never
 
-/** The answer to a command or read. It never arrives if the replica crashes first, or loses its session. */
+/**
+ * The answer to a command or read. It never arrives if the replica crashes first, or loses its session, or if the group
+ * runs a version that refuses the request.
+ */
 export interface SimulatedAnswer<Value, State, Commands> {
   /**
    * Continues with the result, when the clients of the same node act next. Use the `client` that the functions receive.
@@ -83,15 +94,51 @@ export interface SimulatedEvent {
   readonly event: unknown
 }
 
-export interface ClientOptions<State, Commands> {
-  /** Called before each run, also while a failure is shrunk. Reset here what `client` and `invariant` remember. */
-  readonly begin?: () => void
-  /** Lets the clients of one replica submit and read. Called again and again in the faulty phase. */
+/** The clients and the invariant of one version of a machine. */
+interface VersionOptions<State, Commands, Previous> {
+  /** Lets the clients of one replica submit and read. Called again and again in the faulty phase, and around an upgrade. */
   readonly client: (client: SimulatedClient<State, Commands>) => void
   /** Describes what is wrong with the replicas, or returns `undefined`. Called after each step that applies an entry. */
   readonly invariant?: (replicas: readonly SimulatedReplica<State>[]) => string | undefined
+  /**
+   * `client`, `invariant` and `previous` for the machine's `previous` version. They replace the others while a replica
+   * runs that version. Required if the machine has `migrate`.
+   */
+  readonly previous?: PreviousClientOptions<Previous>
+}
+
+/** The option `previous` of `simulate`, for this older version of the machine. */
+export type PreviousClientOptions<M> =
+  M extends Machine<infer State, infer Commands> ? VersionOptions<State, Commands, M['previous']> : never
+
+export interface ClientOptions<State, Commands, Previous = undefined>
+  extends VersionOptions<State, Commands, Previous> {
+  /** Called before each run, also while a failure is shrunk. Reset here what `client` and `invariant` remember. */
+  readonly begin?: () => void
   /** Sequential model of the machine. At the end of a run, the history of all clients must follow it. */
   readonly model?: SimulatedModel
+}
+
+export type AnyClientOptions = ClientOptions<unknown, AnyCommands, Machine>
+type AnyCommands = Record<string, (input: unknown) => unknown>
+type AnyClient = SimulatedClient<unknown, AnyCommands>
+type AnyAnswer<Value> = SimulatedAnswer<Value, unknown, AnyCommands>
+
+/** The user's functions for one version of the machine, with what the run keeps for them. */
+interface Version extends Pick<AnyClientOptions, 'client' | 'invariant'> {
+  readonly view: MachineView
+  /** For each node, the events since the last call of the invariant. */
+  readonly events: Map<number, SimulatedEvent[]>
+}
+
+/** Returns the versions for which the options have a client, the oldest first. */
+function listClients(
+  view: MachineView | undefined,
+  options: (Pick<AnyClientOptions, 'client' | 'invariant'> & { readonly previous?: unknown }) | undefined,
+): Version[] {
+  if (view === undefined || options === undefined) return []
+  const older = listClients(view.previous, options.previous as AnyClientOptions | undefined)
+  return [...older, { ...options, view, events: new Map() }]
 }
 
 type Invoked = Pick<Operation<SimulatedInput, unknown>, 'client' | 'input' | 'invokedAt'>
@@ -113,30 +160,38 @@ interface Placed {
 
 const afterCommands = Number.MAX_SAFE_INTEGER
 const lastCommandsMax = 20
+/** In the faulty phase, an upgrade begins after this many commands. So `migrate` gets more than the initial state. */
+const commandsBeforeUpgrade = 10
+/** In the calm phase, the clients of each replica act this often after the switch. */
+const turnsAfterUpgrade = 20
 
 /**
  * Lets the user's clients act, and records their requests, answers, and places in the log. Each request must see
  * everything that was confirmed before it began (I6). Finally, the model must allow the history in the log's order.
  */
-export class ClientsWorkload<State, Commands> implements Workload {
+export class ClientsWorkload implements Workload {
   readonly guard = true
-  readonly #options: ClientOptions<State, Commands>
+  readonly #model: SimulatedModel | undefined
+  readonly #versions: readonly Version[]
   readonly #group: Group
   readonly #lastCommands: string[] | undefined
   readonly #commands: Command[] = []
   /** Answered reads, in the order of their answers. */
   readonly #reads: Placed[] = []
-  #events = new Map<number, SimulatedEvent[]>()
   /** For each node, the functions given to `andThen` whose answers have arrived. */
-  readonly #continuations = new Map<number, ((client: SimulatedClient<State, Commands>) => void)[]>()
+  readonly #continuations = new Map<number, ((replica: Replica, random: Random) => void)[]>()
   /** Sum of the replicas' indexes when the invariant was called last. */
   #applied = 0
   /** The highest index that any replica has applied. */
   #last: Index = 0
+  /** Number of programs that had been replaced when the clients last acted in the calm phase. */
+  #replaced = 0
+  #turnsAfterUpgrade = 0
 
   /** @param lastCommands if given, receives the last commands with their answers, as text */
-  constructor(group: Group, options: ClientOptions<State, Commands>, lastCommands?: string[]) {
-    this.#options = options
+  constructor(group: Group, options: AnyClientOptions, lastCommands?: string[]) {
+    this.#model = options.model
+    this.#versions = listClients(new MachineView(group.programs.newest), options)
     this.#group = group
     this.#lastCommands = lastCommands
     options.begin?.()
@@ -148,36 +203,70 @@ export class ClientsWorkload<State, Commands> implements Workload {
 
   act(replica: Replica, random: Random): void {
     if (!replica.isStarted) return
+    const continuations = this.#continuations.get(replica.nodeid) ?? []
+    this.#continuations.delete(replica.nodeid)
+    for (const goOn of continuations) goOn(replica, random)
+    const version = this.#findVersion(replica)
+    version.client(this.#makeClient(version.view, replica, random))
+  }
+
+  mayUpgrade(phase: 'faults' | 'calm'): boolean {
+    if (phase === 'calm') return this.#last > 0
+    return this.#group.census.statistics.of('write confirmed') >= commandsBeforeUpgrade
+  }
+
+  /**
+   * A switch needs all voters, so it mostly happens in the calm phase. Clients act at each restart, so that requests are
+   * in flight at the switch. They also act after it, so that they use the migrated state.
+   */
+  actAtRest(): boolean {
+    const { setting, census, programs, replicas, world, instant } = this.#group
+    if (!setting.upgrade) return false
+    const running = [...replicas.values()].filter(({ nodeid }) => world.isRunning(nodeid))
+    const replaced = census.statistics.of('program replaced')
+    const isAfter = running.some(({ loop }) => loop.replicated.versions.machine === programs.newest.version)
+    if (isAfter ? this.#turnsAfterUpgrade++ >= turnsAfterUpgrade : replaced === this.#replaced) return false
+    this.#replaced = replaced
+    const random = new Random(instant + this.#turnsAfterUpgrade)
+    for (const replica of running) {
+      this.act(replica, random)
+      replica.settle()
+    }
+    return true
+  }
+
+  /** Returns the functions for the version that a replica runs, or else those for the next one that has some. */
+  #findVersion({ nodeid, loop }: Replica): Version {
+    const running = loop.replicated.versions.machine || this.#group.programs.of(nodeid).version
+    return this.#versions.find(({ view }) => view.machine.version >= running) as Version
+  }
+
+  #makeClient(view: MachineView, replica: Replica, random: Random): AnyClient {
     const { nodeid, waiting } = replica
-    const client: SimulatedClient<State, Commands> = {
+    return {
       nodeid,
       random,
       waiting,
       submit: (name, ...[input]) => {
-        if (!this.#group.programs.newest.functions.reducers.has(name))
+        if (!view.hasCommand(name))
           bad(
             `the machine has no command '${name}': define a reducer of that name, or let the client submit another`,
           )
-        return this.#await(nodeid, (answered) => this.#submit(replica, name, input, answered))
+        return this.#await(view, nodeid, (answered) => this.#submit(view, replica, name, input, answered))
       },
       read: (name, select) =>
-        this.#await(nodeid, (answered) =>
-          this.#read(replica, name, select as (state: unknown) => unknown, answered),
-        ),
+        this.#await(view, nodeid, (answered) => this.#read(view, replica, name, select, answered)),
     }
-    const continuations = this.#continuations.get(nodeid) ?? []
-    this.#continuations.delete(nodeid)
-    for (const goOn of continuations) goOn(client)
-    this.#options.client(client)
   }
 
   /** An answer arrives while a replica is in the middle of a step. So the client continues at its next turn. */
-  #await<Value>(nodeid: number, ask: (answered: Answered) => void): SimulatedAnswer<Value, State, Commands> {
-    const listeners: Parameters<SimulatedAnswer<Value, State, Commands>['andThen']>[] = []
+  #await<Value>(view: MachineView, nodeid: number, ask: (answered: Answered) => void): AnyAnswer<Value> {
+    const listeners: Parameters<AnyAnswer<Value>['andThen']>[] = []
     ask((answer) => {
       const continuations = this.#continuations.get(nodeid) ?? []
       this.#continuations.set(nodeid, continuations)
-      continuations.push((client) => {
+      continuations.push((replica, random) => {
+        const client = this.#makeClient(view, replica, random)
         for (const [onResult, onRejection] of listeners)
           if ('result' in answer) onResult(answer.result as Value, client)
           else onRejection?.(answer.rejection, client)
@@ -190,35 +279,44 @@ export class ClientsWorkload<State, Commands> implements Workload {
     replica.read(() => {})
   }
 
-  emitted({ nodeid }: Replica, index: Index, events: readonly unknown[]): void {
-    if (this.#options.invariant === undefined) return
-    const emitted = this.#events.get(nodeid) ?? []
+  emitted(replica: Replica, index: Index, events: readonly unknown[]): void {
+    const version = this.#findVersion(replica)
+    if (version.invariant === undefined) return
+    const emitted = version.events.get(replica.nodeid) ?? []
     emitted.push(...events.map((event) => ({ index, event })))
-    this.#events.set(nodeid, emitted)
+    version.events.set(replica.nodeid, emitted)
   }
 
-  /** Calls the user's invariant if a replica has applied something. */
+  /** Calls the user's invariants if a replica has applied something. */
   look(): void {
-    const { invariant } = this.#options
-    if (invariant === undefined) return
-    const seen = [...this.#group.replicas.values()].map(({ nodeid, loop: { replicated } }) => ({
-      nodeid,
-      index: replicated.index,
-      state: replicated.state as State,
-      nowMs: replicated.timeMs,
-      events: this.#events.get(nodeid) ?? [],
-    }))
-    const applied = seen.reduce((sum, { index }) => sum + index, 0)
+    const replicas = [...this.#group.replicas.values()]
+    const applied = replicas.reduce((sum, { loop }) => sum + loop.replicated.index, 0)
     if (applied === this.#applied) return
     this.#applied = applied
-    this.#events = new Map()
-    const violation = invariant(seen)
+    for (const version of this.#versions) if (version.invariant !== undefined) this.#check(version, replicas)
+  }
+
+  #check(version: Version, replicas: readonly Replica[]): void {
+    const { view, events, invariant } = version
+    const seen = replicas
+      .filter((replica) => this.#findVersion(replica) === version)
+      .map(({ nodeid, loop: { replicated } }) => ({
+        nodeid,
+        index: replicated.index,
+        // Before its first entry, a replica has the initial state of its own program, which may be another version.
+        state:
+          replicated.index === 0 ? view.initial : view.select(replicated.state, replicated.versions.machine),
+        nowMs: replicated.timeMs,
+        events: events.get(nodeid) ?? [],
+      }))
+    for (const { nodeid } of seen) events.delete(nodeid)
+    const violation = seen.length === 0 ? undefined : invariant?.(seen)
     if (violation !== undefined) throw new Violation('your invariant', violation)
   }
 
   /** Compares the history with the user's model. Leaves out commands that no replica has applied. */
   finish(): void {
-    const { model } = this.#options
+    const model = this.#model
     if (model === undefined) return
     const commands = this.#commands.flatMap(({ origin, submitted: { number = 0 }, operation }) => {
       const index = this.#generation.commands.indexOf({ origin, place: number })
@@ -232,7 +330,7 @@ export class ClientsWorkload<State, Commands> implements Workload {
       throw new Violation('I6', `the model does not allow the history of the clients\n${violation}`)
   }
 
-  #entryApplied(nodeid: number, { index, body, answers, hasFiredTimers }: AppliedEntry): void {
+  #entryApplied(nodeid: number, { index, version, body, answers, hasFiredTimers }: AppliedEntry): void {
     if (body.type === 'commands')
       for (const { number } of answers)
         this.#generation.commands.applied(nodeid, { origin: body.origin, place: number }, index)
@@ -241,14 +339,16 @@ export class ClientsWorkload<State, Commands> implements Workload {
     this.#last = index
     if (hasFiredTimers) this.#group.census.count('timer fired inside the machine')
     if (this.#lastCommands === undefined || body.type !== 'commands') return
-    this.#lastCommands.push(...describeCommands(index, body, answers))
+    this.#lastCommands.push(...describeCommands(index, version, body, answers))
     this.#lastCommands.splice(0, this.#lastCommands.length - lastCommandsMax)
   }
 
-  #submit(replica: Replica, name: string, input: unknown, answered: Answered): void {
-    const invoked = this.#invoke(replica, { command: name, input })
+  #submit(view: MachineView, replica: Replica, name: string, input: unknown, answered: Answered): void {
+    const variants = this.#parse(view, replica, name, input)
+    if (variants === undefined) return
+    const invoked = this.#invoke(view, replica, { command: name, input })
     const { incarnation: origin } = replica.state.self
-    const submitted = replica.submit(name, [{ input }], (outcome) => {
+    const submitted = replica.submit(name, variants, (outcome) => {
       this.#answer(replica, command, outcome)
       if (isAnswer(outcome)) answered(outcome)
     })
@@ -256,24 +356,54 @@ export class ClientsWorkload<State, Commands> implements Workload {
     this.#commands.push(command)
   }
 
-  #read(replica: Replica, name: string, select: (state: unknown) => unknown, answered: Answered): void {
-    const invoked = this.#invoke(replica, { read: name })
+  /** Returns `undefined` if the group has already switched to a version that refuses the command. */
+  #parse(
+    view: MachineView,
+    { loop }: Replica,
+    name: string,
+    input: unknown,
+  ): readonly InputVariant[] | undefined {
+    try {
+      return view.parse(name, input, loop.replicated.versions.machine, false).variants
+    } catch (error) {
+      if (!(error instanceof QuorateError && error.code === 'VersionTooNew')) throw error
+      this.#group.census.count('refused for its version')
+      return undefined
+    }
+  }
+
+  #read(
+    view: MachineView,
+    replica: Replica,
+    name: string,
+    select: (state: unknown) => unknown,
+    answered: Answered,
+  ): void {
+    const invoked = this.#invoke(view, replica, { read: name })
     replica.read(() => {
-      const { index, state } = replica.loop.replicated
+      const { index, state, versions } = replica.loop.replicated
+      if (view.readRefusal(versions.machine) !== null) {
+        this.#group.census.count('refused for its version')
+        return
+      }
       const returnedAt = this.#group.confirm(replica, 'read', index, invoked.invokedAt)
-      const operation = { ...invoked, output: select(state), returnedAt }
+      const operation = { ...invoked, output: select(view.select(state, versions.machine)), returnedAt }
       this.#reads.push({ index, number: afterCommands, operation })
       answered({ result: operation.output })
     })
   }
 
-  #invoke({ nodeid }: Replica, input: SimulatedInput): Invoked {
+  #invoke({ machine }: MachineView, { nodeid }: Replica, request: SimulatedInput): Invoked {
+    const hasVersions = this.#group.programs.newest.previous !== undefined
+    const input = hasVersions ? { ...request, version: machine.version } : request
     return { client: nodeid, input, invokedAt: ++this.#group.instant }
   }
 
   #answer(replica: Replica, command: Command, outcome: Outcome): void {
     if (!isAnswer(outcome)) {
-      this.#group.census.count('outcome unknown')
+      this.#group.census.count(
+        outcome.type === 'other-version' ? 'refused for its version' : 'outcome unknown',
+      )
       return
     }
     const { origin, operation } = command
@@ -303,9 +433,14 @@ const isAnswer = (outcome: Outcome): outcome is Answer =>
 
 type CommandsBody = Extract<EntryBody, { type: 'commands' }>
 
-function describeCommands(index: Index, body: CommandsBody, answers: readonly Answer[]): string[] {
+function describeCommands(
+  index: Index,
+  version: number,
+  body: CommandsBody,
+  answers: readonly Answer[],
+): string[] {
   const inWords = (value: unknown): string => show(value, 200)
-  return [...commandsOf(body)].flatMap(({ name, input }, place) => {
+  return [...commandsOf(body, version)].flatMap(({ name, input }, place) => {
     const answer = answers.find(({ number }) => number === body.first + place)
     if (answer === undefined) return []
     const outcome =
@@ -316,6 +451,8 @@ function describeCommands(index: Index, body: CommandsBody, answers: readonly An
 
 export interface AppliedEntry {
   readonly index: Index
+  /** The version of the machine after the entry. */
+  readonly version: number
   readonly body: EntryBody
   /** Answers to the commands of this entry, except repeated ones that an earlier entry has already applied. */
   readonly answers: readonly Answer[]
@@ -339,7 +476,13 @@ export class ObservedState extends ReplicatedState {
     const answers = this.storedOutcomes(origin)
       .filter(isAnswer)
       .filter(({ number }) => number > last)
-    this.#applied({ index, body, answers, hasFiredTimers: dueMs !== null && dueMs <= this.timeMs })
+    this.#applied({
+      index,
+      version: this.versions.machine,
+      body,
+      answers,
+      hasFiredTimers: dueMs !== null && dueMs <= this.timeMs,
+    })
     return applied
   }
 }

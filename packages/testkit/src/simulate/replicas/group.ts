@@ -78,6 +78,10 @@ export interface Workload {
   /** Creates the replicated state for the replica on this node. */
   makeState(machine: Machine, nodeid: number): ReplicatedState
   act(replica: Replica, random: Random): void
+  /** Returns false while no program may be replaced. Default: true. */
+  mayUpgrade?(phase: 'faults' | 'calm'): boolean
+  /** Called whenever the calm phase is at rest. Returns true if clients have acted, so that the phase must continue. */
+  actAtRest?(): boolean
   /** Called in the calm phase: submits something that must be answered. */
   ask(replica: Replica): void
   /** Called when a replica has applied an entry at which the machine emitted events. */

@@ -36,6 +36,8 @@ export interface Played extends RunResult {
   readonly invariant: InvariantName | 'error' | undefined
   /** True if the run ended because the group was waiting for an operator. Invariant I7 allows this. */
   readonly isWaiting: boolean
+  /** The highest version of the machine that a replica has at the end. */
+  readonly version: number
   readonly events: Statistics<ReplicaEventKind>
 }
 
@@ -71,7 +73,8 @@ export function play(options: PlayOptions): Played {
       tune(group, replicas.get(nodeid), random)
       // Half of the time, only voters are upgraded. The group can then raise its version while a learner is away. When
       // the learner returns, its program is too old.
-      group.programs.replaceSome(random.oneIn(2) ? setting.voters.nodeids : [...replicas.keys()], random)
+      if (group.workload.mayUpgrade?.('faults') ?? true)
+        group.programs.replaceSome(random.oneIn(2) ? setting.voters.nodeids : [...replicas.keys()], random)
     },
     mayLose: (nodeid) => group.faultModel.mayLose(nodeid),
     storeLost: (nodeid) => group.faultModel.lost(nodeid),
@@ -82,6 +85,7 @@ export function play(options: PlayOptions): Played {
     ...result,
     invariant: invariantOf(result),
     isWaiting: progress.isWaiting,
+    version: Math.max(0, ...[...replicas.values()].map(({ loop }) => loop.replicated.versions.machine)),
     events: group.census.statistics,
   }
 }

@@ -35,6 +35,7 @@ export class Progress {
     this.#countRounds()
     if (!world.isAtRest) return false
     this.#upgrade()
+    if (this.#group.workload.actAtRest?.()) return false
     const stuck = [...this.#group.replicas.values()].find((replica) => this.#needsOperator(replica))
     const isOver = stuck === undefined ? this.#hasRecovered() : this.#putToOperator(stuck)
     if (isOver) this.#group.workload.finish?.()
@@ -61,8 +62,8 @@ export class Progress {
 
   /** Upgrades one more node. Its restart causes rounds, so their count starts over. */
   #upgrade(): void {
-    const { programs, census } = this.#group
-    if (programs.areNewest(this.#group.replicas.keys())) return
+    const { programs, census, workload } = this.#group
+    if (programs.areNewest(this.#group.replicas.keys()) || workload.mayUpgrade?.('calm') === false) return
     this.#roundsBefore = census.statistics.of('round begun')
     programs.finishOne(this.#group.replicas.keys())
   }

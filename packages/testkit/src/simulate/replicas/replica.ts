@@ -142,8 +142,10 @@ export class Replica implements Subject, LoopListener {
     this.#group.workload.emitted(this, index, events)
   }
 
-  machineFailed(index: Index, { name, error }: MachineFailure): void {
+  machineFailed(index: Index, { phase, name, error }: MachineFailure): void {
     if (error instanceof Violation) throw error
+    if (phase === 'migration')
+      throw new Violation('upgrade', `'${name}' failed with the state of entry ${index}: ${error}`)
     throw new Violation('machine', `'${name}' failed at entry ${index}: ${error}`)
   }
 

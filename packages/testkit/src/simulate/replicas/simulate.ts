@@ -3,11 +3,17 @@ import type { Machine } from '@quorate/core/simulation'
 import { type Plan, shrink } from '../run.ts'
 import type { FaultPlan } from '../world/faults.ts'
 import { checkOptions } from './check-options.ts'
-import { type ClientOptions, ClientsWorkload } from './clients.ts'
+import { type AnyClientOptions, type ClientOptions, ClientsWorkload } from './clients.ts'
 import { type Played, play } from './play.ts'
 import { drawSetting } from './setting.ts'
 
-export interface SimulateOptions<State, Commands> extends ClientOptions<State, Commands> {
+export interface SimulateOptions<State, Commands, Previous = undefined>
+  extends ClientOptions<State, Commands, Previous>,
+    RunsOptions {}
+
+export type AnySimulateOptions = AnyClientOptions & RunsOptions
+
+interface RunsOptions {
   /** The first seed. 1 by default. */
   readonly seed?: number
   /** Number of seeds to play. 1 by default. */
@@ -18,6 +24,11 @@ export interface SimulateOptions<State, Commands> extends ClientOptions<State, C
   readonly learners?: number
   /** Whether nodes have disks. By default each seed decides. */
   readonly disks?: boolean
+  /**
+   * Whether the group begins with the oldest of the machine's `previous` versions, and is upgraded node by node. By
+   * default, the runs with odd seeds do that, if the machine has `previous`.
+   */
+  readonly upgrade?: boolean
   /** Missing fields are taken from `denseFaults`. */
   readonly faults?: Partial<FaultPlan>
   /** Number of steps in the faulty phase of a run. 2,500 by default. */
@@ -62,6 +73,9 @@ const shrinkRunsMax = 300
  * })
  * ```
  *
+ * If the machine has `previous`, half of the runs play a rolling upgrade. They fail if a migration fails, or if the group
+ * never switches.
+ *
  * Equal options give equal runs, on every version of Node. The determinism guard is on, as in development: a reducer
  * that uses a clock or random numbers fails with an error that names them.
  *
@@ -69,38 +83,55 @@ const shrinkRunsMax = 300
  * @throws {SimulationFailure} a run has violated an invariant. The error has the seed, a shrunk plan, the end of its
  *   trace, and the last commands
  */
-export function simulate<State, Commands>(
-  machine: Machine<State, Commands>,
-  options: SimulateOptions<State, Commands>,
+export function simulate<State, Commands, Previous = undefined>(
+  machine: Machine<State, Commands> & { readonly previous: Previous },
+  given: SimulateOptions<State, Commands, NoInfer<Previous>>,
 ): SimulationResult {
+  const options = given as unknown as AnySimulateOptions
   checkOptions(machine, options)
   const { plan } = options
   const { seed = 1, seeds = 1 } = plan === undefined ? options : { seed: plan.seed }
   const events: Record<string, number> = {}
   let steps = 0
+  let lastUpgrade: Played | undefined
+  let hasSwitched = false
   for (let each = seed; each < seed + seeds; each++) {
     const run = (shorter = plan, commands?: string[]) =>
       playOnce(machine as Machine, options, each, shorter, commands)
     const played = run()
     if (played.violation !== undefined) throw failure(each, played, run)
+    if (isUpgrade(machine, options, each)) {
+      lastUpgrade = played
+      hasSwitched ||= played.version === machine.version
+    }
     steps += played.steps
     for (const [kind, times] of [...played.statistics.entries(), ...played.events.entries()])
       events[kind] = (events[kind] ?? 0) + times
   }
+  if (lastUpgrade !== undefined && !hasSwitched) throw untestedUpgrade(machine, lastUpgrade)
   return { seeds, steps, events }
 }
 
+const isUpgrade = ({ previous }: Machine, { upgrade }: RunsOptions, seed: number): boolean =>
+  upgrade ?? (previous !== undefined && seed % 2 === 1)
+
+const neverSwitched = ({ version }: Machine, played: Played): string =>
+  `upgrade: the group never switched to version ${version}, and still runs version ${played.version}`
+
 /** @param commands if given, the run adds its last commands to this array, and keeps its trace */
-function playOnce<State, Commands>(
+function playOnce(
   machine: Machine,
-  options: SimulateOptions<State, Commands>,
+  options: AnySimulateOptions,
   seed: number,
   plan: Plan | undefined,
   commands?: string[],
 ): Played {
-  const { nodes, learners, disks, steps, faults } = options
+  const { nodes, learners, steps, faults } = options
+  const upgrade = isUpgrade(machine, options, seed)
+  // Without disks, one or two voters would lose the state when one of them restarts with the new program.
+  const { disks = upgrade && nodes !== undefined && nodes < 3 ? true : undefined } = options
   // No operator forces a round, so confirmed commands are never lost.
-  const fixed = { policy: 'majority', operator: 'never', upgrade: false, strangers: 0 } as const
+  const fixed = { policy: 'majority', operator: 'never', upgrade, strangers: 0 } as const
   const played = play({
     machine,
     seed,
@@ -112,7 +143,22 @@ function playOnce<State, Commands>(
   })
   // A wrong option is not a failure of this seed.
   if (played.error instanceof QuorateError && played.error.code === 'BadOption') throw played.error
-  return played
+  return upgrade ? explainMissingSwitch(machine, played) : played
+}
+
+function untestedUpgrade(machine: Machine, played: Played): SimulationFailure {
+  const { plan, trace } = played
+  const violation = `${neverSwitched(machine, played)}. Each upgrade has ended early, to wait for an operator. Play more seeds`
+  return new SimulationFailure({ seed: plan.seed, plan, violation, trace, commands: [], cause: undefined })
+}
+
+/** Explains a calm phase that did not end because the switch is missing. */
+function explainMissingSwitch(machine: Machine, played: Played): Played {
+  if (played.invariant !== 'I7' || played.version === machine.version) return played
+  const violation =
+    `${neverSwitched(machine, played)}. All voters must restart with the new program. Without disks, that takes a ` +
+    `group of at least three. ${played.violation}`
+  return { ...played, invariant: 'upgrade', violation }
 }
 
 /** Looks for a shorter run that fails in the same way, and describes it. */

@@ -8,6 +8,7 @@
  * - `R7.5`: a replica has counted a voter's ack that is above the limit in that voter's PROMISE.
  * - `stopped`: a replica has stopped, or has reported an obstacle that cannot occur in this run.
  * - `machine`: a reducer has failed.
+ * - `upgrade`: the group could not switch to the newest version of the machine.
  * - `your invariant`: the caller's own invariant.
  */
 export type InvariantName =
@@ -16,6 +17,7 @@ export type InvariantName =
   | 'R7.5'
   | 'stopped'
   | 'machine'
+  | 'upgrade'
   | 'your invariant'
 
 export class Violation extends Error {
