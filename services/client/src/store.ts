@@ -5,6 +5,7 @@ import { headersOf, orNull } from './base/conditions.ts'
 import { checkText, encodeName, encodeQuery } from './base/encode.ts'
 import { resultOf } from './base/errors.ts'
 import { follow } from './base/event-stream.ts'
+import { askOnce } from './base/exactly-once.ts'
 import type { ClientOptions } from './base/nodes.ts'
 import { Nodes } from './base/nodes.ts'
 import { readAhead } from './base/read-ahead.ts'
@@ -30,8 +31,8 @@ export type KeyChange =
   | { readonly type: 'current'; readonly revision: number }
 
 /**
- * A client of the configuration store. All its methods can throw a `ServiceError`. If its outcome is `unknown`, a
- * change may have been applied, or may be applied later: read the key before you repeat the change.
+ * A client of the configuration store. All its methods can throw a `ServiceError`. If a node fails, the client sends
+ * a change to the next one, and the group applies it only once.
  *
  * ```ts
  * await using client = new StoreClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
@@ -123,7 +124,6 @@ export class StoreClient implements AsyncDisposable {
     return this.close()
   }
 
-  /** Never sends a change again if it may have been applied: the second request could replace a newer value. */
   async #change(
     method: 'PUT' | 'DELETE',
     path: string,
@@ -131,7 +131,7 @@ export class StoreClient implements AsyncDisposable {
     body?: string,
   ): Promise<{ readonly version: number }> {
     const request = { method, path, headers: headersOf(condition), body } as const
-    return resultOf(await this.#nodes.ask(() => request, { once: true }))
+    return resultOf(await askOnce(this.#nodes, request))
   }
 }
 

@@ -30,9 +30,11 @@ test.after.each(() => {
 /** Starts two nodes, which give these answers in turn and then repeat the last. The page uses the first node. */
 async function stage(answers: { a: Answer[]; b: Answer[] }) {
   const asked: string[] = []
+  const keys: unknown[] = []
   const start = async (name: 'a' | 'b'): Promise<string> => {
     const left = answers[name]
-    const server = createServer(({ method, url }, response) => {
+    const server = createServer(({ method, url, headers }, response) => {
+      if ('idempotency-key' in headers) keys.push(headers['idempotency-key'])
       asked.push(`${method} ${name}${url}`)
       const answer = left.length > 1 ? left.shift() : left[0]
       answer?.(response)
@@ -44,7 +46,7 @@ async function stage(answers: { a: Answer[]; b: Answer[] }) {
   const [a, b] = [await start('a'), await start('b')]
   const requests = new Requests(a, null)
   requests.know([b])
-  return { requests, asked, a, b }
+  return { requests, asked, keys, a, b }
 }
 
 const failureOf = (answer: Promise<unknown>): Promise<ServiceError> =>
@@ -83,14 +85,21 @@ test('if a node is dead or has no majority, a read and all later requests go to 
   }
 })
 
-test('a command is sent again only if it was certainly not applied', async () => {
-  const unapplied = await stage({ a: [refuse(503, 'NoQuorum')], b: [json(200, { version: 2 })] })
-  equal(await unapplied.requests.ask('keys/x', { method: 'PUT' }), { version: 2 })
-  for (const failing of [dead, refuse(504, 'Deadline')]) {
-    const { requests, asked } = await stage({ a: [failing], b: [json(200, {})] })
-    match((await failureOf(requests.ask('keys/x', { method: 'PUT' }))).message, /may have been made/)
-    is(asked.length, 1)
+const time = json(200, { nowMs: 0 })
+
+test('a command without an answer is sent to the next node, with the same idempotency key', async () => {
+  for (const failing of [dead, refuse(503, 'NoQuorum'), refuse(504, 'Deadline')]) {
+    const { requests, keys } = await stage({ a: [time, failing], b: [json(200, { version: 2 })] })
+    equal(await requests.ask('keys/x', { method: 'PUT' }), { version: 2 })
+    equal([keys.length, new Set(keys).size], [2, 1])
   }
+})
+
+test('a command is in doubt only if no node can tell its outcome', async () => {
+  const forbidden = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
+  is((await failureOf(forbidden.requests.ask('keys/x', { method: 'PUT' }))).message, 'unauthorized!')
+  const { requests } = await stage({ a: [time, dead], b: [refuse(401, 'unauthorized')] })
+  match((await failureOf(requests.ask('keys/x', { method: 'PUT' }))).message, /may have been made/)
 })
 
 test('if no node can serve a request, the page stays with its node, and says whether any node answered', async () => {

@@ -3,7 +3,7 @@
 
 import { signal } from '@preact/signals'
 import { ServiceError } from '@quorate/client'
-import { follow, Nodes, pause, type Request, resultOf } from '@quorate/client/base'
+import { askOnce, follow, Nodes, pause, type Request, resultOf } from '@quorate/client/base'
 
 /** The default method is GET. */
 export interface RequestOptions extends Partial<Pick<Request, 'method' | 'headers' | 'body'>> {
@@ -64,19 +64,22 @@ export class Requests {
   }
 
   /**
-   * Returns the answer as JSON. Asks each node once at most. Later requests go to the node that has answered.
+   * Returns the answer as JSON. A read asks each node once at most. A command is repeated for some seconds, and
+   * applied only once. Later requests go to the node that has answered.
    *
    * @throws {ServiceError} the request was refused. `unavailable`: no node could serve it. If a node has said why, its
    * refusal is the `cause`
    */
   async ask<T>(path: string, { method = 'GET', signal, ...options }: RequestOptions = {}): Promise<T> {
     const first = this.url.peek()
-    const once = method !== 'GET'
-    const answer = await this.#openNodes()
-      .ask(() => ({ method, path: `/${path}`, ...options }), { signal, once })
-      .catch((error) => {
-        throw error instanceof ServiceError ? reword(error, once) : error
-      })
+    const request = { method, path: `/${path}`, ...options }
+    const isCommand = method !== 'GET'
+    const asked = isCommand
+      ? askOnce(this.#openNodes({ deadlineMs: answerMs }), request, { signal })
+      : this.#openNodes().ask(() => request, { signal })
+    const answer = await asked.catch((error) => {
+      throw error instanceof ServiceError ? reword(error, isCommand) : error
+    })
     // Meanwhile, another request may have moved the page to another node.
     if (this.url.peek() === first) this.use(answer.node.url)
     return resultOf(answer)
@@ -123,7 +126,7 @@ export class Requests {
   }
 
   /** In a browser, this costs nothing and needs no `close`: the browser owns the connections. */
-  #openNodes(options: { readonly silenceMs?: number } = {}): Nodes {
+  #openNodes(options: { readonly silenceMs?: number; readonly deadlineMs?: number } = {}): Nodes {
     return new Nodes(this.#urls(), {
       token: this.token.peek() ?? undefined,
       answerMs,
@@ -134,7 +137,9 @@ export class Requests {
 }
 
 /** Replaces the client's list of what each node did by a sentence for the user. */
-function reword({ code, outcome, cause }: ServiceError, isCommand: boolean): ServiceError {
+function reword(error: ServiceError, isCommand: boolean): ServiceError {
+  const { code, outcome, cause } = error
+  if (code !== 'unavailable' && outcome !== 'unknown') return error
   const refusal = cause instanceof ServiceError ? cause.message : 'No node answers.'
   const doubt = 'The change may have been made, but no node has confirmed it. Check before you try again.'
   return new ServiceError(code, isCommand && outcome === 'unknown' ? doubt : refusal, { outcome, cause })

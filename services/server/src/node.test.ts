@@ -17,7 +17,7 @@ import { FileMap } from '@quorate/cmap-config'
 import { combine, defineMachine, MemoryNetwork } from '@quorate/core'
 import { pino } from 'pino'
 import { suite } from 'uvu'
-import { equal, is, match, throws } from 'uvu/assert'
+import { equal, is, match, throws, unreachable } from 'uvu/assert'
 import { certify } from '../../../test/support/self-signed-certificate.ts'
 import { allow } from './access.ts'
 import {
@@ -176,9 +176,10 @@ test('a node that shuts down answers its waiting clients, and accepts no more', 
 test('a client that is busy while a node shuts down learns the outcome of each change', async (context) => {
   const group = await context.open()
   const urls = [1, 2].map((nodeid) => group.url(nodeid))
-  const request = { method: 'POST', path: '/value', body: { by: 0 } } as const
+  const unanswered = () => unreachable('A request may have been applied, but got no answer')
+  const request = { method: 'POST', path: '/value', body: { by: 0 }, stays: true, unanswered } as const
   const clients = Array.from({ length: 8 }, () => new Nodes(urls, { answerMs: 60_000 }))
-  const change = async (nodes: Nodes) => is((await nodes.ask(() => request, { once: true })).status, 200)
+  const change = async (nodes: Nodes) => is((await nodes.ask(() => request)).status, 200)
   await Promise.all(clients.map(change))
   let isClosed = false
   const busy = clients.map(async (nodes) => {

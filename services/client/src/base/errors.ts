@@ -14,7 +14,7 @@ export class ServiceError extends Error {
   /**
    * Kind of the error, for programs. Each service has its own codes, besides these:
    *
-   * - `unavailable`: no node can answer, or a request got no answer and sending it again could do harm.
+   * - `unavailable`: no node could answer in time.
    * - `unauthorized`, `forbidden`, `bad-request`: the token or the request is wrong.
    * - `unexpected-answer`: the answer does not come from the service, or the service has a bug.
    */

@@ -103,7 +103,9 @@ async function clusterTimeAheadMs(nodes: Nodes, patience: Patience): Promise<num
     .ask(() => ({ method: 'GET', path: '/time', stays: true }), patience)
     .catch((error) => {
       // The command itself has not been sent.
-      throw error instanceof ServiceError ? new ServiceError(error.code, error.message) : error
+      throw error instanceof ServiceError
+        ? new ServiceError(error.code, error.message, { cause: error.cause })
+        : error
     })
   const atMs = performance.now()
   const aheadMs = resultOf<{ readonly nowMs: number }>(answer).nowMs - atMs

@@ -4,21 +4,9 @@ import dns from 'node:dns'
 import { createServer, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
-import { equal, is, match } from 'uvu/assert'
+import { is, match } from 'uvu/assert'
 import { Nodes } from './nodes.ts'
 import { listen } from './stand-in.test-support.ts'
-
-test('if a request that must not be applied twice may have been applied, the error says so', async () => {
-  const server = createServer(({ socket }) => socket.destroy())
-  const urls = [await listen(server), 'http://127.0.0.1:1']
-  const nodes = new Nodes(urls, { answerMs: 60_000 })
-  const request = { method: 'DELETE', path: '/keys/a' } as const
-  const error = await nodes.ask(() => request, { once: true }).catch((each) => each)
-  equal([error.code, error.outcome], ['unavailable', 'unknown'])
-  match(error.message, /^The request may have been applied, so it was not sent again\. http/)
-  nodes.close()
-  server.close()
-})
 
 test('the error gives a reason if a host name has several addresses, and all refuse the connection', async () => {
   const { lookup } = dns
@@ -33,7 +21,7 @@ test('the error gives a reason if a host name has several addresses, and all ref
 
 type Found = (error: null, addresses: readonly dns.LookupAddress[]) => void
 
-test('a request that must not be applied twice is not aborted when the client switches to another node', async () => {
+test('a request with `stays` is not aborted when the client switches to another node', async () => {
   const held: ServerResponse[] = []
   const first = createServer(({ method }, response) => {
     if (method === 'DELETE') held.push(response)
@@ -46,43 +34,12 @@ test('a request that must not be applied twice is not aborted when the client sw
   })
   const urls = await Promise.all([first, second].map(listen))
   const nodes = new Nodes(urls, { answerMs: 60_000 })
-  const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a' }), { once: true })
+  const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a', stays: true }))
   while (held.length === 0) await sleep(2)
   await nodes.ask(() => ({ method: 'GET', path: '/keys/a' }))
   is((await deleted).status, 200)
   nodes.close()
   for (const server of [first, second]) server.close()
-})
-
-test('a request that must not be applied twice is sent to another node if the first node refuses it', async () => {
-  const first = createServer((_, response) => {
-    // A node without a majority refuses after 2 s. Because of `once`, the client waits up to 3 s, not only `answerMs`.
-    setTimeout(() => response.writeHead(503).end(), 2_000)
-  })
-  const second = createServer((_, response) => response.end('{}'))
-  const urls = await Promise.all([first, second].map(listen))
-  const nodes = new Nodes(urls, { answerMs: 2_000 })
-  const { status, node } = await nodes.ask(() => ({ method: 'PUT', path: '/keys/a' }), { once: true })
-  equal([status, node.url], [200, urls[1]])
-  nodes.close()
-  for (const server of [first, second]) server.close()
-})
-
-test('if a request must not be applied twice, its error says why it failed, even if another request made the client switch nodes', async () => {
-  const held: ServerResponse[] = []
-  const server = createServer(({ method }, response) => {
-    if (method === 'DELETE') held.push(response)
-    else response.writeHead(503).end()
-  })
-  const urls = [await listen(server), 'http://127.0.0.1:1']
-  const nodes = new Nodes(urls, { answerMs: 60_000, deadlineMs: 0 })
-  const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a' }), { once: true })
-  while (held.length === 0) await sleep(2)
-  await nodes.ask(() => ({ method: 'GET', path: '/keys/a' })).catch(() => {})
-  held[0]?.destroy()
-  match((await deleted.catch((error) => error)).message, /: socket hang up$/)
-  nodes.close()
-  server.close()
 })
 
 test('an answer may take longer than `answerMs`, as long as parts of it arrive', async () => {
@@ -123,8 +80,8 @@ test('closing the client ends an open request with an error that says so', async
   const server = createServer(() => nodes.close())
   const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
   const request = { method: 'DELETE', path: '/keys/a' } as const
-  const error = await nodes.ask(() => request, { once: true }).catch((each) => each)
-  match(error.message, /: the client was closed$/)
+  const error = await nodes.ask(() => request).catch((each) => each)
+  match(error.message, /^The client was closed$/)
   server.close()
 })
 

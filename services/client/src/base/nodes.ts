@@ -1,6 +1,6 @@
 // The nodes of a service. The client asks the same node until that node stops answering, and then the next. A request
 // that a node has not answered is sent again to another node. So each request must be harmless when it is applied
-// twice, or be marked `once`.
+// twice, or be sent with `askOnce`.
 
 import { allowManyListeners } from '@quorate/lease'
 import { checkDuration } from './encode.ts'
@@ -25,8 +25,6 @@ export interface Patience {
    * once, even if that takes longer. Default: `deadlineMs` from now.
    */
   readonly untilMs?: number
-  /** True if applying the request twice does harm. Such a request is sent again only if it was surely not applied. */
-  readonly once?: boolean
 }
 
 /** Guides the choice of a node for an event stream. */
@@ -90,7 +88,7 @@ export class Nodes {
    */
   async ask(
     next: () => Request,
-    { signal, untilMs = performance.now() + this.deadlineMs, once = false }: Patience = {},
+    { signal, untilMs = performance.now() + this.deadlineMs }: Patience = {},
   ): Promise<Answer> {
     let mayBeDone = false
     let refusal: ServiceError | undefined
@@ -101,11 +99,7 @@ export class Nodes {
       const node = this.current
       // If all nodes are slow, each gets more time when it is asked again.
       const patience = Math.min(Math.ceil(failures / this.#nodes.length), patienceMax)
-      // A node without a majority answers after 2 s that it has not applied the request. Without this answer, a
-      // request with `once` cannot be sent again. So wait a little longer than 2 s.
-      const answerMs = this.answerMs * (once ? patience + 0.5 : patience)
-      const stays = once || request.stays
-      const answer = await this.attempt(node, { ...request, answerMs, stays }, signal)
+      const answer = await this.attempt(node, { ...request, answerMs: this.answerMs * patience }, signal)
       if (!(answer instanceof NoAnswer)) return answer
       if (answer.mayBeDone) request.unanswered?.()
       // An attempt that this client has aborted says nothing about the node.
@@ -113,11 +107,6 @@ export class Nodes {
       mayBeDone ||= answer.mayBeDone
       if (answer instanceof Unavailable) refusal ??= errorOf(answer.answer)
       this.leave(node, answer.message)
-      if (once && mayBeDone)
-        throw unavailable(
-          `The request may have been applied, so it was not sent again. ${node.url}: ${answer.message}`,
-          true,
-        )
       if (failures >= this.#nodes.length && performance.now() >= untilMs)
         throw unavailable(`No node could answer. ${this.problems}`, mayBeDone, refusal)
       const rounds = failures / this.#nodes.length

@@ -5,6 +5,7 @@ import { headersOf, orNull } from '../base/conditions.ts'
 import { encodeName, encodeQuery } from '../base/encode.ts'
 import { resultOf } from '../base/errors.ts'
 import { follow } from '../base/event-stream.ts'
+import { askOnce } from '../base/exactly-once.ts'
 import type { ClientOptions } from '../base/nodes.ts'
 import { Nodes, type Request } from '../base/nodes.ts'
 import type {
@@ -47,8 +48,8 @@ export type RunEvent =
   | { readonly type: 'end'; readonly run: RunInfo }
 
 /**
- * A client of the job service. All its methods can throw a `ServiceError`. If a change got no answer, the error has the
- * outcome `unknown`: look at the job before you repeat the change.
+ * A client of the job service. All its methods can throw a `ServiceError`. If a node fails, the client sends a change
+ * to the next one, and the group applies it only once.
  *
  * ```ts
  * await using client = new JobClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
@@ -215,7 +216,6 @@ export class JobClient implements AsyncDisposable {
     return resultOf(await this.#nodes.ask(() => ({ method: 'GET', path: `${path}?${search}` })))
   }
 
-  /** Sends a change only once. A repeated request could undo a newer change, or start a second run. */
   async #change<T>(
     method: 'PUT' | 'POST' | 'DELETE',
     path: string,
@@ -223,7 +223,7 @@ export class JobClient implements AsyncDisposable {
     { condition = 'any' }: ChangeOptions = {},
   ): Promise<T> {
     const request = { method, path, headers: headersOf(condition), body }
-    return resultOf(await this.#nodes.ask(() => request, { once: true }))
+    return resultOf(await askOnce(this.#nodes, request))
   }
 }
 

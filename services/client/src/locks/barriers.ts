@@ -2,6 +2,7 @@
 
 import { encodeName } from '../base/encode.ts'
 import { resultOf } from '../base/errors.ts'
+import { askOnce } from '../base/exactly-once.ts'
 import type { Nodes } from '../base/nodes.ts'
 import { randomId } from '../base/random-id.ts'
 import { type Commands, Either, holdMs } from './commands.ts'
@@ -68,10 +69,8 @@ export class Countdown {
    * @throws {ServiceError} `parties-differ`: the countdown exists with another count
    */
   async begin(count: number): Promise<number> {
-    // Sent once: if the countdown opens after the first request, a second one would begin a new countdown.
-    const request = { method: 'PUT', path: this.#path, body: { count } } as const
-    const answer = await this.#nodes.ask(() => request, { once: true })
-    return resultOf<Left>(answer).left
+    return resultOf<Left>(await askOnce(this.#nodes, { method: 'PUT', path: this.#path, body: { count } }))
+      .left
   }
 
   /**
@@ -80,17 +79,13 @@ export class Countdown {
    * @param party name of the party. Further calls with the same name have no effect. Default: a new name for each call
    */
   async countDown(party: string = randomId()): Promise<number> {
-    const { id } = resultOf<Status>(await this.#nodes.ask(() => ({ method: 'GET', path: this.#path })))
-    if (id === null) return 0
-    // The id prevents a late or repeated request from counting in the next countdown of this name.
-    const request = { method: 'POST', path: `${this.#path}/parties`, body: { party, id } } as const
-    return resultOf<Left>(await this.#nodes.ask(() => request)).left
+    const request = { method: 'POST', path: `${this.#path}/parties`, body: { party } } as const
+    return resultOf<Left>(await askOnce(this.#nodes, request)).left
   }
 
   /** Opens the countdown although parties are missing, for example because they will never come. */
   async open(): Promise<void> {
-    // Sent once: a second request could open the next countdown of this name.
-    resultOf(await this.#nodes.ask(() => ({ method: 'DELETE', path: this.#path }), { once: true }))
+    resultOf(await askOnce(this.#nodes, { method: 'DELETE', path: this.#path }))
   }
 
   /** Waits until the countdown opens. Returns at once if it does not exist: it is already open, or was never begun. */

@@ -2,6 +2,7 @@
 
 import { encodeName, encodeQuery } from '../base/encode.ts'
 import { resultOf } from '../base/errors.ts'
+import { askOnce } from '../base/exactly-once.ts'
 import type { ClientOptions } from '../base/nodes.ts'
 import { Nodes } from '../base/nodes.ts'
 import type { LockInfo, RequestInfo } from './answers.ts'
@@ -134,9 +135,11 @@ export class LockClient implements AsyncDisposable {
    * @throws {ServiceError} `no-lock`: nobody holds it
    */
   async forceRelease(lock: string): Promise<number> {
-    const path = '/operator/force-release'
-    // Sent once: a second request would take the lock from the next holder.
-    const answer = await this.#nodes.ask(() => ({ method: 'POST', path, body: { lock } }), { once: true })
+    const answer = await askOnce(this.#nodes, {
+      method: 'POST',
+      path: '/operator/force-release',
+      body: { lock },
+    })
     return resultOf<{ requests: number }>(answer).requests
   }
 

@@ -17,6 +17,8 @@ export interface OpenSessionInput {
   /** `null` stands for the group's default, which each renewal reads again. */
   readonly ttlMs: number | null
   readonly lockDelayMs: number
+  /** Whether durations beyond the configured limits are refused. By default, they are shortened or lengthened. */
+  readonly isExact?: boolean
 }
 
 export interface SessionLease {
@@ -49,6 +51,7 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   const { id, client } = input
   checkName('id', id, idLengthMax)
   checkName('client', client, idLengthMax)
+  if (input.isExact) checkDurations(state, input)
   const before = state.sessions.get(id)
   if (state.ended.has(id) || (before !== undefined && isExpired(state, id, ctx.now)))
     reject('session-ended', `The session '${id}' has ended: open one with another id`)
@@ -152,6 +155,19 @@ export function revoke(
 
 const permittedTtlMs = ({ config }: Draft, ttlMs: number): number =>
   Math.round(Math.min(Math.max(ttlMs, config.ttlMinMs), config.ttlMaxMs))
+
+/** A holder may rely on exactly the time that it has asked for. */
+function checkDurations({ config }: Draft, { ttlMs, lockDelayMs }: OpenSessionInput): void {
+  for (const [field, ms, least, most, setting] of [
+    ['ttlMs', ttlMs, config.ttlMinMs, config.ttlMaxMs, 'ttlMinMs and ttlMaxMs'],
+    ['lockDelayMs', lockDelayMs, 0, config.lockDelayMaxMs, 'lockDelayMaxMs'],
+  ] as const)
+    if (ms !== null && (ms < least || ms > most))
+      reject(
+        'bad-request',
+        `${field} must be from ${least} to ${most} (got ${ms}). Operators can change this with ${setting}`,
+      )
+}
 
 function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): Session {
   const { client, lockDelayMs } = input

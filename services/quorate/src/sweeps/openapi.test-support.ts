@@ -31,6 +31,7 @@ export interface Parts {
   readonly path?: Readonly<Record<string, unknown>>
   readonly query?: Readonly<Record<string, unknown>>
   readonly body?: unknown
+  readonly headers?: Readonly<Record<string, string>>
 }
 
 export interface Route {
@@ -40,6 +41,8 @@ export interface Route {
   /** Schema of the `Parts`. */
   readonly schema: Schema
   readonly isBodyText: boolean
+  /** Names of the headers that the route declares. */
+  readonly headers: readonly string[]
 }
 
 export async function readRoutes(url: string): Promise<Route[]> {
@@ -63,7 +66,8 @@ export async function readRoutes(url: string): Promise<Route[]> {
         ...(content && { body: content.schema }),
       }
       const schema = { properties, required: Object.keys(properties) }
-      return { method: method.toUpperCase(), template, schema, isBodyText: type === 'text/plain' }
+      const headers = Object.keys(part('header').properties ?? {})
+      return { method: method.toUpperCase(), template, schema, isBodyText: type === 'text/plain', headers }
     }),
   )
 }
@@ -157,8 +161,8 @@ export interface Answer {
  */
 export async function send(
   url: string,
-  { method, template, isBodyText }: Omit<Route, 'schema'>,
-  { path = {}, query = {}, body }: Parts,
+  { method, template, isBodyText }: Omit<Route, 'schema' | 'headers'>,
+  { path = {}, query = {}, body, headers }: Parts,
   namesIn: 'path' | 'query' = 'path',
   signal: AbortSignal = new AbortController().signal,
 ): Promise<Answer> {
@@ -178,7 +182,7 @@ export async function send(
     port,
     signal,
     path: `${pathname.replace(/\/$/, '')}${filled}?${search.join('&')}`,
-    headers: { authorization: `Bearer ${token}`, ...type },
+    headers: { authorization: `Bearer ${token}`, ...type, ...headers },
   })
   sent.end(body === undefined ? body : isBodyText ? bytesOf(body) : formatJson(body))
   const [response] = (await once(sent, 'response')) as [IncomingMessage]

@@ -15,8 +15,8 @@ export class Clients implements AsyncDisposable {
   readonly locks: LockClient
   readonly jobs: JobClient
 
-  constructor(url: string) {
-    this.options = { urls: [url], token, ...patience }
+  constructor(...urls: string[]) {
+    this.options = { urls, token, ...patience }
     this.store = new StoreClient(this.options)
     this.locks = new LockClient(this.options)
     this.jobs = new JobClient(this.options)

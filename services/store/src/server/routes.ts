@@ -7,6 +7,7 @@ import {
   conditionOf,
   events,
   failures,
+  idempotencyHeaders,
   RequestError,
   type Routes,
   type ServiceNode,
@@ -123,14 +124,17 @@ function changeRoutes(app: Routes, node: StoreNode): void {
         params: keyPath,
         querystring: putQuery,
         body: value,
+        headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },
       },
       ...allow('client'),
     },
-    async ({ params: { '*': key }, query: { ttlMs = null }, headers, body, identity }, reply) => {
+    async (request, reply) => {
+      const { params, query, headers, body, identity } = request
+      const key = params['*']
       const condition = conditionOf(headers)
-      const put = { key, value: body, condition, ttlMs, by: identity.name }
-      const { version, created } = await node.submit.put(put)
+      const put = { key, value: body, condition, ttlMs: query.ttlMs ?? null, by: identity.name }
+      const { version, created } = await node.submitFor(request).put(put)
       return reply
         .code(created ? 201 : 200)
         .header('etag', tagOf(version))
@@ -145,12 +149,17 @@ function changeRoutes(app: Routes, node: StoreNode): void {
         summary: 'Renews the lease of a key. Its version stays',
         params: keyPath,
         querystring: renewQuery,
+        headers: idempotencyHeaders,
         response: { 200: renewed, ...failures },
       },
       ...allow('client'),
     },
-    async ({ params: { '*': key }, query: { ttlMs }, headers }, reply) => {
-      const answer = await node.submit.renew({ key, condition: conditionOf(headers), ttlMs })
+    async (request, reply) => {
+      const { params, query, headers } = request
+      const key = params['*']
+      const answer = await node
+        .submitFor(request)
+        .renew({ key, condition: conditionOf(headers), ttlMs: query.ttlMs })
       return reply.header('etag', tagOf(answer.version)).send({ key, ...answer })
     },
   )
@@ -161,13 +170,16 @@ function changeRoutes(app: Routes, node: StoreNode): void {
       schema: {
         summary: 'Deletes a key',
         params: keyPath,
+        headers: idempotencyHeaders,
         response: { 200: changed, ...failures },
       },
       ...allow('client'),
     },
-    async ({ params: { '*': key }, headers, identity }) => {
+    async (request) => {
+      const { params, headers, identity } = request
+      const key = params['*']
       const condition = conditionOf(headers)
-      return { key, ...(await node.submit.delete({ key, condition, by: identity.name })) }
+      return { key, ...(await node.submitFor(request).delete({ key, condition, by: identity.name })) }
     },
   )
 }

@@ -4,6 +4,7 @@ import {
   allow,
   conditionOf,
   failures,
+  idempotencyHeaders,
   nothing,
   RequestError,
   type Routes,
@@ -86,16 +87,20 @@ function changeJobs(app: Routes, node: JobsNode): void {
         summary: 'Creates or replaces a job',
         params: jobPath,
         body: jobSpec,
+        headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },
       },
       ...allow('operator'),
     },
-    async ({ params: { job: name }, headers, body: spec, identity }, reply) => {
+    async (request, reply) => {
+      const { params, headers, body: spec, identity } = request
       // The nodes run the job's command or send its request. So a job can reach services that its client may not reach.
       if (spec.handler === undefined && !identity.isProven)
         throw new RequestError(403, 'identity-needed', unproven)
       const condition = conditionOf(headers)
-      const answer = await node.submit.put({ name, spec, condition, by: identity.name })
+      const answer = await node
+        .submitFor(request)
+        .put({ name: params.job, spec, condition, by: identity.name })
       return reply
         .code(answer.created ? 201 : 200)
         .header('etag', tagOf(answer.revision))
@@ -109,12 +114,16 @@ function changeJobs(app: Routes, node: JobsNode): void {
       schema: {
         summary: 'Deletes a job with its history, and ends its runs',
         params: jobPath,
+        headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
       ...allow('operator'),
     },
-    async ({ params: { job: name }, headers, identity }, reply) => {
-      await node.submit.remove({ name, condition: conditionOf(headers), by: identity.name })
+    async (request, reply) => {
+      const { params, headers, identity } = request
+      await node
+        .submitFor(request)
+        .remove({ name: params.job, condition: conditionOf(headers), by: identity.name })
       return reply.code(204).send()
     },
   )
@@ -126,12 +135,14 @@ function changeJobs(app: Routes, node: JobsNode): void {
         summary: 'Pauses or resumes a job. A paused job starts only by hand',
         params: jobPath,
         body: paused,
+        headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
       ...allow('operator'),
     },
-    async ({ params: { job: name }, body, identity }, reply) => {
-      await node.submit.setPaused({ name, isPaused: body.paused, by: identity.name })
+    async (request, reply) => {
+      const { params, body, identity } = request
+      await node.submitFor(request).setPaused({ name: params.job, isPaused: body.paused, by: identity.name })
       return reply.code(204).send()
     },
   )
@@ -142,11 +153,14 @@ function changeJobs(app: Routes, node: JobsNode): void {
       schema: {
         summary: 'Starts a job now',
         params: jobPath,
+        headers: idempotencyHeaders,
         response: { 201: started, ...failures },
       },
       ...allow('client'),
     },
-    async ({ params: { job: name }, identity }, reply) =>
-      reply.code(201).send(await node.submit.run({ name, by: identity.name })),
+    async (request, reply) => {
+      const { params, identity } = request
+      return reply.code(201).send(await node.submitFor(request).run({ name: params.job, by: identity.name }))
+    },
   )
 }

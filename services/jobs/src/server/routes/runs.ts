@@ -6,6 +6,7 @@ import {
   events,
   failures,
   givingWay,
+  idempotencyHeaders,
   nothing,
   oneByOne,
   RequestError,
@@ -95,12 +96,14 @@ export function runRoutes(app: Routes, node: JobsNode): void {
       schema: {
         summary: 'Ends a run, if it has not ended yet',
         params: runPath,
+        headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
       ...allow('client'),
     },
-    async ({ params, identity }, reply) => {
-      await node.submit.stopRun({ run: params.run, by: identity.name })
+    async (request, reply) => {
+      const { params, identity } = request
+      await node.submitFor(request).stopRun({ run: params.run, by: identity.name })
       return reply.code(204).send()
     },
   )

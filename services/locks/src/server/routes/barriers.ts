@@ -1,6 +1,6 @@
 // Routes of barriers and countdowns, at which clients wait for each other.
 
-import { allow, failures, nothing, type Routes } from '@quorate/server'
+import { allow, failures, idempotencyHeaders, nothing, type Routes } from '@quorate/server'
 import { hasOpened } from '../../machine/barriers.ts'
 import { reject } from '../../machine/rejections.ts'
 import {
@@ -112,11 +112,15 @@ function changeRoutes(app: Routes, node: LockNode): void {
         summary: 'Begins a countdown. If it exists with the same count, nothing changes',
         params: countdownPath,
         body: countdownBody,
+        headers: idempotencyHeaders,
         response: { 200: countdownLeft, ...failures },
       },
       ...allow('client'),
     },
-    ({ identity, params, body }) => node.submit.beginCountdown({ ...params, ...body, client: identity.name }),
+    (request) => {
+      const { identity, params, body } = request
+      return node.submitFor(request).beginCountdown({ ...params, ...body, client: identity.name })
+    },
   )
 
   app.post(
@@ -126,11 +130,12 @@ function changeRoutes(app: Routes, node: LockNode): void {
         summary: 'Counts down by one. Each party counts only once',
         params: countdownPath,
         body: partyBody,
+        headers: idempotencyHeaders,
         response: { 200: countdownLeft, ...failures },
       },
       ...allow('client'),
     },
-    ({ params, body }) => node.submit.countDown({ ...params, ...body }),
+    (request) => node.submitFor(request).countDown({ ...request.params, ...request.body }),
   )
 
   app.delete(
@@ -139,12 +144,13 @@ function changeRoutes(app: Routes, node: LockNode): void {
       schema: {
         summary: 'Sets a countdown to 0 although parties are missing',
         params: countdownPath,
+        headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
       ...allow('client'),
     },
-    async ({ params }, reply) => {
-      await node.submit.openCountdown(params.countdown)
+    async (request, reply) => {
+      await node.submitFor(request).openCountdown(request.params.countdown)
       return reply.code(204).send()
     },
   )

@@ -1,6 +1,6 @@
 // Routes for operators. Each change through them leaves an audit record.
 
-import { allow, failures, nothing, type Routes, stale } from '@quorate/server'
+import { allow, failures, idempotencyHeaders, nothing, type Routes, stale } from '@quorate/server'
 import { ordinal } from '../../machine/state.ts'
 import { audit, forced, forceReleaseBody, groupConfig, pausedBody, sessionPath } from '../schemas.ts'
 import type { LockNode } from '../waits.ts'
@@ -19,11 +19,12 @@ function endRoutes(app: Routes, node: LockNode): void {
       schema: {
         summary: 'Takes the given lock from its holders, and all locks that they acquired together with it',
         body: forceReleaseBody,
+        headers: idempotencyHeaders,
         response: { 200: forced, ...failures },
       },
       ...allow('operator'),
     },
-    ({ body, identity }) => node.submit.forceRelease({ ...body, by: identity.name }),
+    (request) => node.submitFor(request).forceRelease({ ...request.body, by: request.identity.name }),
   )
 
   app.delete(
@@ -32,12 +33,14 @@ function endRoutes(app: Routes, node: LockNode): void {
       schema: {
         summary: 'Ends a session of any client',
         params: sessionPath,
+        headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
       ...allow('operator'),
     },
-    async ({ params, identity }, reply) => {
-      await node.submit.endSession({ ...params, by: identity.name })
+    async (request, reply) => {
+      const { params, identity } = request
+      await node.submitFor(request).endSession({ ...params, by: identity.name })
       return reply.code(204).send()
     },
   )
@@ -50,12 +53,14 @@ function pauseRoute(app: Routes, node: LockNode): void {
       schema: {
         summary: 'Pauses or resumes all grants',
         body: pausedBody,
+        headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
       ...allow('operator'),
     },
-    async ({ body, identity }, reply) => {
-      await node.submit.pause({ ...body, by: identity.name })
+    async (request, reply) => {
+      const { body, identity } = request
+      await node.submitFor(request).pause({ ...body, by: identity.name })
       return reply.code(204).send()
     },
   )

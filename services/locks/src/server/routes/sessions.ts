@@ -1,9 +1,8 @@
 // Routes that open, renew, close and show sessions.
 
-import { randomUUID } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { shortSessionWarning } from '@quorate/client/base'
-import { allow, failures, nothing, type Routes, stale } from '@quorate/server'
-import { reject } from '../../machine/rejections.ts'
+import { allow, failures, idempotencyHeaders, nothing, type Routes, stale } from '@quorate/server'
 import { Renewals } from '../renewals.ts'
 import { lease, openedSession, sessionBody, sessionDetails, sessionList, sessionPath } from '../schemas.ts'
 import { sessionName } from '../session-names.ts'
@@ -29,16 +28,17 @@ function changeRoutes(app: Routes, node: LockNode): void {
       schema: {
         summary: 'Opens a session. A repeated id returns the existing session',
         body: sessionBody,
+        headers: idempotencyHeaders,
         response: { 201: openedSession, ...failures },
       },
-      preHandler: async ({ body }) => checkDurations(node, body),
       ...allow('client'),
     },
-    async ({ identity, body }, reply) => {
-      const { id = randomUUID(), ttlMs = null, lockDelayMs } = body
+    async (request, reply) => {
+      const { identity, headers, body } = request
+      const { id = makeId(headers['idempotency-key']), ttlMs = null, lockDelayMs } = body
       const session = sessionName(identity, id)
-      const client = identity.name
-      const opened = await node.submit.openSession({ id: session, client, ttlMs, lockDelayMs })
+      const input = { id: session, client: identity.name, ttlMs, lockDelayMs, isExact: true }
+      const opened = await node.submitFor(request).openSession(input)
       const { failureDetectionMs, leaseMs: defaultTtlMs } = node.replica.status
       const outage = { failureDetectionMs, defaultTtlMs }
       const warning = shortSessionWarning(outage, opened.ttlMs) ?? undefined
@@ -76,21 +76,9 @@ function changeRoutes(app: Routes, node: LockNode): void {
   )
 }
 
-/** Refuses what the machine would shorten or lengthen. A holder may rely on exactly the time that it has asked for. */
-function checkDurations(
-  { state: { config } }: LockNode,
-  { ttlMs, lockDelayMs }: { readonly ttlMs?: number | undefined; readonly lockDelayMs: number },
-): void {
-  for (const [field, ms, least, most, setting] of [
-    ['ttlMs', ttlMs, config.ttlMinMs, config.ttlMaxMs, 'ttlMinMs and ttlMaxMs'],
-    ['lockDelayMs', lockDelayMs, 0, config.lockDelayMaxMs, 'lockDelayMaxMs'],
-  ] as const)
-    if (ms !== undefined && (ms < least || ms > most))
-      reject(
-        'bad-request',
-        `${field} must be from ${least} to ${most} (got ${ms}). Operators can change this with ${setting}`,
-      )
-}
+/** All copies of a request with an idempotency key must submit the same id. */
+const makeId = (key: string | undefined): string =>
+  key === undefined ? randomUUID() : createHash('sha256').update(key).digest('hex').slice(0, 32)
 
 function readRoutes(app: Routes, node: LockNode): void {
   app.get(

@@ -1,0 +1,142 @@
+// Takes all routes that change something from the OpenAPI document. A client must be able to repeat each of them.
+
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { suite } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { type Parts, type Route, readRoutes, sampleOf, send } from './openapi.test-support.ts'
+import { Clients, Stage } from './stage.test-support.ts'
+
+/** The routes that need no `Idempotency-Key`, by the reason. */
+const withoutKey: Readonly<Record<string, readonly string[]>> = {
+  'The client names the request by an id, and `generation` refuses late copies': [
+    'POST /sessions/{session}/requests',
+    'DELETE /sessions/{session}/requests/{id}',
+    'PUT /sessions/{session}/requests/{id}/value',
+    'PUT /locks/{lock}/values/{name}',
+    'POST /barriers/{barrier}/arrivals',
+    'DELETE /barriers/{barrier}/arrivals/{session}/{id}',
+  ],
+  'A copy renews the session again, or finds that it has ended': [
+    'PUT /sessions/{session}/alive',
+    'DELETE /sessions/{session}',
+  ],
+  'A copy asks for the state that the first request has made': [
+    'PUT /drains/{nodeid}',
+    'DELETE /drains/{nodeid}',
+  ],
+  'The request concerns only its node, and is no command': [
+    'POST /attempts/{run}/lease',
+    'POST /attempts/{run}/outcome',
+    'POST /force',
+  ],
+}
+
+const test = suite('sweep of idempotency keys')
+let stage: Stage
+let routes: readonly Route[]
+
+test.before(async () => {
+  stage = await Stage.open()
+  routes = (await readRoutes(stage.url)).filter(({ method }) => method !== 'GET')
+})
+test.after(() => stage.close())
+
+const titleOf = ({ method, template }: Route): string => `${method} ${template}`
+const acceptsKey = ({ headers }: Route): boolean => headers.includes('idempotency-key')
+
+test('each route that changes something declares the header, or is known to need none', () => {
+  const others = routes.filter((route) => !acceptsKey(route)).map(titleOf)
+  equal(others.toSorted(), Object.values(withoutKey).flat().toSorted())
+})
+
+/** Creates a key, a job with a run, a session with a lock, and a countdown. Returns a request that succeeds on them. */
+async function prepare(route: Route, { store, jobs, locks }: Clients): Promise<Parts> {
+  const name = stage.newName()
+  await store.put(name, 'a', { ttlMs: 600_000 })
+  await jobs.put(name, { handler: name, overlap: 'allow' })
+  const [run] = await jobs.run(name)
+  const session = await locks.openSession({ ttlMs: 60_000 })
+  await session.acquire(name)
+  await locks.countdown(name).begin(1)
+  const { path, query = {}, body } = sampleOf(route.schema, '', name) as Parts
+  const isJob = titleOf(route) === 'PUT /jobs/{job}'
+  return { path: { ...path, run, session: session.id }, query, body: isJob ? { handler: name } : body }
+}
+
+/** Commands that nodes and sessions submit by themselves. */
+const background = /^(\$.*|announce|report|configure|keepAlive)$/
+
+async function countCommands(): Promise<number> {
+  const { replica } = stage.nodes.node(1)
+  await replica.read(() => undefined)
+  const records = [...replica.history.entries()].flatMap(({ records }) => records)
+  return records.filter(({ kind, name }) => kind === 'command' && !background.test(name)).length
+}
+
+test('with one key, a request has one effect and the same answer at two nodes', async () => {
+  await using clients = new Clients(stage.url)
+  const keyed = routes.filter(acceptsKey)
+  ok(keyed.length >= 15)
+  for (const route of keyed) {
+    const parts = { ...(await prepare(route, clients)), headers: { 'idempotency-key': stage.newName() } }
+    const before = await countCommands()
+    const first = await send(stage.nodes.url(1), route, parts)
+    const second = await send(stage.nodes.url(2), route, parts)
+    const title = `${titleOf(route)}: ${JSON.stringify([first, second])}`
+    ok(first.status < 300, title)
+    equal(second, first, title)
+    is((await countCommands()) - before, 1, title)
+  }
+})
+
+/** Starts a proxy for node 1 that loses the answer to each command. */
+async function openLossyProxy() {
+  const server = createServer((incoming, response) => {
+    const { method, headers, url } = incoming
+    const sent = request(`${stage.url}${url}`, { method, headers }, (answer) => {
+      if (method === 'GET') answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))
+      else answer.resume().on('end', () => response.destroy())
+    })
+    incoming.pipe(sent)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return { url, [Symbol.dispose]: () => server.close().closeAllConnections() }
+}
+
+test('if the answer to a change is lost, a client gets the first outcome from the next node', async () => {
+  using proxy = await openLossyProxy()
+  await using direct = new Clients(stage.url)
+  const name = stage.newName()
+  await (await direct.locks.openSession({ ttlMs: 60_000 })).acquire(name)
+  const changes: readonly (readonly [(clients: Clients) => Promise<unknown>, unknown])[] = [
+    [async ({ store }) => typeof (await store.put(name, 'a', { condition: 'absent' })), 'number'],
+    [({ store }) => store.delete(name), true],
+    [async ({ jobs }) => (await jobs.put(name, { handler: name })).created, true],
+    [async ({ jobs }) => (await jobs.run(name)).length, 1],
+    [({ jobs }) => jobs.delete(name), true],
+    [({ locks }) => locks.forceRelease(name), 1],
+    [({ locks }) => locks.countdown(name).begin(2), 2],
+    [({ locks }) => locks.countdown(name).countDown(), 1],
+    [({ locks }) => locks.countdown(name).open(), undefined],
+  ]
+  for (const [change, expected] of changes) {
+    await using clients = new Clients(proxy.url, stage.nodes.url(2))
+    const before = await countCommands()
+    equal([await change(clients), (await countCommands()) - before], [expected, 1], `${change}`)
+  }
+})
+
+test('a session is opened once, even if the limits change before the request is repeated', async () => {
+  const route = { method: 'POST', template: '/sessions', isBodyText: false }
+  const parts = { body: { ttlMs: 60_000 }, headers: { 'idempotency-key': stage.newName() } }
+  const first = await send(stage.nodes.url(1), route, parts)
+  const locks = stage.nodes.node(2).replica.part('locks')
+  await locks.submit.configure({ ...locks.state.config, ttlMaxMs: 50_000 })
+  equal(await send(stage.nodes.url(2), route, parts), first)
+  is((await send(stage.nodes.url(2), route, { body: parts.body })).status, 400)
+})
+
+test.run()
