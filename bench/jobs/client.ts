@@ -44,7 +44,7 @@ const add = (count = 0): Promise<void> => put(count, (place) => `${place % 60} $
 const spread = (count = 0, fromMs = 0, seconds = 0): Promise<void> =>
   put(count, (place) => {
     const due = new Date(fromMs + 1000 * (place % seconds))
-    return `${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * *`
+    return `${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * * *`
   })
 
 /** Schedules the first `count` jobs every `everyS` seconds, and the next `shifted` jobs halfway between these times. */
