@@ -67,6 +67,13 @@ test('a VIEW entry that raises the version migrates step by step, then the new r
   assert.is(replicated.versions.machine, 3)
 })
 
+test('after a trial migration, the old reducers run again', () => {
+  const replicated = startedState(third)
+  assert.equal(replicated.tryMigration(), { version: 3, failure: null })
+  replicated.apply(2, commands([['add', 5]]), own)
+  assert.equal(replicated.state, { count: 5 })
+})
+
 test('each step of a migration draws different random numbers, even if one entry runs several steps', () => {
   const common = { name: 'drawing', initial: () => ({ ids: [] as string[] }), reducers: {} }
   const once = defineMachine({
