@@ -6,7 +6,12 @@
 
 import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
-import { checkIsState, type MachineFunctions, type ReducerFunction } from './application-state.ts'
+import {
+  ApplicationState,
+  checkIsState,
+  type MachineFunctions,
+  type ReducerFunction,
+} from './application-state.ts'
 import { type EntryContext, type PartEvent, partPrefix } from './context.ts'
 import type { EffectsOf, EventOf, Machine, MachineLimits, StateOf } from './define-machine.ts'
 import type { RejectionCodeOf } from './rejections.ts'
@@ -96,6 +101,7 @@ export function combine<const All extends Parts, Previous extends Machine | unde
     effects: new Map(all.flatMap((part) => part.prefixed(part.machine.effects))),
     rejections: rejectionsOf(all),
     functions: combineFunctions(all, partsOf(previous)),
+    open: () => new ApplicationState(machine),
   }
   return machine as CombinedMachine<All, Previous>
 }

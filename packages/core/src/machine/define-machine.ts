@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 import type { Draft, Immutable } from 'immer'
 import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
-import type { MachineFunctions, ReducerFunction } from './application-state.ts'
+import { ApplicationState, type MachineFunctions, type ReducerFunction } from './application-state.ts'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './context.ts'
 import { checkEvents, type EventDeclaration } from './declare-events.ts'
 import { refuseReturnedState } from './determinism/returned-state.ts'
@@ -99,6 +99,7 @@ export function defineMachine<
     effects: effectRules(definition.effects ?? {}),
     rejections,
     functions,
+    open: () => new ApplicationState(machine),
   }
   return machine as DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, Previous, Membership>
 }
@@ -350,6 +351,11 @@ export interface Machine<
   readonly rejections: readonly Code[] | null
   /** Only Quorate calls these. */
   readonly functions: MachineFunctions
+  /**
+   * Returns a new state, which is empty until `begin` or `restore` fills it. It comes from the same copy of this package
+   * as the machine's tables, even if a tool with another copy has loaded the machine.
+   */
+  open(): ApplicationState
   readonly [stateType]?: State
   readonly [commandTypes]?: CommandTypes
   readonly [effectTypes]?: EffectTypes

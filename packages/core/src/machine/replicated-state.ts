@@ -11,7 +11,7 @@ import { type GroupId, sameGroup } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { clocksAfter, timeOfDayOffset } from '../model/time-of-day.ts'
 import { type Answer, type CommandOutcome, outcomesOf } from './answers.ts'
-import { ApplicationState } from './application-state.ts'
+import type { ApplicationState } from './application-state.ts'
 import { CommandBatch, type CommandSource, encodeCommand } from './commands.ts'
 import { EntryContext, type EntryContextOptions } from './context.ts'
 import { ChunkDecoder } from './data/chunk-decoder.ts'
@@ -90,7 +90,7 @@ export class ReplicatedState<State = unknown> {
     this.#machine = machine
     this.#history = history
     this.#group = emptyGroupState(guard)
-    this.#application = new ApplicationState(machine)
+    this.#application = machine.open()
     this.#begin()
     history?.restart(this)
   }

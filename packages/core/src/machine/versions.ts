@@ -28,7 +28,7 @@ export function migratesFrom(machine: Machine, version: number): boolean {
 }
 
 export const isMachine = (value: unknown): value is Machine =>
-  typeof (value as Partial<Machine> | null | undefined)?.parseInput === 'function'
+  typeof (value as Partial<Machine> | null | undefined)?.open === 'function'
 
 /** @throws {QuorateError} `BadOption`: the name, the version or `previous` is wrong */
 export function checkVersions(name: string, version: number, previous: unknown): void {

@@ -195,7 +195,7 @@ interface Port {
 }
 
 const ports = {
-  machine: { methods: ['parseInput'], give: 'give what defineMachine returned' },
+  machine: { methods: ['open'], give: 'give what defineMachine returned' },
   transport: {
     methods: ['join', 'nodeid'],
     give: 'give a Transport, such as cpgTransport() or new MemoryNetwork({ nodes: [1] }).node(1)',

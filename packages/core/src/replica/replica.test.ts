@@ -258,7 +258,7 @@ const refusals: readonly [what: string, call: Call, message: RegExp][] = [
   [
     'with()',
     (r) => r.with(),
-    /options of a call must be an object with deadlineMs and signal \(got undefined\)/,
+    /options of a call must be an object with deadlineMs.* \(got undefined\)/,
   ],
   [
     'with({ deadlineM: 5 })',

@@ -269,10 +269,11 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
 
   /** After the switch to a later version, the selected value stays as it was. Otherwise, all data would seem deleted. */
   #follow<T>(select: Selector<M, T>): () => T {
-    let value = select(this.state)
+    let last: { readonly value: T } | undefined
     return () => {
-      if (!this.#view.isOutdated(this.#runtime.version)) value = select(this.state)
-      return value
+      if (last === undefined || !this.#view.isOutdated(this.#runtime.version))
+        last = { value: select(this.state) }
+      return last.value
     }
   }
 

@@ -93,11 +93,11 @@ function machineIn(
 /** Checks the shape and not the class, because the machine may come from another copy of `@quorate/core`. */
 function isMachine(value: unknown): value is Machine {
   if (typeof value !== 'object' || value === null) return false
-  const { name, version, functions, limits } = value as Partial<Machine>
+  const { name, version, open, limits } = value as Partial<Machine>
   return (
     typeof name === 'string' &&
     typeof version === 'number' &&
-    typeof functions === 'object' &&
+    typeof open === 'function' &&
     typeof limits === 'object'
   )
 }
