@@ -255,11 +255,7 @@ type Call = (replica: Untyped) => unknown
 const f = () => 1
 
 const refusals: readonly [what: string, call: Call, message: RegExp][] = [
-  [
-    'with()',
-    (r) => r.with(),
-    /options of a call must be an object with deadlineMs.* \(got undefined\)/,
-  ],
+  ['with()', (r) => r.with(), /options of a call must be an object with deadlineMs.* \(got undefined\)/],
   [
     'with({ deadlineM: 5 })',
     (r) => r.with({ deadlineM: 5 }),
