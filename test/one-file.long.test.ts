@@ -44,6 +44,7 @@ async function bundle(): Promise<string> {
     realpathSync(join(root, 'node_modules/esbuild/bin/esbuild')),
     join(project, 'node_modules/.bin/esbuild'),
   )
+  symlinkSync(realpathSync(join(root, 'node_modules/zod')), join(project, 'node_modules/zod'))
   writeFileSync(join(project, 'main.ts'), service)
   await run('sh', ['-ec', command], project)
   const path = join(temporaryFolder('host'), 'service.mjs')
