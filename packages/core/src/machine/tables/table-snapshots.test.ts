@@ -103,13 +103,13 @@ test('the encoded form of a snapshot without tables has not changed', () => {
   restored.restore(Buffer.from(tableless, 'hex'))
   assert.is(restored.digest(), replicated.digest())
   for (const [format, expected] of [
-    [7, 'VersionTooOld'],
-    [9, 'VersionTooNew'],
+    [8, 'VersionTooOld'],
+    [10, 'VersionTooNew'],
   ] as const) {
-    const other = encode([...(decode(replicated.snapshot()) as unknown[])].with(1, format))
+    const other = encode(['quorate-state', format])
     const { code, message } = errorOf(() => replicated.restore(other))
     assert.is(code, expected)
-    assert.match(message, `has format ${format}, but this program reads only format 8`)
+    assert.match(message, `has format ${format}, but this program reads only format 9`)
   }
 })
 
