@@ -29,7 +29,7 @@ export function drainRoutes(app: Routes, node: ServiceNode): void {
   const show = (nodeid: number): DrainAnswer => ({ node: nodeid, drain: findDrain(replica, nodeid) })
   /** Reads linearizably, so that a node that has just joined is known. */
   const readKnown = (nodeid: number): Promise<DrainAnswer> =>
-    node.read(() => {
+    node.barrier().then(() => {
       const { voters, members, drains } = replica.status
       const known = new Set([...voters.nodeids, ...[...members, ...drains].map((each) => each.nodeid)])
       if (known.has(nodeid)) return show(nodeid)

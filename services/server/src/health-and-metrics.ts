@@ -23,7 +23,7 @@ export function monitoringRoutes(app: Routes, node: ServiceNode): void {
     },
     async () => {
       try {
-        await node.read(() => undefined)
+        await node.barrier()
       } catch (error) {
         if (error instanceof QuorateError) throw new RequestError(503, ...whyNot(replica.status))
         throw error

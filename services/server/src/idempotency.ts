@@ -59,7 +59,7 @@ export function timeRoute(app: Routes, node: ServiceNode): void {
     },
     async () => {
       // The estimate of a replica without a majority may be far from the group's time.
-      await node.replica.ready({ deadlineMs: node.limits.deadlineMs })
+      await node.barrier()
       return { nowMs: Math.floor(node.replica.status.nowMs) }
     },
   )

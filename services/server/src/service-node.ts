@@ -131,6 +131,12 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.replica.read(select, { deadlineMs: this.limits.deadlineMs })
   }
 
+  /** Like `read`, for routes that need no state. It also works while the group runs an older version of the machine. */
+  barrier(): Promise<void> {
+    this.#host.majority.check()
+    return this.replica.barrier({ deadlineMs: this.limits.deadlineMs })
+  }
+
   /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group. */
   look<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
     return isStale ? select(this.state) : this.read(select)

@@ -219,6 +219,16 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
   }
 
   /**
+   * Waits until this replica has applied every write that was confirmed before this call. Unlike `read`, it works
+   * whichever version the group runs.
+   *
+   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`
+   */
+  barrier(call: CallOptions = {}): Promise<void> {
+    return this.#runtime.read(() => undefined, call)
+  }
+
+  /**
    * Calls `listener` whenever the value that `select` returns has changed. Returns a function that ends the
    * subscription.
    *
