@@ -25,7 +25,10 @@ const two = defineMachine({
   migrate: ({ sum }) => ({ total: BigInt(sum) }),
   inputs: { add: z.int(), double: z.void() },
   reducers: {
-    add: (state, by) => Number((state.total += BigInt(by))),
+    add(state, by) {
+      state.total += BigInt(by)
+      return Number(state.total)
+    },
     double: (state) => (state.total *= 2n),
   },
 })
