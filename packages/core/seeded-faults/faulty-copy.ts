@@ -97,6 +97,11 @@ async function compile(fault: SeededFault, path: string): Promise<string> {
             const [top = ''] = relative(sources, target).split('/')
             return copied.includes(top) ? undefined : { path: pathToFileURL(target).href, external: true }
           })
+          // The copy lies in a folder from which no package can be found.
+          onResolve({ filter: /^@quorate\// }, ({ path: name }) => ({
+            path: import.meta.resolve(name),
+            external: true,
+          }))
           onLoad({ filter: /\.ts$/ }, ({ path: loaded }) => {
             const file = relative(sources, loaded)
             if (!notLoaded.delete(file)) return undefined
