@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { waitUntil } from '../../../test/support/wait-until.ts'
 import { type CounterGroup, openCounters, patientLimits } from './counter.test-support.ts'
 
 interface Context {
@@ -190,6 +191,22 @@ test('each client has a limit for delayed answers and one for streams', async ({
     await again.body?.cancel()
     if (again.status === 200) break
   }
+})
+
+test('streams that wait behind another answer are released when their connection ends', async ({ group }) => {
+  const url = new URL(`${group.url(3)}/changes`)
+  const socket = connect(Number(url.port), url.hostname)
+  socket.write('GET /changes HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(2))
+  await once(socket, 'data')
+  socket.destroy()
+  let statuses = ''
+  await waitUntil(async () => {
+    const streams = [await fetch(url), await fetch(url)]
+    for (const { body } of streams) await body?.cancel()
+    statuses = `${streams.map(({ status }) => status)}`
+    return statuses === '200,200'
+  })
+  is(statuses, '200,200')
 })
 
 test('metrics describe the replica and the requests', async ({ group }) => {

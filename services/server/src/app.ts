@@ -1,5 +1,6 @@
 // The HTTP application of a node: the routes of its service, the routes that every service has, and the hooks for both.
 
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { maxHeaderSize, type ServerResponse } from 'node:http'
 import { Server as TlsServer } from 'node:https'
@@ -210,6 +211,9 @@ function limitUnanswered(app: FastifyInstance): void {
       )
     unanswered.set(socket, countOf() + 1)
     response.once('close', () => unanswered.set(socket, countOf() - 1))
+    // An answer gets the socket after the earlier ones. Until then, it would not learn that its client has gone, and its
+    // route would never release a stream or a quota.
+    if (response.socket === null) await once(response, 'socket')
   })
 }
 
