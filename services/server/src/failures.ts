@@ -81,7 +81,7 @@ const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'>
   InvalidInput: { status: 400, code: 'bad-request' },
   Unserializable: { status: 400, code: 'bad-request' },
   TooLate: { status: 410, code: 'too-late' },
-  KeyReused: { status: 422, code: 'key-reused' },
+  KeyReused: { status: 422, code: 'key-reused', outcome: 'unapplied' },
   TooManyKeys: { status: 429, code: 'too-many-keys', headers: retry },
 }
 
@@ -104,7 +104,15 @@ function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: ()
   if (error instanceof QuorateError && !isBug) return unavailable(error, hasMajority())
   if (statusCode !== undefined && statusCode < 500) return ofFramework(error, request.routeOptions.bodyLimit)
   request.log.error(error)
-  return { status: 500, code: 'internal', message: 'Internal error. The log of this node has the details' }
+  const internal = {
+    status: 500,
+    code: 'internal',
+    message: 'Internal error. The log of this node has the details',
+  }
+  // The group remembers this failure with the key. A route without a key may have applied other commands before.
+  return code === 'CommandFailed' && keyedRequests.has(request)
+    ? { ...internal, outcome: 'unapplied' }
+    : internal
 }
 
 /** Describes an error of fastify: a body that is not JSON, is too large, or does not match the schema. */

@@ -37,7 +37,7 @@ test("a repeated request gets the first outcome at any node, and only that of it
   const [a, b] = [{ 'idempotency-key': 'a' }, { 'idempotency-key': 'b' }]
   equal(await Promise.all([1, 2, 3].map((nodeid) => add(group, nodeid, 5, a))), [5, 5, 5])
   is(await add(group, 1, 5, a, 'bob'), 10)
-  equal(await add(group, 2, 6, a), [422, 'key-reused', undefined])
+  equal(await add(group, 2, 6, a), [422, 'key-reused', 'unapplied'])
   equal(await add(group, 1, 995, b), [507, 'too-high', 'unapplied'])
   is(await add(group, 1, -10, {}), 0)
   equal(await add(group, 3, 995, b), [507, 'too-high', 'unapplied'])
@@ -112,6 +112,22 @@ test('after a lost answer, only a refusal of the group counts as unapplied', asy
   }
   equal(await outcomeOf(5_000, 'ann'), ['too-high', 'unapplied'])
   equal(await outcomeOf(1, 'revoked'), ['unauthorized', 'unknown'])
+})
+
+test('with a key of the caller, only the group can tell that no earlier call was applied', async ({
+  group,
+}) => {
+  const outcomeOf = async (url: string, token: string, by: number): Promise<unknown> => {
+    const nodes = new Nodes([url], { token, answerMs: 60_000, deadlineMs: 0 })
+    const sent = askOnce(nodes, { ...addOne, body: { by } }, { idempotencyKey: 'own' })
+    const { code, outcome } = await sent.then(errorOf, (error) => error)
+    nodes.close()
+    return [code, outcome]
+  }
+  equal(await outcomeOf('http://127.0.0.1:1', 'ann', 5_000), ['unavailable', 'unknown'])
+  equal(await outcomeOf(group.url(1), 'revoked', 5_000), ['unauthorized', 'unknown'])
+  equal(await outcomeOf(group.url(1), 'ann', 5_000), ['too-high', 'unapplied'])
+  equal(await outcomeOf(group.url(1), 'ann', 1), ['key-reused', 'unapplied'])
 })
 
 test.run()

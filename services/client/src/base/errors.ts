@@ -52,6 +52,10 @@ export function failureOf({ body }: Answer): Failure | null {
   return { code: unknownError, message: JSON.stringify(error) }
 }
 
+/** Returns whether an answer reports a failure in the format of our services. */
+export const isFromService = (answer: Answer): boolean =>
+  (failureOf(answer)?.code ?? unknownError) !== unknownError
+
 /** Returns the body of an answer. @throws {ServiceError} the answer reports a failure, or is unexpected */
 export function resultOf<T>(answer: Answer): T {
   if (hasResult(answer)) return answer.body as T
@@ -89,5 +93,7 @@ export function errorOf(answer: Answer, mayBeDone = false): ServiceError {
   if (!['internal', unknownError].includes(code)) return new ServiceError(code, message, { outcome, details })
   const hint = code === unknownError ? '. Is this the address of a node?' : ''
   const text = `${answer.node.url} answered: ${describe(answer)}${hint}`
-  return new ServiceError('unexpected-answer', text, { outcome: answer.status < 500 ? outcome : 'unknown' })
+  return new ServiceError('unexpected-answer', text, {
+    outcome: answer.status < 500 || told === 'unapplied' ? outcome : 'unknown',
+  })
 }

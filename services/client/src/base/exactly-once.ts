@@ -40,7 +40,11 @@ export async function askOnce(
   if (idempotencyKey !== undefined) {
     if (typeof idempotencyKey !== 'string' || !/^[!-~]{1,255}$/.test(idempotencyKey))
       refuseField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', idempotencyKey)
-    return settle(await send(nodes, request, { 'idempotency-key': idempotencyKey }, patience))
+    // An earlier call may have sent this key. So only the group can tell that the command was not applied.
+    const { answer } = await send(nodes, request, { 'idempotency-key': idempotencyKey }, patience).catch(
+      rethrowAs('unknown'),
+    )
+    return settle({ answer, mayBeDone: true })
   }
   const sendAsNew = async (): Promise<Sent> => {
     const aheadMs = await clusterTimeAheadMs(nodes, patience)
@@ -89,6 +93,13 @@ function settle({ answer, mayBeDone }: Sent): Answer {
   return answer
 }
 
+const rethrowAs =
+  (outcome: ServiceError['outcome']) =>
+  (error: unknown): never => {
+    if (!(error instanceof ServiceError)) throw error
+    throw new ServiceError(error.code, error.message, { outcome, cause: error.cause })
+  }
+
 /** How far cluster time was ahead of `performance.now()`, and when. */
 const readings = new WeakMap<Nodes, { readonly aheadMs: number; readonly atMs: number }>()
 
@@ -101,12 +112,7 @@ async function clusterTimeAheadMs(nodes: Nodes, patience: Patience): Promise<num
   if (known !== undefined && performance.now() - known.atMs < readingMs) return known.aheadMs
   const answer = await nodes
     .ask(() => ({ method: 'GET', path: '/time', stays: true }), patience)
-    .catch((error) => {
-      // The command itself has not been sent.
-      throw error instanceof ServiceError
-        ? new ServiceError(error.code, error.message, { cause: error.cause })
-        : error
-    })
+    .catch(rethrowAs('unapplied'))
   const atMs = performance.now()
   const aheadMs = resultOf<{ readonly nowMs: number }>(answer).nowMs - atMs
   readings.set(nodes, { aheadMs, atMs })

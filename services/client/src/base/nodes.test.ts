@@ -85,4 +85,15 @@ test('closing the client ends an open request with an error that says so', async
   server.close()
 })
 
+test("only a node's own 503 proves that a request was not applied", async () => {
+  const bodies = { unknown: 'upstream reset', unapplied: '{"error": {"code": "NoQuorum", "message": ""}}' }
+  for (const [outcome, body] of Object.entries(bodies)) {
+    const server = createServer((_, response) => response.writeHead(503).end(body))
+    const nodes = new Nodes([await listen(server)], { answerMs: 60_000, deadlineMs: 0 })
+    is(await nodes.ask(() => ({ method: 'POST', path: '/' })).catch((error) => error.outcome), outcome)
+    nodes.close()
+    server.close()
+  }
+})
+
 test.run()

@@ -4,7 +4,7 @@
 
 import { allowManyListeners } from '@quorate/lease'
 import { checkDuration } from './encode.ts'
-import { describe, errorOf, failureOf, ServiceError } from './errors.ts'
+import { describe, errorOf, failureOf, isFromService, ServiceError } from './errors.ts'
 import { type Answer, type Attempt, dayMs, Node, type NodeOptions } from './node.ts'
 import { NoAnswer } from './transport.ts'
 
@@ -178,12 +178,13 @@ const unavailable = (message: string, mayBeDone: boolean, cause?: ServiceError):
     ...(cause && { cause }),
   })
 
-/** An answer after which another node is asked. After 503, the request was not applied. Otherwise, it may have been. */
+/** An answer after which another node is asked. Only a node's own 503 proves that the request was not applied. */
 class Unavailable extends NoAnswer {
   readonly answer: Answer
 
   constructor(answer: Answer) {
-    super(describe(answer), answer.status !== 503)
+    // A proxy may answer 503 after it has passed the request on.
+    super(describe(answer), answer.status !== 503 || !isFromService(answer))
     this.answer = answer
   }
 }
