@@ -132,8 +132,9 @@ export interface DefinedMachine<
    */
   readonly definition: Pick<
     MachineDefinition<State, All, string, Timers, string, Inputs, Effects, string, Event, Code>,
-    'name' | 'initial' | 'events' | 'rejections' | 'limits'
+    'name' | 'initial' | 'events' | 'limits'
   > &
+    (string extends Code ? unknown : { readonly rejections: readonly Code[] }) &
     Reusable<unknown extends Membership ? unknown : { readonly onMembership: Membership }> & {
       readonly timers: Reusable<OrEmpty<Timers>>
       readonly effects: { readonly [Name in keyof OrEmpty<Effects>]: Reusable<OrEmpty<Effects>[Name]> }
@@ -322,7 +323,7 @@ export const defaultMachineLimits: MachineLimits = {
   timersMax: 100_000,
   effectsMax: 100_000,
   idempotencyKeyMs: 3_600_000,
-  idempotencyBytesMax: 64 * 1024 * 1024,
+  idempotencyBytesMax: 128 * 1024 * 1024,
 }
 
 // `timersPerEntryMax` has no default. If a new build added one, its replicas would diverge from those of older builds,

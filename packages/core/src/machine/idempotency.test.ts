@@ -12,7 +12,7 @@ const till = defineMachine({
   name: 'till',
   version: 1,
   initial: () => ({ sum: 0 }),
-  limits: { idempotencyKeyMs: 60_000, idempotencyBytesMax: 2_000 },
+  limits: { idempotencyKeyMs: 60_000, idempotencyBytesMax: 3_500 },
   reducers: {
     add(state, by: number) {
       if (state.sum + by < 0) throw new Rejection('too-low', 'Not enough', { sum: state.sum })

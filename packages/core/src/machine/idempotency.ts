@@ -48,8 +48,8 @@ const graceMs = 10_000
 /** `notAfterMs` may be at most this far ahead. Otherwise, one mistake could use up a client's bytes for ever. */
 const aheadMsMax = 86_400_000
 
-/** Estimated memory of a remembered key, without its text and its outcome. */
-const overheadBytes = 256
+/** Memory of a remembered key without its text and its outcome, as measured on Node.js 20. */
+const overheadBytes = 450
 
 /** An idle group drops expired keys after this delay, so that it needs at most one entry in this time for them. */
 const sweepDelayMs = 10_000
@@ -57,7 +57,8 @@ const sweepDelayMs = 10_000
 /** Each entry drops this many more expired keys than it adds. More would stall the replicas. */
 const sweptPerEntry = 1_000
 
-type Remembered = readonly [expiresAtMs: number, digest: number, answer: Uint8Array]
+/** `answer` has one character for each byte. A Uint8Array would double the memory of a key. */
+type Remembered = readonly [expiresAtMs: number, digest: number, answer: string]
 
 const byExpiry = { expiry: (value: unknown) => (value as Remembered)[0] }
 const everything = { from: undefined, below: undefined, reverse: false }
@@ -194,7 +195,11 @@ export class KeyedCommands implements CommandSource {
   finish(answers: readonly Answer[]): readonly Answer[] {
     if (this.#verdicts.size === 0) return answers
     for (const [id, { place, digest, expiresAtMs }] of this.#firstCopies)
-      this.#keys.add(id, [expiresAtMs, digest, encodeAnswer(answers[place])], this.#nowMs)
+      this.#keys.add(
+        id,
+        [expiresAtMs, digest, Buffer.from(encodeAnswer(answers[place])).toString('latin1')],
+        this.#nowMs,
+      )
     return answers.map((answer, place) => {
       const verdict = this.#verdicts.get(place) ?? 'runs'
       if (verdict === 'runs') return answer
@@ -208,7 +213,9 @@ export class KeyedCommands implements CommandSource {
     const id = idOf(client, key)
     const remembered = this.#keys.get(id)
     if (remembered !== undefined)
-      return remembered[1] === digest ? { answer: decodeAnswer(remembered[2]) } : refuse('$reused')
+      return remembered[1] === digest
+        ? { answer: decodeAnswer(Buffer.from(remembered[2], 'latin1')) }
+        : refuse('$reused')
     const first = this.#firstCopies.get(id)
     if (first !== undefined) return first.digest === digest ? { copyOf: first.place } : refuse('$reused')
     const lateMs = this.#nowMs - (notAfterMs ?? this.#nowMs)
