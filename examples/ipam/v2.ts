@@ -20,6 +20,7 @@ export const machine = defineMachine({
     pools: new Table([...pools].map(([name, { range, webhook }]) => [name, { ranges: [range], webhook }])),
     leases,
   }),
+  rejections: [...definition.rejections, 'too-many-ranges'],
   inputs: { ...definition.inputs, addRange: v1.newPool.pick({ name: true, range: true }) },
   reducers: {
     renew: definition.reducers.renew,
@@ -29,7 +30,9 @@ export const machine = defineMachine({
       pools.set(name, { ranges: [range], webhook })
     },
     addRange({ pools }, { name, range }, ctx) {
-      if (!pools.has(name)) throw ctx.rejection('no-such-pool', `There is no pool '${name}'`)
+      const pool = pools.get(name)
+      if (pool === undefined) throw ctx.rejection('no-such-pool', `There is no pool '${name}'`)
+      if (pool.ranges.length === 100) throw ctx.rejection('too-many-ranges', 'A pool can have 100 ranges')
       pools.update(name, ({ ranges }) => void ranges.push(range))
     },
     allocate({ pools, leases }, request, ctx) {

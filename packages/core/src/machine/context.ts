@@ -127,7 +127,7 @@ export interface Context<
    * @param message text for people. Default: the code
    * @param data details for the caller
    */
-  rejection(code: Code, message?: string, data?: unknown): Rejection<Code>
+  rejection(code: Code, message?: string, data?: unknown): Rejection
 }
 
 /** When a timer fires: after a duration, at a time of day, or again and again. */

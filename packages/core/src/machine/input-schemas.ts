@@ -51,12 +51,17 @@ export function parseInput(schema: Schema, command: string, input: unknown): unk
     )
   }
   if (result.issues === undefined) return result.value
-  const issues = result.issues.map(describeIssue).join('; ')
+  const more = result.issues.length - issuesMax
+  const issues =
+    result.issues.slice(0, issuesMax).map(describeIssue).join('; ') + (more > 0 ? `; and ${more} more` : '')
   throw new QuorateError('InvalidInput', `The input of '${command}' is not valid: ${issues}`, {
     cause: result.issues,
     outcome: 'unapplied',
   })
 }
+
+/** Highest number of issues in a message. A short input can have tens of thousands. */
+const issuesMax = 10
 
 function describeIssue({ message, path = [] }: StandardSchemaV1.Issue): string {
   const keys = path.map((part) => String(typeof part === 'object' ? part.key : part))

@@ -161,6 +161,13 @@ test('a watch whose function throws ends with an error, and the node continues',
   const error = await watch.next().catch((error) => error)
   ok(error instanceof ServiceError)
   match(error.message, /^The watch has failed/)
+  is(
+    await client.watch
+      .eventual()
+      .next()
+      .catch(({ code }) => code),
+    'unexpected-answer',
+  )
   is(await client.query.size(), 1)
 })
 

@@ -36,9 +36,14 @@ interface Issue {
   readonly errors?: readonly (readonly Issue[])[]
 }
 
-const kinds = new Map(
-  Object.entries({ date: 'date', bigint: 'bigint', map: 'map', set: 'set', uint8array: 'bytes' }),
-)
+/** The plain forms, by the type that a schema expects. */
+const forms = new Map([
+  ['date', { kind: 'date', example: 'a time with its zone, such as "2027-01-01T02:00:00Z"' }],
+  ['bigint', { kind: 'bigint', example: 'a whole number in quotes, such as "5"' }],
+  ['map', { kind: 'map', example: 'an array of pairs, such as [["key", "value"]]' }],
+  ['set', { kind: 'set', example: 'an array' }],
+  ['uint8array', { kind: 'bytes', example: 'a string in base64' }],
+])
 
 /** A schema looks into a Map only once it is one. So each level of nested Maps needs a round. */
 const roundsMax = 10
@@ -46,9 +51,25 @@ const roundsMax = 10
 function restoreTypes(request: FastifyRequest, schema: Schema): unknown {
   const root = { input: request.body }
   for (let round = 0; round < roundsMax; round++) {
-    if (!repair(root, ['input'], findIssues(schema, request.routeOptions.url, root.input))) break
+    const issues = findIssues(schema, request.routeOptions.url, root.input)
+    const repairs = issues.flatMap((issue) => planRepairs(root, ['input'], issue) ?? [])
+    for (const repair of repairs) repair()
+    if (repairs.length > 0) continue
+    for (const issue of issues) refuseOtherForm(issue)
+    break
   }
   return root.input
+}
+
+const keysOf = ({ path = [] }: Issue): PropertyKey[] =>
+  path.map((part) => (typeof part === 'object' ? part.key : part))
+
+/** The schema's own message would ask for a type that JSON cannot have. */
+function refuseOtherForm(issue: Issue): void {
+  const form = forms.get(`${issue.expected}`.toLowerCase())
+  if (form === undefined) return
+  const field = keysOf(issue).map(String).join('.') || 'The input'
+  throw new RequestError(400, 'bad-request', `${field} must be ${form.example}`)
 }
 
 function findIssues(schema: Schema, url: string | undefined, input: unknown): readonly Issue[] {
@@ -61,21 +82,23 @@ function findIssues(schema: Schema, url: string | undefined, input: unknown): re
   }
 }
 
-/** Converts the values that have an issue, if they are the plain form of the expected type. Returns whether any was. */
-function repair(root: object, base: readonly unknown[], issues: readonly Issue[]): boolean {
-  const repaired = issues.filter(({ path = [], expected, errors = [] }) => {
-    const keys = [...base, ...path.map((part) => (typeof part === 'object' ? part.key : part))]
-    const kind = kinds.get(`${expected}`.toLowerCase())
-    if (kind === undefined) return errors.some((branch) => repair(root, keys, branch))
-    const key = keys.pop()
-    const parent = keys.reduce<unknown>(partOf, root)
-    const value = fromPlainForm(kind, partOf(parent, key))
-    if (value === undefined) return false
-    if (parent instanceof Map) parent.set(key, value)
-    else Object.assign(parent as object, { [key as string]: value })
-    return true
-  })
-  return repaired.length > 0
+/** Returns the conversions that remove an issue; `null` if its value is not the plain form of the expected type. */
+function planRepairs(root: object, base: readonly unknown[], issue: Issue): (() => void)[] | null {
+  const keys = [...base, ...keysOf(issue)]
+  for (const branch of issue.errors ?? []) {
+    const plans = branch.map((each) => planRepairs(root, keys, each))
+    if (plans.every((plan) => plan !== null)) return plans.flat()
+  }
+  const key = keys.pop()
+  const parent = keys.reduce<unknown>(partOf, root)
+  const value = fromPlainForm(forms.get(`${issue.expected}`.toLowerCase())?.kind ?? '', partOf(parent, key))
+  if (value === undefined) return null
+  return [
+    () =>
+      parent instanceof Map
+        ? parent.set(key, value)
+        : Object.assign(parent as object, { [key as string]: value }),
+  ]
 }
 
 function partOf(whole: unknown, key: unknown): unknown {

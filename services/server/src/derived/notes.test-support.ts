@@ -11,7 +11,10 @@ export const typed = z.object({
   bytes: z.instanceof(Uint8Array),
   map: z.map(z.string(), z.array(z.date())),
   set: z.set(z.string()),
-  either: z.union([z.boolean(), z.object({ at: z.date() })]),
+  either: z.union([
+    z.object({ kind: z.literal('a'), day: z.date() }),
+    z.object({ day: z.string(), at: z.date() }),
+  ]),
 })
 
 type Tree = Tree[]
@@ -72,6 +75,7 @@ export const notes = defineService({
   watches: {
     notes: (state) => state.notes,
     keys: query(z.string(), (state, prefix) => [...state.notes.prefix(prefix)].map(([key]) => key)),
+    eventual: async () => Promise.reject(new Error('secret')),
     fragile({ notes }) {
       if (notes.has('poison')) throw new Error('secret')
       return notes.size

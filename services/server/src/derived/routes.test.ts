@@ -53,7 +53,7 @@ const value = {
   bytes: Uint8Array.of(0, 255),
   map: new Map([['a', [date]]]),
   set: new Set(['b']),
-  either: { at: date },
+  either: { day: '2027-01-01', at: date },
 }
 
 test('values keep their types in inputs, results and the data of rejections', async ({ client }) => {
@@ -85,12 +85,12 @@ test('plain JSON has the same types, and an answer can be sent again as it is', 
     bytes: 'AP8=',
     map: [['a', [text]]],
     set: ['b'],
-    either: { at: text },
+    either: { day: '2027-01-01', at: text },
   }
   equal(await post(context, '/commands/echo', JSON.stringify(plain)), { status: 200, result: plain })
   const { status, error } = await post(context, '/commands/echo', JSON.stringify({ ...plain, date: 'today' }))
   equal([status, error.code], [400, 'bad-request'])
-  match(error.message, /: date: /)
+  match(error.message, /^date must be a time with its zone/)
   equal(await post(context, '/commands/remove', '"none"'), {
     status: 409,
     error: {
@@ -137,7 +137,7 @@ test('no input makes a route fail or wait', async (context) => {
   const urls = Object.keys(context.group.node(2).app.swagger().paths ?? {}).filter((url) =>
     /^\/(commands|queries|watches)\//.test(url),
   )
-  is(urls.length, 13)
+  is(urls.length, 14)
   for (const url of urls)
     for (const type of ['application/json', 'application/vnd.quorate+json'])
       for (const body of bodies)
@@ -146,6 +146,11 @@ test('no input makes a route fail or wait', async (context) => {
           400,
           `${url} ${type} ${body.slice(0, 30)} ${body.length}`,
         )
+})
+
+test('the answer to an input with many mistakes is short', async (context) => {
+  const { error } = await post(context, '/commands/climb', JSON.stringify(Array(1000).fill(0)))
+  match(error.message, /; 9: [^;]*; and 990 more$/)
 })
 
 test('a schema that throws counts as a bug, and the node continues', async (context) => {

@@ -2,6 +2,7 @@
 //
 // During an upgrade, a program has the interfaces of several versions. Each request goes to the one that the group runs.
 
+import { types } from 'node:util'
 import { type Codec, typedJson } from '@quorate/client/base'
 import { type Machine, parseInput, Rejection, type Schema } from '@quorate/core'
 import type { FastifyReply, FastifyRequest, FastifySchema } from 'fastify'
@@ -212,15 +213,26 @@ function refuseMissing(url: string, isComing: boolean, { replica }: ServiceNode)
 /** @throws {QuorateError} `InvalidInput` */
 function withInput({ name, target, input }: Call<Selection>): (state: unknown) => unknown {
   const parsed = target.schema === null ? undefined : parseInput(target.schema, name, input)
-  return (state) => target.select(state, parsed)
+  return (state) => {
+    const selected = target.select(state, parsed)
+    if (!types.isPromise(selected)) return selected
+    // Without this handler, a rejection of the promise would end the process.
+    selected.catch(() => {})
+    throw new TypeError(`'${name}' returned a promise, but queries and watches must be synchronous`)
+  }
 }
 
 const sendResult = (reply: FastifyReply, result: unknown, codec: Codec): FastifyReply =>
   reply.type(codec.mediaType).send(JSON.stringify({ result: codec.encode(result) }))
 
-async function sendFeed({ node, request, reply }: Call<Callable>, report: Report): Promise<FastifyReply> {
+async function sendFeed(
+  { node, machine, request, reply }: Call<Callable>,
+  report: Report,
+): Promise<FastifyReply> {
   // After this read, the replica has applied every entry that the client can have seen at another node.
   await node.read(() => undefined)
+  if (node.replica.version > machine.version)
+    throw new RequestError(503, 'VersionTooNew', 'The group has just switched to another version. Ask again')
   const position = request.headers['last-event-id'] as string | undefined
   const failed = (error: unknown): void => request.log.error(error)
   return node.streams.send(
