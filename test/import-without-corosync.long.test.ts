@@ -11,10 +11,12 @@ import { equal, is, match, ok } from 'uvu/assert'
 
 const packages = fileURLToPath(new URL('../packages', import.meta.url))
 
-/** Import specifiers of all packages, such as `@quorate/core/contracts`. */
+/** Import specifiers of all packages, such as `@quorate/core/contracts`. Only bundlers use `./bundle`. */
 const entryPoints = readdirSync(packages).flatMap((folder) => {
   const { name, exports } = JSON.parse(readFileSync(join(packages, folder, 'package.json'), 'utf8'))
-  return Object.keys(exports).map((path) => `${name}${path.slice(1)}`)
+  return Object.keys(exports)
+    .filter((path) => path !== './bundle')
+    .map((path) => `${name}${path.slice(1)}`)
 })
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-import-'))
