@@ -3,9 +3,23 @@
 // process ends, even by SIGKILL. The lock works across the containers of a host. Only users who can enter the folder
 // can take the lock.
 //
+// Root takes the lock in the directories of other users, who can replace any name there with a symbolic link at any
+// moment. So this code reaches the folder only through a descriptor, and changes nothing through a link.
+//
 // The directory must not be on a network file system.
 
-import { closeSync, mkdirSync, openSync, readdirSync, renameSync } from 'node:fs'
+import {
+  chmodSync,
+  closeSync,
+  constants,
+  fchownSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  statSync,
+} from 'node:fs'
 import { unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
@@ -35,12 +49,12 @@ export async function lockDirectory(
   folder: string,
   refusal: (found: string) => Error,
 ): Promise<DirectoryLock> {
-  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  const opened = openFolder(folder)
   const name: SocketName = `${process.hrtime.bigint()}.${process.pid}`
-  const lock = await listen(folder, name)
+  const lock = await listen(opened, name)
   try {
     for (let attempt = 1; ; attempt++) {
-      const other = await findOther(folder, name)
+      const other = await findOther(opened.path, name)
       if (other === undefined) return lock
       // If the other socket is older, we give up. If it is newer, its process gives up when it finds ours. If that
       // process stays, it already has the lock: it began after us, but searched before our socket existed.
@@ -59,22 +73,20 @@ export async function lockDirectory(
  * could find the socket before anybody listens there, and delete it. If this process is killed before the renaming, the
  * temporary name stays. It does no harm, because nobody searches for it.
  */
-async function listen(folder: string, name: SocketName): Promise<DirectoryLock> {
+async function listen(folder: OpenFolder, name: SocketName): Promise<DirectoryLock> {
   const server = createServer((connection) => connection.destroy())
-  const short = shorten(folder)
-  const temporaryName = `new.${name}`
+  const [temporary, path] = [join(folder.path, `new.${name}`), join(folder.path, name)]
   try {
     await new Promise<void>((resolve, reject) => {
       server.on('error', reject)
-      // `exclusive` keeps node:cluster from sharing the socket. All users may connect, because they must notice a lock
-      // that root has taken.
-      const options = { exclusive: true, readableAll: true, writableAll: true }
-      server.listen({ path: join(short.path, temporaryName), ...options }, resolve)
+      // `exclusive` keeps node:cluster from sharing the socket.
+      server.listen({ path: temporary, exclusive: true }, resolve)
     })
-    renameSync(join(folder, temporaryName), join(folder, name))
+    openToAll(temporary)
+    renameSync(temporary, path)
   } catch (error) {
     server.close()
-    short.release()
+    folder.close()
     throw error
   }
   server.unref()
@@ -82,31 +94,49 @@ async function listen(folder: string, name: SocketName): Promise<DirectoryLock> 
     async release() {
       // If the file system became read-only after an error, the name stays. The next process deletes it, since nobody
       // listens there.
-      await unlink(join(folder, name)).catch(() => {})
+      await unlink(path).catch(() => {})
       await new Promise((closed) => server.close(closed))
-      short.release()
+      folder.close()
     },
+  }
+}
+
+/** Linux's O_PATH, which Node.js does not name. It opens a file of any kind, but not for reading or writing. */
+const onlyPath = 0o10000000
+
+/**
+ * Lets all users connect to a socket, because they must notice a lock that root has taken. The option `writableAll` of
+ * `listen` would follow a link that has replaced the socket, and make any file writable.
+ */
+function openToAll(socket: string): void {
+  if (process.platform !== 'linux') {
+    chmodSync(socket, 0o777)
+    return
+  }
+  const fd = openSync(socket, onlyPath | constants.O_NOFOLLOW)
+  try {
+    // `bigint` avoids the fault of Node.js that `findOther` describes.
+    if (!fstatSync(fd, { bigint: true }).isSocket())
+      throw new Error('another process has replaced the socket of its lock')
+    chmodSync(`/proc/self/fd/${fd}`, 0o777)
+  } finally {
+    closeSync(fd)
   }
 }
 
 /** Finds a socket on which another process listens, and deletes the sockets of ended processes. */
 async function findOther(folder: string, own: SocketName): Promise<SocketName | undefined> {
-  const short = shorten(folder)
-  try {
-    for (const name of readdirSync(folder).filter(isSocketName)) {
-      if (name === own) continue
-      if (await isListening(join(short.path, name))) return name
-      // Use `unlink`, because `rm` would first call `stat`. After a `stat` of a socket, Node's next `require` of a
-      // linked package fails (`statValues` in `fs.realpathSync`).
-      await unlink(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
-        // Another process has already deleted the socket.
-        if (error.code !== 'ENOENT') throw error
-      })
-    }
-    return undefined
-  } finally {
-    short.release()
+  for (const name of readdirSync(folder).filter(isSocketName)) {
+    if (name === own) continue
+    if (await isListening(join(folder, name))) return name
+    // Use `unlink`, because `rm` would first call `stat`. After a `stat` of a socket, Node's next `require` of a
+    // linked package fails (`statValues` in `fs.realpathSync`).
+    await unlink(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
+      // Another process has already deleted the socket.
+      if (error.code !== 'ENOENT') throw error
+    })
   }
+  return undefined
 }
 
 /** Returns whether a process listens on a socket. An error such as EAGAIN, for a full queue, also means yes. */
@@ -122,11 +152,28 @@ function isListening(path: string): Promise<boolean> {
   })
 }
 
-/** Returns a short path to the folder, because the path of a socket can have at most 107 bytes. */
-function shorten(folder: string): { readonly path: string; release(): void } {
-  if (process.platform !== 'linux') return { path: folder, release() {} }
-  const fd = openSync(folder, 'r')
-  return { path: `/proc/self/fd/${fd}`, release: () => closeSync(fd) }
+interface OpenFolder {
+  /** Leads to the folder even if its name is replaced. It is short, because a socket's path has at most 107 bytes. */
+  readonly path: string
+  close(): void
+}
+
+/** Opens the folder of the lock, and creates it if it is missing. @throws {Error} it is a symbolic link */
+function openFolder(folder: string): OpenFolder {
+  const isNew = mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined
+  const fd = openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW)
+  const path = process.platform === 'linux' ? `/proc/self/fd/${fd}` : folder
+  try {
+    // If root reads the storage first, the folder must still belong to the replica's user.
+    if (isNew && process.getuid?.() === 0) {
+      const { uid, gid } = statSync(`${path}/..`)
+      fchownSync(fd, uid, gid)
+    }
+  } catch (error) {
+    closeSync(fd)
+    throw error
+  }
+  return { path, close: () => closeSync(fd) }
 }
 
 const isSocketName = (name: string): name is SocketName => /^\d+\.\d+$/.test(name)

@@ -5,6 +5,7 @@
 import {
   accessSync,
   constants,
+  type Dirent,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -44,7 +45,37 @@ export async function checkDirectory(path: string): Promise<void> {
       `holds '${foreign}', which is not part of a storage`,
       'give a directory that is empty or does not exist',
     )
+  refuseLinks(path, unusable)
   if (existsSync(storageFolder(path))) checkFormat(path)
+}
+
+/**
+ * Refuses a directory that contains a symbolic link, through which its owner could lead root to other files. The
+ * directory itself may be a link.
+ */
+export function refuseLinks(
+  path: string,
+  refusal: (path: string, found: string, remedy: string) => QuorateError,
+): void {
+  const entries = ['', ...names].flatMap((folder) =>
+    listFolder(join(path, folder)).map((entry) => ({ entry, name: join(folder, entry.name) })),
+  )
+  const link = entries.find(({ entry }) => entry.isSymbolicLink())
+  if (link === undefined) return
+  const remedy =
+    'find out who made the link, and replace it with the real file. To use another disk, link the whole directory'
+  throw refusal(path, `holds the symbolic link '${link.name}'`, remedy)
+}
+
+/** Returns nothing for a folder that is missing or closed to this user. Later steps report this if it matters. */
+function listFolder(folder: string): Dirent[] {
+  try {
+    return readdirSync(folder, { withFileTypes: true })
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException
+    if (['ENOENT', 'ENOTDIR', 'EACCES', 'ELOOP'].includes(code)) return []
+    throw error
+  }
 }
 
 async function makeDirectory(path: string): Promise<void> {

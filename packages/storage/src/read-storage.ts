@@ -1,8 +1,8 @@
 // Opens a storage for reading only. Nothing in the storage is changed, and no replica can open it meanwhile.
 
-import { accessSync, chownSync, constants, existsSync, statSync } from 'node:fs'
+import { accessSync, constants, statSync } from 'node:fs'
 import type { Stored } from '@quorate/core'
-import { lockFolder } from './directory.ts'
+import { lockFolder, refuseLinks } from './directory.ts'
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts'
 import { openFailed, unreadable } from './errors.ts'
 import { checkFormat, storageFolder } from './format.ts'
@@ -18,8 +18,9 @@ import { readArchives, readCurrent, storedOf } from './recover.ts'
  * const stored = await reader.load()
  * ```
  *
- * @throws {QuorateError} `BadOption`: there is no storage, this user may not open it, or another process uses it;
- * `VersionTooNew`: it has a newer format; `Malformed`: it is damaged; `StorageFailed`: it cannot be read
+ * @throws {QuorateError} `BadOption`: there is no storage, it contains a symbolic link, this user may not open it, or
+ * another process uses it; `VersionTooNew`: it has a newer format; `Malformed`: it is damaged; `StorageFailed`: it
+ * cannot be read
  */
 export async function readStorage(path: string): Promise<StorageReader> {
   checkThere(path)
@@ -46,6 +47,7 @@ function checkThere(path: string): void {
     const found = statSync(path, { throwIfNoEntry: false })
     if (found === undefined) throw unreadable(path, 'does not exist', todo)
     if (!found.isDirectory()) throw unreadable(path, 'is not a directory', todo)
+    refuseLinks(path, unreadable)
     if (!statSync(storageFolder(path), { throwIfNoEntry: false }))
       throw unreadable(path, 'holds no storage', todo)
   } catch (error) {
@@ -82,15 +84,8 @@ async function readLocked(path: string): Promise<StorageReader> {
   }
 }
 
-async function lockToRead(path: string): Promise<DirectoryLock> {
-  const folder = lockFolder(path)
-  const isNew = !existsSync(folder)
-  const lock = await lockDirectory(folder, (found) => unreadable(path, found, inUse))
-  // If root reads the storage first, the folder of the lock must still belong to the replica's user.
-  const { uid, gid } = statSync(path)
-  if (isNew && process.getuid?.() === 0) chownSync(folder, uid, gid)
-  return lock
-}
+const lockToRead = (path: string): Promise<DirectoryLock> =>
+  lockDirectory(lockFolder(path), (found) => unreadable(path, found, inUse))
 
 const inUse =
   'stop that replica first. The other replicas of the group continue. To back up a running replica, use backUp'

@@ -3,8 +3,17 @@
 // in the directory meanwhile stay unchanged.
 
 import { randomUUID } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+} from 'node:fs'
+import { dirname, join } from 'node:path'
 import { promisify, types } from 'node:util'
 import { type Entry, QuorateError, type Storage, type StorageWrite, type Stored } from '@quorate/core'
 import { type NewGroup, type NewGroupOptions, newGroup } from '@quorate/core/tools'
@@ -16,8 +25,8 @@ import type { LongWork } from './write-backup.ts'
  * Creates a storage from a backup that was already checked. If it fails, it deletes the unfinished storage.
  *
  * @param path absolute path of the directory, which must be empty or missing
- * @throws {QuorateError} `BadOption`: an option is wrong, or the directory is not empty; and the errors of
- * `openStorage`
+ * @throws {QuorateError} `BadOption`: an option is wrong, the directory is not empty, or root would write in a folder of
+ * another user; and the errors of `openStorage`
  * @throws the signal's reason, if the signal fires
  */
 export async function restore(
@@ -26,6 +35,7 @@ export async function restore(
   options: NewGroupOptions,
   work: LongWork = {},
 ): Promise<NewGroup> {
+  checkOwners(path)
   const group = newGroup(stored, options)
   const before = namesIn(path)
   if (before !== null && before.length > 0) refuse(`${path} is not empty`)
@@ -39,6 +49,22 @@ export async function restore(
     if (existsSync(unfinished)) rmSync(unfinished, { recursive: true })
     if (before === null && namesIn(path)?.length === 0) rmdirSync(path)
     throw reworded(path, error)
+  }
+}
+
+/** Keeps root out of the folders of other users. They could replace a name with a link, and lead root to any file. */
+function checkOwners(path: string): void {
+  if (process.geteuid?.() !== 0) return
+  for (let folder = path; folder !== dirname(folder); folder = dirname(folder)) {
+    // Both the owner of a link and the owner of its target count.
+    const owners = existsSync(folder) ? [lstatSync(folder).uid, statSync(folder).uid] : []
+    const other = owners.find((uid) => uid !== 0)
+    if (other === undefined) continue
+    throw new QuorateError(
+      'BadOption',
+      `${folder} belongs to user ${other}, who could lead root to other files. Restore as that user, or into a ` +
+        'directory that belongs to root, like all folders above it',
+    )
   }
 }
 

@@ -1,0 +1,101 @@
+// The owner of a storage's directory must not be able to lead root to other files.
+
+import fs, {
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { Server } from 'node:net'
+import { join } from 'node:path'
+import { mock } from 'node:test'
+import type { QuorateError, Stored } from '@quorate/core'
+import { equal, is, match } from 'uvu/assert'
+import { restore } from './backup/restore.ts'
+import { openStorage } from './open-storage.ts'
+import { readStorage } from './read-storage.ts'
+import { folderSuite } from './storage.test-support.ts'
+
+const test = folderSuite('symbolic links')
+
+test.after.each(() => {
+  mock.restoreAll()
+  syncBuiltinESMExports()
+})
+
+/** Creates a storage, and returns a folder elsewhere. Its one file has a name like the socket of an ended process. */
+async function prepare(path: string): Promise<string> {
+  await (await openStorage({ path })).close()
+  const elsewhere = `${path}.elsewhere`
+  mkdirSync(elsewhere)
+  writeFileSync(join(elsewhere, '1.2'), '', { mode: 0o600 })
+  return elsewhere
+}
+
+const outcome = (opening: Promise<{ close(): Promise<void> }>): Promise<string> =>
+  opening.then(
+    (opened) => opened.close().then(() => 'opened'),
+    ({ code, message }: QuorateError) => `${code}: ${message}`,
+  )
+
+for (const name of ['lock', 'lock/3.4', 'storage', 'storage/format.json', 'storage/receiving'])
+  test(`a storage with the link ${name} is neither opened nor read`, async ({ folder: { path } }) => {
+    const elsewhere = await prepare(path)
+    rmSync(join(path, name), { recursive: true, force: true })
+    symlinkSync(elsewhere, join(path, name))
+    const refusal = new RegExp(`^BadOption: .* holds the symbolic link '${name}'`)
+    match(await outcome(readStorage(path)), refusal)
+    match(await outcome(openStorage({ path })), refusal)
+    equal(readdirSync(elsewhere), ['1.2'])
+  })
+
+test('the directory itself may be a link', async ({ folder: { path } }) => {
+  await prepare(path)
+  symlinkSync(path, `${path}.link`)
+  is(await outcome(readStorage(`${path}.link`)), 'opened')
+  is(await outcome(openStorage({ path: `${path}.link` })), 'opened')
+})
+
+test('a link that replaces the folder of the lock after the check is not followed', async ({
+  folder: { path },
+}) => {
+  const elsewhere = await prepare(path)
+  mock.method(fs, 'mkdirSync', (lock: string) => {
+    renameSync(lock, `${path}.lock`)
+    symlinkSync(elsewhere, lock)
+  })
+  syncBuiltinESMExports()
+  match(await outcome(readStorage(path)), /^StorageFailed/)
+  equal(readdirSync(elsewhere), ['1.2'])
+})
+
+test('a link that replaces the socket of the lock makes no file writable', async ({ folder: { path } }) => {
+  const file = join(await prepare(path), '1.2')
+  const { listen } = Server.prototype
+  mock.method(Server.prototype, 'listen', function (this: Server, options: { path: string }, done: never) {
+    listen.call(this, options, done)
+    renameSync(options.path, `${options.path}.moved`)
+    symlinkSync(file, options.path)
+  })
+  match(await outcome(readStorage(path)), /^StorageFailed/)
+  is(statSync(file).mode & 0o777, 0o600)
+})
+
+const asRoot = process.getuid?.() === 0 ? test : test.skip
+
+asRoot('root restores nothing below a folder of another user', async ({ folder: { path } }) => {
+  mkdirSync(path)
+  chownSync(path, 65_534, 65_534)
+  for (const target of [path, join(path, 'a/b')]) {
+    const error = await restore({} as Stored, target, {}).catch((error: Error) => error)
+    match(`${error}`, `${path} belongs to user 65534`)
+  }
+  equal(readdirSync(path), [])
+})
+
+test.run()
