@@ -2,8 +2,17 @@
 // npm, because it runs first in a fresh clone.
 
 import { spawnSync } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+} from 'node:fs'
+import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -66,7 +75,12 @@ function requireNode() {
 function exclusively(command) {
   const flock = '/usr/bin/flock'
   if (!existsSync(flock)) return command
-  return [flock, join(tmpdir(), `quorate-install-${userInfo().uid}.lock`), ...command]
+  // Everybody who can read a file can lock it. So the file is private, and lies where no other user can create it.
+  const cache = process.env.npm_config_cache ?? join(homedir(), '.npm')
+  const lock = join(cache, 'quorate-install.lock')
+  mkdirSync(cache, { recursive: true })
+  appendFileSync(lock, '', { mode: 0o600 })
+  return [flock, lock, ...command]
 }
 
 function explainFailure(command, { stdout, stderr, status, error, signal }) {

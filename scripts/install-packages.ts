@@ -6,9 +6,7 @@
 // runs cannot disturb each other.
 
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { appendFileSync, existsSync } from 'node:fs'
 
 const wanted = [
   'corosync',
@@ -30,10 +28,14 @@ export function missingPackages(names: readonly string[] = wanted): string[] {
   return names.filter((name) => !installed.has(name))
 }
 
+/** Only root may create or read this file, because everybody who can read a file can lock it. */
+const aptLock = '/run/quorate-apt.lock'
+
 /** Runs apt-get. Waits for other Quorate runs (flock) and for other users of apt (its lock timeout). */
 function aptGet(...arguments_: string[]): boolean {
   const command = ['apt-get', '-o', 'DPkg::Lock::Timeout=300', '-y', '-q', ...arguments_]
-  const { status } = spawnSync('flock', [join(tmpdir(), 'quorate-apt.lock'), ...command], {
+  appendFileSync(aptLock, '', { mode: 0o600 })
+  const { status } = spawnSync('flock', [aptLock, ...command], {
     stdio: ['ignore', 2, 2], // stdout is for the JSON of `npm run bench -- NAME --json`.
     env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive', SYSTEMD_OFFLINE: '1', RUNLEVEL: '1' },
   })
@@ -50,9 +52,10 @@ const serviceOf: Readonly<Record<string, string>> = {
 /**
  * Installs Debian packages.
  *
- * @throws {Error} apt-get failed, and has printed why on stderr
+ * @throws {Error} this process is not root; or apt-get failed, and has printed why on stderr
  */
 export function install(names: readonly string[]): void {
+  if (process.getuid?.() !== 0) throw new Error(`Install these Debian packages first: ${names.join(', ')}`)
   console.error(`Installing ${names.join(', ')} with apt-get ...`)
   aptGet('update') // If this fails, the old package lists may suffice.
   if (!aptGet('install', '--no-install-recommends', ...names)) {
@@ -89,7 +92,5 @@ export const hostTools: readonly string[] = ['mmdebstrap', 'systemd-container']
  */
 export function installBuildTools(): void {
   const missing = missingPackages(buildTools)
-  if (missing.length === 0) return
-  if (process.getuid?.() === 0) install(missing)
-  else throw new Error(`Install these Debian packages first: ${missing.join(', ')}`)
+  if (missing.length > 0) install(missing)
 }
