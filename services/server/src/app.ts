@@ -116,6 +116,8 @@ export async function openApp<M extends Machine>(
 function serverOf(nodeid: number, tls: Tls | null, log: FastifyBaseLogger | null): FastifyInstance {
   const options = {
     bodyLimit: bodyBytesMax,
+    // By default, a node on a busy host would fail to start if its routes needed more than ten seconds.
+    pluginTimeout: 0,
     // Time for a request to arrive completely.
     requestTimeout: 30_000,
     // Requests that arrive while the service shuts down are still answered if possible.
