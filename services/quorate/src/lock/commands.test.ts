@@ -53,6 +53,17 @@ test('run holds the lock while the command runs, and returns the exit code of th
   is((await finish('lock', 'run', 'a/b', '--', 'sh', '-c', 'kill -9 $$')).code, 128 + 9)
 })
 
+test('the command inherits QUORATE_TOKEN only with --pass-token', async () => {
+  const command = ['--', 'sh', '-c', `echo "token: $QUORATE_TOKEN" >> ${file}.token`]
+  process.env['QUORATE_TOKEN'] = 'secret'
+  try {
+    for (const options of [[], ['--pass-token']]) await finish('lock', 'run', 'a', ...options, ...command)
+  } finally {
+    delete process.env['QUORATE_TOKEN']
+  }
+  is(read(`${file}.token`), 'token: \ntoken: secret\n')
+})
+
 test('run reports why it could not run the command', async (context) => {
   await using _ = await context.session.acquire('taken')
   const late = await finish('lock', 'run', 'taken', '--timeout', '0.02', '--', 'true')

@@ -70,6 +70,7 @@ export function lockCommands(program: Command, io: Io): void {
       'seconds for COMMAND to clean up when its lock is lost; default: 5, at most ttl / 3',
       seconds,
     )
+    .option('--pass-token', 'let COMMAND inherit the access token in $QUORATE_TOKEN')
     .addHelpText('after', runNotes)
     .action(async (name, words, options, self) => {
       const { ttl: ttlMs, grace: graceMs } = options
@@ -78,7 +79,12 @@ export function lockCommands(program: Command, io: Io): void {
           `--grace must be shorter than --ttl (got ${graceMs / 1_000} s and ${ttlMs / 1_000} s).`,
         )
       const acquire = { name, want: wantOf(name, options), waitMs: options.timeout, ttlMs, graceMs }
-      await runCommand(words, acquire, readNodeOptions(self), io)
+      await runCommand(
+        words,
+        { ...acquire, passesToken: options.passToken === true },
+        readNodeOptions(self),
+        io,
+      )
     })
 
   command('ls', 'list the locks in use')

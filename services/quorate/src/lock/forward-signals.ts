@@ -90,7 +90,7 @@ class GroupWitness {
   }
 
   #start(): Cat {
-    const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore'] })
+    const child = spawn('cat', { env: { PATH: process.env['PATH'] }, stdio: ['pipe', 'ignore', 'ignore'] })
     const ended = new Promise<void>((resolve) => {
       child.on('exit', (_, signal) => {
         if (signal !== null) this.#endedMs.set(signal, performance.now())

@@ -20,6 +20,11 @@ const codes = { lost: 123, timeout: 124, failed: 125, notRunnable: 126, notFound
  */
 const deadlineMs = 10_000
 
+export interface RunOptions extends AcquireOptions {
+  /** Whether the command inherits `QUORATE_TOKEN`. */
+  readonly passesToken: boolean
+}
+
 /**
  * @throws {ProgramError} the command has failed, lost its lock or did not run. The error has the exit code, and no
  * message, because all messages were printed
@@ -27,7 +32,7 @@ const deadlineMs = 10_000
  */
 export async function runCommand(
   command: readonly string[],
-  options: AcquireOptions,
+  { passesToken, ...options }: RunOptions,
   connection: LockClientOptions,
   { problem, signal, isStdinTerminal, ...others }: Io,
 ): Promise<void> {
@@ -41,7 +46,7 @@ export async function runCommand(
     const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
     // A signal that has arrived by now ends this program. Later ones go to the command.
     signal.throwIfAborted()
-    code = await runUnder(lock, command, { name: options.name, graceMs: session.graceMs }, io)
+    code = await runUnder(lock, command, { name: options.name, graceMs: session.graceMs, passesToken }, io)
   } catch (error) {
     if (signal.aborted && error === signal.reason) throw error
     const [exitCode, message] = describe(error)
@@ -58,14 +63,19 @@ const holderOf = ([file = '']: readonly string[]): string =>
 async function runUnder(
   lock: Lock,
   command: readonly string[],
-  { name, graceMs }: { readonly name: string; readonly graceMs: number },
+  { name, graceMs, passesToken }: Pick<RunOptions, 'name' | 'passesToken'> & { readonly graceMs: number },
   io: Io,
 ): Promise<number> {
   const { signal } = lock
   const printLoss = (): void =>
     io.problem(`The lock '${name}' is lost, so the command is being ended. ${signal.reason.message}`)
   signal.addEventListener('abort', printLoss)
-  const env = { ...process.env, QUORATE_LOCK_NAME: name, QUORATE_LOCK_TOKEN: `${lock.token}` }
+  const { QUORATE_TOKEN: _token, ...withoutToken } = process.env
+  const env = {
+    ...(passesToken ? process.env : withoutToken),
+    QUORATE_LOCK_NAME: name,
+    QUORATE_LOCK_TOKEN: `${lock.token}`,
+  }
   const detached = !io.isStdinTerminal
   const [file = '', ...args] = detached ? command : ignoring(io.ignoredSignals, command)
   let ended: Promise<unknown> | undefined
