@@ -52,27 +52,32 @@ sub content {
   return <$file> // '';
 }
 
-# Returns the start time of a process: field 22 of /proc/PID/stat (proc(5)). Field 2 is a name in parentheses, which may
-# contain spaces and parentheses. So the fields are counted from the last parenthesis.
-sub started {
+# Returns the session and the start time of a process: fields 6 and 22 of /proc/PID/stat (proc(5)). Field 2 is a name in
+# parentheses, which may contain spaces and parentheses. So the fields are counted from the last parenthesis.
+sub describe {
   my $stat = content('/proc/' . shift . '/stat');
-  return (split ' ', substr($stat, rindex($stat, ')') + 1))[19] // 0;
+  my @fields = split ' ', substr($stat, rindex($stat, ')') + 1);
+  return $fields[0] eq 'Z' ? () : @fields[3, 19];
 }
 
-my $parent_started = started(${parent});
+my (undef, $parent_started) = describe(${parent});
 
-# Returns the processes that have one of these marks, as pairs of process id and mark. One search serves all marks:
-# hundreds of leases can be lost at the same time, and a search for each would take too long.
+# Takes pairs of target and mark. Returns the processes that have one of these marks, or are in the session that a target
+# leads, as pairs of process id and mark. One search serves all marks: hundreds of leases can be lost at the same time,
+# and a search for each would take too long.
 sub marked {
-  my %marks = map { $_ => 1 } grep { length $_ >= 36 } @_;
+  my %marks = map { $_->[1] => 1 } grep { length $_->[1] >= 36 } @_;
+  my %sessions = map { -$_->[0] => $_->[1] } grep { $_->[0] < -1 } @_;
   my @found;
   return @found if !%marks || !$parent_started;
   opendir(my $processes, '/proc') or return @found;
   for my $pid (grep { /^\d+$/ } readdir $processes) {
+    my ($session, $started) = describe($pid);
     # A descendant of the parent is not older than the parent.
-    next if started($pid) < $parent_started;
+    next if $started < $parent_started;
     my $environment = "\0" . content("/proc/$pid/environ");
-    push @found, [$pid, $1] if $environment =~ /\0QUORATE_LEASE=([^\0]*)\0/ && $marks{$1};
+    my $mark = $environment =~ /\0QUORATE_LEASE=([^\0]*)\0/ && $marks{$1} ? $1 : $sessions{$session};
+    push @found, [$pid, $mark] if $mark;
   }
   return @found;
 }
@@ -82,7 +87,7 @@ sub end {
   signal('KILL', grep { $_ } map { $_->[0] } @ending);
   # One search is not enough: processes may start others meanwhile, and a new child may not have its mark yet.
   for (1 .. 10) {
-    my @left = map { $_->[0] } marked(map { $_->[1] } @ending);
+    my @left = map { $_->[0] } marked(@ending);
     last if !@left && !grep { !$_->[0] } @ending;
     signal('KILL', @left);
     select(undef, undef, undef, 0.01);
@@ -106,7 +111,7 @@ sub obey {
       push @{$signals{$mark}}, [$command, $target];
     }
   }
-  for (marked(keys %signals)) {
+  for (marked(map { [$signals{$_}[0][1], $_] } keys %signals)) {
     my ($pid, $mark) = @$_;
     for (@{$signals{$mark}}) {
       my ($signal, $target) = @$_;

@@ -183,6 +183,14 @@ for (const detached of [true, false]) {
   })
 }
 
+test('a lost lease ends a descendant that has another process group and an empty environment', async () => {
+  const { lease, lose } = openLease()
+  const script = `env -i timeout 1000 sh -c 'echo $$; exec sleep 1000'; true`
+  const pid = Number(await firstLine(spawnLeased('sh', ['-c', script], { lease })))
+  lose()
+  await until(() => hasEnded(pid))
+})
+
 test('the commands of a shell can clean up after the shell has ended', async () => {
   const { lease, lose } = openLease()
   const held: Promise<unknown>[] = []
