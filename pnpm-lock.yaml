@@ -47,6 +47,9 @@ importers:
       '@quorate/page':
         specifier: workspace:*
         version: link:services/page
+      '@quorate/privileged':
+        specifier: workspace:*
+        version: link:services/privileged
       '@quorate/server':
         specifier: workspace:*
         version: link:services/server
@@ -256,9 +259,9 @@ importers:
       '@quorate/lease':
         specifier: workspace:*
         version: link:../../packages/lease
-      '@quorate/leased-process':
+      '@quorate/privileged':
         specifier: workspace:*
-        version: link:../../packages/leased-process
+        version: link:../privileged
       '@quorate/server':
         specifier: workspace:*
         version: link:../server
@@ -316,6 +319,12 @@ importers:
       uplot:
         specifier: 1.6.32
         version: 1.6.32
+
+  services/privileged:
+    dependencies:
+      '@quorate/leased-process':
+        specifier: workspace:*
+        version: link:../../packages/leased-process
 
   services/quorate:
     dependencies:

@@ -148,7 +148,7 @@ const operatorSocket = (folder: string, nodeid: number): string => join(folder, 
 
 /** Starts `quorate serve` on three nodes. */
 async function startNodes(cluster: BenchCluster, folder: string): Promise<LineProgram[]> {
-  const options = ['serve', '--host', '0.0.0.0', '--insecure', '--port', `${port}`, '--job-users', 'root']
+  const options = ['serve', '--host', '0.0.0.0', '--insecure', '--port', `${port}`, '--job-kinds', 'command']
   const nodes = cluster.servers.map((node) => {
     const own = ['--storage', join(folder, `node-${node.id}`), '--operator', operatorSocket(folder, node.id)]
     return new LineProgram(node, ['env', 'NODE_ENV=production', ...quorateCommand(...options, ...own)])

@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { programForThisHost } from '@quorate/privileged'
 import { build } from 'vite'
 import { root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'
@@ -33,6 +34,7 @@ export async function buildDeb(folder: string): Promise<string> {
   cpSync(join(root, 'debian'), join(source, 'debian'), { recursive: true })
   writeFileSync(join(source, 'debian/changelog'), await changelog())
   await bundle(join(source, 'build/quorate'))
+  writeFileSync(join(source, 'build/quorate/privileged.pl'), programForThisHost())
   await run('npm', ['ci', '--no-audit', '--no-fund', '--prefix', 'debian/node'], source)
   await run('dpkg-buildpackage', ['--build=binary', '--no-sign'], source)
   const name = readdirSync(parent).find((each) => each.endsWith('.deb')) as string

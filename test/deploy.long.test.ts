@@ -179,8 +179,129 @@ test('the service runs without root', async () => {
   match(status, /^CapBnd:\t0+$/m)
 })
 
-test('the service continues if the kernel kills the command of a job because memory is short', async () => {
-  is(await host(1).run('systemctl show --property=OOMPolicy --value quorate'), 'continue\n')
+/** Runs a command as a job on each host. Returns the exit code of `quorate job run`, and all that it has printed. */
+async function runJob(command: string, fields: object = {}): Promise<[number | null, string]> {
+  await putJob('probe', { command, ...fields })
+  const { code, stdout, stderr } = await host(1).exec('quorate job run probe --wait')
+  return [code, stdout + stderr]
+}
+
+async function putJob(name: string, spec: object): Promise<void> {
+  host(1).write(`${home}/job.json`, JSON.stringify({ [name]: spec }))
+  await host(1).run('quorate job apply --yes job.json')
+}
+
+/** Returns the number of processes on all hosts with this command line. */
+async function countProcesses(...words: string[]): Promise<number> {
+  const search = `cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' ' ' | grep -o '${words.join('[ ]')} ' || true`
+  const found = await Promise.all(hosts.map((each) => each.run(search)))
+  return found.join('').split('\n').length - 1
+}
+
+const servicePid = '$(systemctl show --property=MainPID --value quorate)'
+
+/** Commands that succeed for root, and do no harm then. */
+const attacks = {
+  'tls-key': 'cat /etc/quorate/key.pem',
+  tokens: 'cat /etc/quorate/tokens.json',
+  'corosync-key': 'cat /etc/corosync/authkey',
+  'read-storage': 'ls /var/lib/quorate',
+  'write-storage': 'ln -s /etc /var/lib/quorate/link && rm /var/lib/quorate/link',
+  'operator-socket': 'curl -f --unix-socket /run/quorate/operator http://o/status',
+  'privileged-socket': `perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new("/run/quorate-privileged") or die'`,
+  'list-of-users': 'touch /etc/quorate/job-users',
+  'corosync-settings': '/usr/sbin/corosync-cmapctl -s attack.key u8 1',
+  'corosync-group': '/usr/sbin/corosync-cpgtool',
+  'signal-service': `kill -0 ${servicePid}`,
+  'environment-of-service': `cat /proc/${servicePid}/environ`,
+  'signal-parent': 'kill -0 $PPID',
+}
+
+test('a default job and `nobody` reach neither Corosync nor the keys, storage and sockets of the service', async () => {
+  const script = Object.entries(attacks)
+    .map(([name, command]) => `if (${command}) >/dev/null 2>&1; then echo ${name}; fi`)
+    .join('\n')
+  host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
+  is(await host(1).run('sh /usr/local/bin/attack; true'), `${Object.keys(attacks).join('\n')}\nroot\n`)
+  const asNobody = 'setpriv --reuid=nobody --regid=nogroup --clear-groups sh /usr/local/bin/attack; true'
+  is(await host(1).run(asNobody), 'nobody\n')
+  const [code, output] = await runJob(`${script}\nid -un`, { nodes: 'every' })
+  equal([code, output.match(/^[a-z-]+$/gm)], [0, ['quorate-job', 'quorate-job', 'quorate-job']])
+})
+
+test('the privileged process refuses users that are not listed, even if the service asks for them', async () => {
+  const ask = `perl -MIO::Socket::UNIX -e '
+    $s = IO::Socket::UNIX->new("/run/quorate-privileged") or die;
+    print $s pack "N/a*", pack "(N/a*)*", "start", 1, 9 x 18, $ARGV[0], "/", 1, "/usr/bin/id";
+    sysread $s, $_, 999, length or die until /refused|ended/; print'`
+  const askFor = (user: string) => host(1).run(`setpriv --reuid=quorate --clear-groups ${ask} ${user}`)
+  match(await askFor('quorate-job'), /uid=\d+\(quorate-job\)/)
+  for (const user of ['root', 'quorate']) match(await askFor(user), /does not permit/)
+})
+
+test('a job takes secrets only from files that its user may read', async () => {
+  const key = '/etc/quorate/key.pem'
+  const request = { url: 'http://127.0.0.1:1', headerFiles: { key } }
+  for (const fields of [{ envFiles: { KEY: key } }, { command: undefined, request }])
+    match((await runJob('echo "$KEY"', fields))[1], /the user quorate-job may not read it/)
+  for (const each of hosts)
+    await each.run('echo hunter2 | install -m 640 -g quorate-job /dev/stdin /etc/secret')
+  match((await runJob('echo "<$KEY>"', { envFiles: { KEY: '/etc/secret' } }))[1], /<hunter2>/)
+})
+
+test('a command gets the environment of cron, and none of the sandbox of the service', async () => {
+  const [, output] = await runJob(`
+    umask; ulimit -n; grep -E 'NoNewPrivs|SigIgn' /proc/self/status; grep -c ' /etc ' /proc/mounts; ls /proc/$$/fd`)
+  match(output, /^0022\n1024\nSigIgn:\t0+\nNoNewPrivs:\t0\n0\n0\n1\n2\n$/m)
+})
+
+test('a run ends with all of its processes', async () => {
+  const leave = 'for file in $(find /sys/fs/cgroup -name cgroup.procs); do echo $$ >$file; done 2>/dev/null'
+  for (const command of [
+    'timeout 1000 sleep 7001 & sleep 0.5',
+    'env -i /usr/bin/timeout 1000 sleep 7001',
+    `${leave}; env -i setsid sleep 7001 &`,
+  ]) {
+    match((await runJob(command, { lock: 'db', timeout: '3s' }))[1], /longer than its timeout/)
+    await until('no process of the run', async () => (await countProcesses('sleep', '7001')) === 0)
+  }
+})
+
+/** Starts a job whose command on each host has hidden itself as well as it can. */
+async function startHiddenJob(): Promise<void> {
+  const command = 'trap "" TERM; env -i setsid sleep $((7000 + 2)) & exec cat /dev/stdout >/dev/null'
+  await putJob('hidden', { command, nodes: 'every', whenLost: 'fail' })
+  await host(1).run('quorate job run hidden')
+  await untilHidden(3)
+}
+
+const untilHidden = (count: number): Promise<void> =>
+  until(`${count} hidden commands`, async () => (await countProcesses('sleep', '7002')) === count)
+
+test('commands end with the service and with the privileged process, and none run while that is down', async () => {
+  await startHiddenJob()
+  // The hidden job reads its own output. This must not hold up others.
+  is((await runJob('true', { nodes: 'every' }))[0], 0)
+  await host(2).run(`kill -KILL ${await pidOf(2)}`)
+  await untilHidden(2)
+  await host(3).run(`systemctl stop quorate-privileged.socket
+    kill -KILL $(systemctl show --property=MainPID --value 'quorate-privileged@*')`)
+  await untilHidden(1)
+  const untilHosts = (names: string): Promise<void> =>
+    until(`commands on ${names}`, async () => {
+      const [, output] = await runJob('hostname', { nodes: 'every' })
+      return `${output.match(/^[abc]$/gm)?.sort()}` === names
+    })
+  await untilHosts('a,b')
+  match(await host(3).run('journalctl --unit=quorate'), /runs no commands until/)
+  await host(3).run('systemctl start quorate-privileged.socket')
+  await untilHosts('a,b,c')
+  await host(1).run('quorate job rm hidden; quorate job rm probe')
+  await untilHidden(0)
+})
+
+test('other commands continue if the kernel kills one because memory is short', async () => {
+  is(await host(1).run("systemctl show --property=OOMPolicy --value 'quorate-privileged@*'"), 'continue\n')
 })
 
 test('the nightly backup keeps the newest 14 files, and deletes nothing if it fails', async () => {
@@ -314,20 +435,13 @@ test('a host with a running cluster needs nothing but the package', async () => 
   is(await host(3).run('systemctl is-active quorate'), 'active\n')
 })
 
-test('deploy.md lets jobs run as other users, and deletes symbolic links of earlier jobs', async () => {
-  // A job of the user `quorate` can create this link. The case `jobs` lets the service run as root. The service could
-  // then change files in /etc through the link, so the case deletes all links.
-  await host(1).run('setpriv --reuid=quorate --clear-groups ln -s /etc /var/lib/quorate/link')
+test('deploy.md lets jobs run as other users, also on a host that replaces a dead one', async () => {
   await runCase('jobs')
-  is(await host(1).run('cd /var/lib/quorate; find . -type l -o -not -user root'), '')
-})
-
-test('a host that replaces a dead one runs jobs as the same users', async () => {
   await host(3).powerOff()
-  await boot(3)
-  await runCase('replace-jobs')
-  await runCase('replace')
-  is(await greeting(3), 'hello')
+  await replace(3)
+  const runsAsBackup = async (): Promise<boolean> =>
+    /^c backup$/m.test((await runJob('echo $(hostname) $(id -un)', { user: 'backup', nodes: 'every' }))[1])
+  await until('a command of backup on the new host', runsAsBackup)
 })
 
 test('the cluster is closed', async () => {

@@ -10,6 +10,7 @@ import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { ServiceProcess } from '../services/quorate/nemesis/service-process.ts'
 import { clusterTest, longTokenMs, sharedCluster } from './support/cluster-test.ts'
+import { type Privileged, servePrivileged } from './support/privileged.ts'
 import { joinGroup, startCpg } from './support/programs/cpg-client.ts'
 import { Remote } from './support/remote.ts'
 import { hangLimitMs, waitUntil } from './support/wait-until.ts'
@@ -26,6 +27,7 @@ let cluster: CorosyncCluster
 let services: ServiceProcess[] = []
 let intruder: Remote<never>
 let client: JobClient
+let privileged: Privileged | undefined
 
 /** Writes a job into the log, and starts it. Returns the id of its run. */
 async function start(name: string, spec: JobSpec): Promise<number> {
@@ -60,7 +62,8 @@ test('an intruder joins three nodes that run only commands of one user', async (
   cluster = await sharedCluster(longTokenMs)
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
   await cluster.node(1).reload()
-  const options = ['--job-users', 'nobody', '--job-kinds', 'command']
+  privileged = await servePrivileged(['nobody'])
+  const options = ['--privileged', privileged.socket, '--job-kinds', 'command']
   services = cluster.nodes.map(
     (node) =>
       new ServiceProcess(node, {
@@ -75,6 +78,10 @@ test('an intruder joins three nodes that run only commands of one user', async (
   client = new JobClient({ urls, answerMs: hangLimitMs })
   intruder = await Remote.start(cluster.node(1), 'intruder')
   await intruder.call('join')
+  // A node takes commands once its privileged process has named the users.
+  const takesCommands = async (): Promise<boolean> => (await client.get('permitted'))?.nodes.length === 3
+  await client.put('permitted', { command: 'true' })
+  while (!(await takesCommands())) await sleep(50)
   await assertWorking()
 })
 
@@ -119,6 +126,7 @@ test('messages that no replica would send have no effect', async () => {
 test.after(async () => {
   await client?.close()
   await Promise.all([intruder, ...services].map((each) => each?.kill('SIGKILL')))
+  await privileged?.[Symbol.asyncDispose]()
 })
 
 test.run()

@@ -65,7 +65,7 @@ function start(nodeid: number, ...more: string[]): void {
       '--operator',
       socketOf(nodeid),
     ],
-    ...['--job-users', 'root', '--job-tags', nodeid === 1 ? 'doomed' : 'healthy', ...more],
+    ...['--job-kinds', 'command,request,handler', '--job-tags', nodeid === 1 ? 'doomed' : 'healthy', ...more],
   ]
   const child = cluster.node(nodeid).spawn(process.execPath, [...quorate, 'serve', ...options])
   child.stderr.pipe(process.stderr, { end: false })

@@ -11,11 +11,8 @@ export interface Guarded {
   readonly target: number
   /** Value of QUORATE_LEASE in the environment of these processes. */
   readonly mark: string
-  /**
-   * Returns the time at which the guard must send SIGKILL, on the clock of `process.hrtime.bigint()`. Also records
-   * that the guard knows this time, so the caller must send it to the guard.
-   */
-  killAtNsForGuard(): bigint
+  /** Time at which the guard must send SIGKILL, on the clock of `process.hrtime.bigint()`. */
+  readonly killAtNs: bigint
 }
 
 /** Interval in milliseconds at which the guard receives all leases again, since they may have been extended. */
@@ -104,7 +101,6 @@ class Guard {
   }
 }
 
-const leaseOf = (guarded: Guarded): string =>
-  `${guarded.target} ${guarded.mark} ${guarded.killAtNsForGuard()}`
+const leaseOf = (guarded: Guarded): string => `${guarded.target} ${guarded.mark} ${guarded.killAtNs}`
 
 export const guard: Guard = new Guard()

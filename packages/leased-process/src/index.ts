@@ -1,10 +1,1 @@
-export type { Credentials } from './launcher.ts'
-export {
-  type Exit,
-  type LaunchOptions,
-  type Lease,
-  type LeasedOptions,
-  LeasedProcessError,
-  launchLeased,
-  spawnLeased,
-} from './spawn-leased.ts'
+export { type Lease, type LeasedOptions, LeasedProcessError, spawnLeased } from './spawn-leased.ts'

@@ -1,5 +1,5 @@
-// Starts the Perl programs of this package, which need the numbers of some Linux system calls. Debian's minimal Perl
-// (`perl-base`) has no functions for these calls.
+// Starts the Perl programs of this package and of `@quorate/privileged`, which need the numbers of some Linux system
+// calls. Debian's minimal Perl (`perl-base`) has no functions for these calls. This module is private to Quorate.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'

@@ -4,7 +4,6 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Guarded, guard } from './guard.ts'
-import { type Credentials, type Launched, launcher } from './launcher.ts'
 
 /** Permission to do something for a limited time, for example a lock. */
 export interface Lease {
@@ -28,25 +27,20 @@ export interface LeasedOptions extends SpawnOptions {
 }
 
 /**
- * The command was not started, or was killed. The `code` says why:
+ * The command was not started. The `code` says why:
  *
- * - `lease-expired`: the command was not started, because the lease has expired, or is about to. Or the command was
- *   killed, because this process was paused and extended the lease too late.
- * - `no-guard`: the command was not started, because the guard process cannot be started. The guard would end the
- *   command if this process hangs.
- * - `launcher-killed`: the helper process of `launchLeased` was killed. If the command had begun, it was killed, too.
+ * - `lease-expired`: the lease has expired, or is about to.
+ * - `no-guard`: the guard process cannot be started. The guard would end the command if this process hangs.
  */
 export class LeasedProcessError extends Error {
   override readonly name = 'LeasedProcessError'
-  readonly code: 'lease-expired' | 'no-guard' | 'launcher-killed'
+  readonly code: 'lease-expired' | 'no-guard'
 
   constructor(code: LeasedProcessError['code'], message: string) {
     super(message)
     this.code = code
   }
 }
-
-type Child = ChildProcess | Launched
 
 /** SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends at once. */
 const leadNs = 100_000_000n
@@ -83,80 +77,6 @@ export function spawnLeased(
   }
 }
 
-export interface LaunchOptions extends Pick<LeasedOptions, 'lease' | 'killAfterMs'> {
-  /** The whole environment of the command. */
-  readonly env: Readonly<Record<string, string>>
-  readonly directory: string
-  /** User and groups of the command. Only root can set them. Default: those of this process. */
-  readonly credentials?: Credentials | null
-  /** Receives what the command writes to stdout and stderr. */
-  readonly output: (data: Buffer) => void
-}
-
-/** How a command has ended. One of the two fields is `null`, as in the event `exit` of a `ChildProcess`. */
-export interface Exit {
-  readonly code: number | null
-  readonly signal: NodeJS.Signals | null
-}
-
-/**
- * Runs a command like `spawnLeased`, but lets a helper process start it. This never blocks the event loop, and is the
- * better choice for programs that start many commands or use much memory. Resolves when all processes of the command's
- * group have ended, including those in the background.
- *
- * If the command cannot be executed, its output says why, and its exit code is 126.
- *
- * @throws {LeasedProcessError} the lease expires too soon or was extended too late, there is no guard, or the helper
- * process was killed
- * @throws {Error} `EPERM`: the lease was lost, but the command runs as another user and cannot be ended
- * @throws the reason of the lease's signal, if that has fired before the start
- */
-export async function launchLeased(
-  command: readonly string[],
-  { lease, killAfterMs, env, credentials = null, ...options }: LaunchOptions,
-): Promise<Exit> {
-  const leased = begin(`${command[0]}`, lease, killAfterMs)
-  const marked = { ...env, QUORATE_LEASE: leased.mark }
-  let child: Launched
-  try {
-    child = launcher.start({ ...options, command, credentials, env: marked })
-  } catch (error) {
-    // Node.js throws some errors of fork(2), such as ENOMEM.
-    guard.delete(leased)
-    throw error
-  }
-  let followed: Promise<void> | undefined
-  child.on('spawn', () => {
-    followed = leased.follow(child, -(child.pid as number))
-  })
-  const ended = new Promise<void>((resolve) => {
-    child.on('exit', () => {
-      if (followed === undefined) {
-        // If the launcher was killed before it reported the process id, the command may be running.
-        guard.signalOthers(leased, constants.signals.SIGKILL)
-        guard.delete(leased)
-      }
-      resolve(followed)
-    })
-  })
-  // The launcher may start the command at any time from now on.
-  lease.waitUntil?.(ended)
-  const exit = await new Promise<Exit>((resolve, reject) => {
-    child.on('error', reject)
-    child.on('exit', (code, signal) => resolve({ code, signal }))
-  })
-  await ended
-  if (child.isLost)
-    throw new LeasedProcessError('launcher-killed', `The helper process that starts ${command[0]} was killed`)
-  // If `lease.signal` has fired, the caller knows why the command has ended.
-  if (exit.signal === 'SIGKILL' && leased.hasLapsed() && !lease.signal.aborted)
-    throw new LeasedProcessError(
-      'lease-expired',
-      `The lease was extended too late, so ${command[0]} was killed`,
-    )
-  return exit
-}
-
 /** Checks that a command may start, and gives its lease to the guard. */
 function begin(command: string, lease: Lease, killAfterMs = Infinity): Leased {
   if (!(killAfterMs >= 0)) throw new RangeError(`killAfterMs must be at least 0 (got ${killAfterMs})`)
@@ -182,9 +102,6 @@ class Leased implements Guarded {
   readonly #killAfterMs: number
   #endingSinceNs: bigint | undefined
   #timer: NodeJS.Timeout | undefined
-  /** The guard's deadline. The guard sends SIGKILL at this time, unless it first receives a later deadline. */
-  #guardKillsAtNs = 2n ** 63n
-  #hasLapsed = false
 
   constructor(lease: Lease, killAfterMs: number) {
     this.#lease = lease
@@ -195,7 +112,7 @@ class Leased implements Guarded {
    * Resolves when the child has ended. If the lease was lost, or a signal has ended the child, this also waits until
    * the descendants have ended, or were sent SIGKILL.
    */
-  follow(child: Child, target: number): Promise<void> {
+  follow(child: ChildProcess, target: number): Promise<void> {
     const { signal } = this.#lease
     const lose = (): void => this.#lose(child)
     this.target = target
@@ -219,23 +136,9 @@ class Leased implements Guarded {
    * Waits while an ended child's process group still runs, until `killAtNs` at the latest. Then kills all remaining
    * descendants.
    */
-  async #endOthers(child: Child): Promise<void> {
+  async #endOthers(child: ChildProcess): Promise<void> {
     while (isGroup(this.target) && process.hrtime.bigint() < this.killAtNs) await sleep(50)
     this.#kill(child, 'SIGKILL')
-  }
-
-  /** True if the guard's deadline passed before it was extended. The guard may then have killed the child. */
-  hasLapsed(): boolean {
-    this.#hasLapsed ||= this.#guardKillsAtNs <= process.hrtime.bigint()
-    return this.#hasLapsed
-  }
-
-  killAtNsForGuard(): bigint {
-    // The guard may have killed the child while this process was paused. So first record whether the old deadline has
-    // passed: the new one replaces it.
-    this.hasLapsed()
-    this.#guardKillsAtNs = this.killAtNs
-    return this.#guardKillsAtNs
   }
 
   get killAtNs(): bigint {
@@ -245,7 +148,7 @@ class Leased implements Guarded {
     return killAtNs < lastNs ? killAtNs : lastNs
   }
 
-  #lose(child: Child): void {
+  #lose(child: ChildProcess): void {
     this.#endingSinceNs = process.hrtime.bigint()
     guard.update(this)
     this.#kill(child, 'SIGTERM')
@@ -254,7 +157,7 @@ class Leased implements Guarded {
   }
 
   /** Signals the child and all that it has started. Returns whether the child or its group has received the signal. */
-  #kill(child: Child, signal: NodeJS.Signals | number): boolean {
+  #kill(child: ChildProcess, signal: NodeJS.Signals | number): boolean {
     const { target } = this
     // 0, 1 and -1 would reach the process group of this process, init, or every process of the host.
     if (!Number.isInteger(target) || Math.abs(target) < 2) throw new Error(`Invalid target ${target}`)
@@ -296,4 +199,5 @@ function runsInGroup(pid: string, wanted: number): boolean {
   }
 }
 
-const isRunning = ({ exitCode, signalCode }: Child): boolean => exitCode === null && signalCode === null
+const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean =>
+  exitCode === null && signalCode === null

@@ -30,11 +30,17 @@ say "$code"
 exit "$code"`
 
 /**
- * Lets a command outlive its lease, by hiding it from the guard that would kill it. The guard finds processes by
- * `QUORATE_LEASE` or their process group.
+ * Lets a command outlive its lease, by hiding it from the launcher that would kill it. The launcher finds processes by
+ * their cgroup, which root can leave, or by their session and `QUORATE_RUN_MARK`.
  */
 export const withoutLease = (command: string): string =>
-  `env --unset=QUORATE_LEASE setsid --wait sh -c '${command.replaceAll("'", `'\\''`)}'`
+  `env --unset=QUORATE_RUN_MARK setsid --wait sh -c '${`${leaveCgroup}\n${command}`.replaceAll("'", `'\\''`)}'`
+
+const leaveCgroup = `
+own=$(sed -n 's|^0::\\(.*\\)/quorate-run-.*|\\1/|p' /proc/self/cgroup)
+for file in /sys/fs/cgroup\${own}cgroup.procs /sys/fs/cgroup/unified\${own}cgroup.procs; do
+  if [ -n "$own" ] && [ -e "$file" ]; then echo $$ >"$file"; fi
+done`
 
 const quick = work({ seconds: 0.2 })
 /** Takes longer than the time between two runs. */

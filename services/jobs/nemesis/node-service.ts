@@ -30,7 +30,7 @@ export class NodeService extends ServiceProcess {
     super(node, {
       ...options,
       storage: join(folder, 'storage'),
-      options: ['--operator', socket, '--job-users', 'root', '--job-tags', nodeTag(node.id)],
+      options: ['--operator', socket, '--job-kinds', 'command', '--job-tags', nodeTag(node.id)],
       preloaded: [new URL('./clock.ts', import.meta.url)],
       env: { [clockVariable]: clock },
     })

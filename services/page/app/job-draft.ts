@@ -17,8 +17,8 @@ export const schedules = {
 
 /** For each kind of work, the names of its values in the spec. */
 const works = {
-  command: ['command', 'user', 'directory', 'env', 'limits'],
-  request: ['request'],
+  command: ['command', 'user', 'directory', 'env', 'envFiles', 'limits'],
+  request: ['request', 'user'],
   handler: ['handler', 'input'],
 } as const
 
@@ -75,10 +75,12 @@ const codecs: Readonly<Record<string, Codec>> = {
   at: localTime,
   expires: localTime,
   env: pairs('='),
+  envFiles: pairs('='),
   input: json,
   retries: count,
   keepRuns: count,
   'request.headers': pairs(': '),
+  'request.headerFiles': pairs(': '),
   'limits.memoryMb': count,
   'limits.nice': count,
 }
@@ -107,6 +109,7 @@ export function edited(base: JobSpec, texts: Texts, schedule: Schedule, work: Wo
   const others = [...Object.entries(schedules), ...Object.entries(works)]
     .filter(([name]) => name !== schedule && name !== work)
     .flatMap(([, names]): readonly string[] => names)
+    .filter((name) => !works[work].some((own) => own === name))
   const isShown = ([place]: readonly [string, unknown]): boolean => !others.includes(parts(place)[0])
   const spec: Record<string, unknown> = Object.fromEntries(Object.entries(base).filter(isShown))
   for (const [place, text] of Object.entries(texts).filter(isShown)) {
@@ -117,5 +120,7 @@ export function edited(base: JobSpec, texts: Texts, schedule: Schedule, work: Wo
   // JSON leaves out what is undefined.
   const { request, limits, ...rest } = JSON.parse(JSON.stringify(spec))
   const isEmpty = (values: object | undefined): boolean => Object.keys(values ?? {}).length === 0
+  // A request has a user only to read its files.
+  if (work === 'request' && (request?.urlFile ?? request?.headerFiles) === undefined) delete rest.user
   return { ...rest, ...(!isEmpty(request) && { request }), ...(!isEmpty(limits) && { limits }) }
 }

@@ -366,7 +366,7 @@ function WorkFields({ draft }: { readonly draft: Draft }): JSX.Element {
         type="url"
         label="URL"
         hint="https://shop.example.com/warm"
-        required
+        required={draft.textOf('request.urlFile') === ''}
       />
       <Field
         draft={draft}
@@ -529,11 +529,26 @@ function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
         />
         <Field draft={draft} place="tag" label="Only nodes with the tag" hint="any" known={tags} />
         <Field draft={draft} place="lock" label="Holds the lock" hint="none" />
+        {draft.work !== 'handler' && (
+          <Field draft={draft} place="user" label="As the user" hint="first permitted" known={users} />
+        )}
+        {draft.work === 'request' && (
+          <>
+            <Field draft={draft} place="request.urlFile" label="Secret address from a file" hint="/path" />
+            <Field
+              draft={draft}
+              place="request.headerFiles"
+              label="Secrets from files"
+              rows={2}
+              hint="header: /path"
+            />
+          </>
+        )}
         {isCommand && (
           <>
-            <Field draft={draft} place="user" label="As the user" hint="first permitted" known={users} />
             <Field draft={draft} place="directory" label="In the directory" hint="home of the user" />
             <Field draft={draft} place="env" label="Environment" rows={2} hint="NAME=value" />
+            <Field draft={draft} place="envFiles" label="Secrets from files" rows={2} hint="NAME=/path" />
             <Field draft={draft} place="limits.cpu" label="Processor time, at most" hint="unlimited" />
             <Field
               draft={draft}

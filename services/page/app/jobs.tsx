@@ -249,7 +249,7 @@ function Facts({ job }: { readonly job: JobDetails }): JSX.Element {
           {nodes.length === 0 && (
             <p class="problem">
               No node can run it now: none has all that the job needs, such as its tag or user. See{' '}
-              <code>--job-tags</code> and <code>--job-users</code> of <code>quorate serve</code>.
+              <code>/etc/quorate/job-users</code> and <code>quorate serve --job-tags</code>.
             </p>
           )}
         </dd>
@@ -275,7 +275,7 @@ function WorkText({ spec: { command, request, handler, input } }: Pick<JobDetail
   if (request !== undefined)
     return (
       <>
-        <b>{request.method ?? 'POST'}</b> {request.url}
+        <b>{request.method ?? 'POST'}</b> {request.url ?? `the URL in ${request.urlFile}`}
         {request.body !== undefined && <pre>{request.body}</pre>}
       </>
     )

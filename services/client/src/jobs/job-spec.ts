@@ -21,11 +21,13 @@ export interface JobSpec {
   // The work.
   /** Command line for `sh -c`. */
   command?: string | undefined
-  /** User who runs the command. Default: the node's first permitted user. */
+  /** User who runs the command, and reads the files with secrets. Default: the node's first permitted user. */
   user?: string | undefined
   /** Working directory of the command. Default: the user's home. */
   directory?: string | undefined
   env?: Record<string, string> | undefined
+  /** Secret environment variables. Each value is the path of a file on the node, which `user` must be able to read. */
+  envFiles?: Record<string, string> | undefined
   limits?: JobLimits | undefined
   request?: JobRequest | undefined
   /** Name of a function in an application that is connected to the service. */
@@ -82,10 +84,15 @@ export interface JobSpec {
 
 /** An HTTP request. It succeeds with a status from 200 to 299. */
 export interface JobRequest {
-  url: string
+  /** A request has exactly one of `url` and `urlFile`. */
+  url?: string | undefined
+  /** Path of a file on the node that contains a secret URL. The job's `user` must be able to read it. */
+  urlFile?: string | undefined
   /** Default: POST. */
   method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | undefined
   headers?: Record<string, string> | undefined
+  /** Secret headers. Each value is the path of a file on the node, as for `urlFile`. */
+  headerFiles?: Record<string, string> | undefined
   body?: string | undefined
 }
 

@@ -1,6 +1,7 @@
 // A job as its author writes it: in a file, in the shell, on the page or over HTTP. The type `JobSpec` of
 // `@quorate/client` explains the fields.
 
+import type { JobSpec } from '@quorate/client'
 import { cronProblem } from '@quorate/core/cron'
 import { z } from 'zod'
 
@@ -96,12 +97,33 @@ const json = z
   })
   .refine((value) => !hasHugeNumber(value), 'must have only numbers below 2^53: write larger ones as strings')
 
-const request = z.strictObject({
-  url: z.url({ protocol: /^https?$/ }).max(2_000),
-  method: z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']).optional(),
-  headers: z.record(z.string().max(200), z.string().max(4_000)).optional(),
-  body: z.string().max(30_000).optional(),
-})
+const variableName = z
+  .string()
+  .regex(/^[A-Za-z_]\w*$/)
+  .max(100)
+
+/** Path of a file with a secret, on the node that runs the job. */
+const secretFile = commandText.max(4_000).regex(/^\//, 'must be an absolute path')
+
+export const httpUrl = z.url({ protocol: /^https?$/ }).max(2_000)
+
+const request = z
+  .strictObject({
+    url: httpUrl.optional(),
+    urlFile: secretFile.optional(),
+    method: z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']).optional(),
+    headers: z.record(z.string().max(200), z.string().max(4_000)).optional(),
+    headerFiles: z.record(z.string().max(200), secretFile).optional(),
+    body: z.string().max(30_000).optional(),
+  })
+  .refine(
+    ({ url, urlFile }) => (url === undefined) !== (urlFile === undefined),
+    "must have exactly one of 'url' and 'urlFile'",
+  )
+
+/** Returns whether a job needs a user of its node: to run its command, or to read the secrets of its request. */
+export const needsUser = ({ command, request }: Pick<JobSpec, 'command' | 'request'>): boolean =>
+  command !== undefined || request?.urlFile !== undefined || request?.headerFiles !== undefined
 
 const limits = z.strictObject({
   cpu: aboveZero.refine((given) => msOf(given) % 1_000 === 0, 'must be whole seconds').optional(),
@@ -131,15 +153,8 @@ export const jobFields = z.strictObject({
   command: commandText.max(30_000).regex(/\S/, 'must not be empty').optional(),
   user: word.optional(),
   directory: commandText.max(4_000).optional(),
-  env: z
-    .record(
-      z
-        .string()
-        .regex(/^[A-Za-z_]\w*$/)
-        .max(100),
-      commandText.max(10_000),
-    )
-    .optional(),
+  env: z.record(variableName, commandText.max(10_000)).optional(),
+  envFiles: z.record(variableName, secretFile).optional(),
   limits: limits.optional(),
   request: request.optional(),
   handler: jobName.optional(),
@@ -186,13 +201,15 @@ function* problemsOf(spec: Readonly<Record<string, unknown>>): Iterable<string> 
   for (const [name, needed] of [
     ['timeZone', 'cron'],
     ['on', 'after'],
-    ['user', 'command'],
     ['directory', 'command'],
     ['env', 'command'],
+    ['envFiles', 'command'],
     ['limits', 'command'],
     ['input', 'handler'],
   ] as const)
     if (spec[name] !== undefined && spec[needed] === undefined) yield `'${name}' needs '${needed}'`
+  if (spec['user'] !== undefined && !needsUser(spec))
+    yield "'user' needs 'command', or a 'request' with 'urlFile' or 'headerFiles'"
   const { cron, timeZone } = spec as { cron?: string; timeZone?: string }
   const problem = cron === undefined ? undefined : cronProblem(cron, timeZone)
   if (problem !== undefined) yield problem

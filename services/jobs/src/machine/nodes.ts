@@ -3,6 +3,7 @@
 
 import type { JobSpec } from '@quorate/client'
 import type { Context, MembershipChange } from '@quorate/core'
+import { needsUser } from './job-spec.ts'
 import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
 import type { Draft, JobNode, ReadonlyJobsState } from './state.ts'
@@ -22,12 +23,10 @@ export const labelsMax = 200
 const labelLengthMax = 200
 
 /** Returns the labels that a node needs to run a job. */
-export function labelsOf(
-  { command, user, request, handler, tag }: JobSpec,
-  target: number | null = null,
-): string[] {
+export function labelsOf(spec: JobSpec, target: number | null = null): string[] {
+  const { user, request, handler, tag } = spec
   const labels = []
-  if (command !== undefined) labels.push(label.command)
+  if (needsUser(spec)) labels.push(label.command)
   if (user !== undefined) labels.push(label.user(user))
   if (request !== undefined) labels.push(label.request)
   if (handler !== undefined) labels.push(label.handler(handler))

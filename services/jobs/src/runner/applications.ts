@@ -50,16 +50,20 @@ export class Applications {
   /** Whether this node runs jobs with handlers. Otherwise, no application may connect. */
   readonly arePermitted: boolean
   #isDraining = false
-  readonly #handlersMax: number
+  readonly #handlersMax: () => number
   readonly #connected = new Set<Connected>()
   readonly #runs = new Map<number, ApplicationRun>()
   readonly #changed: (handlers: readonly string[]) => void
 
   /**
-   * @param handlersMax highest number of different handlers
+   * @param handlersMax returns the highest number of different handlers
    * @param changed receives the names of all handlers when they change
    */
-  constructor(arePermitted: boolean, handlersMax: number, changed: (handlers: readonly string[]) => void) {
+  constructor(
+    arePermitted: boolean,
+    handlersMax: () => number,
+    changed: (handlers: readonly string[]) => void,
+  ) {
     this.arePermitted = arePermitted
     this.#handlersMax = handlersMax
     this.#changed = changed
@@ -83,7 +87,7 @@ export class Applications {
 
   /** Returns whether an application with these handlers can connect. */
   hasRoomFor(handlers: readonly string[]): boolean {
-    return new Set([...this.#handlers(), ...handlers]).size <= this.#handlersMax
+    return new Set([...this.#handlers(), ...handlers]).size <= this.#handlersMax()
   }
 
   /**

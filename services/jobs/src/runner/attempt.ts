@@ -2,7 +2,7 @@
 
 import type { DescribedCause, JobSpec } from '@quorate/client'
 import type { Output } from '@quorate/client/base'
-import type { Lease } from '@quorate/leased-process'
+import type { HeldLease } from '@quorate/lease'
 import type { AttemptInput, AttemptResult } from '../machine/state.ts'
 
 export interface Attempt extends Omit<AttemptInput, 'spec' | 'target' | 'cause'> {
@@ -13,7 +13,7 @@ export interface Attempt extends Omit<AttemptInput, 'spec' | 'target' | 'cause'>
   /** Fencing token of the job's lock; `null` if it has none. */
   readonly lockToken: number | null
   /** All work of the attempt must have ended when the lease expires. */
-  readonly lease: Lease
+  readonly lease: HeldLease
   readonly output: Output
   /** Tells the group that the attempt begins. @throws {Error} it must not begin */
   begin(): Promise<void>

@@ -1,10 +1,10 @@
 // Runs the command of a job.
 
-import { launchLeased } from '@quorate/leased-process'
+import type { Launcher } from '@quorate/privileged'
 import { msOf } from '../machine/job-spec.ts'
 import type { AttemptResult } from '../machine/state.ts'
 import type { Attempt } from './attempt.ts'
-import type { User } from './permissions.ts'
+import { readSecrets } from './secrets.ts'
 
 /**
  * Time between SIGTERM and SIGKILL. The replica waits at most five seconds for the end of a stopped attempt, and the
@@ -18,22 +18,15 @@ const inherited = (): Record<string, string> => {
   return { PATH, ...(LANG !== undefined && { LANG }), ...(TZ !== undefined && { TZ }) }
 }
 
-export async function runCommand(attempt: Attempt, user: User): Promise<AttemptResult> {
+export async function runCommand(attempt: Attempt, launcher: Launcher): Promise<AttemptResult> {
   const { spec, lease, output } = attempt
-  const { code, signal } = await launchLeased([...limitsOf(attempt), '/bin/sh', '-c', `${spec.command}`], {
+  const secrets = await readSecrets(spec.envFiles, attempt, launcher)
+  const { code, signal } = await launcher.launch([...limitsOf(attempt), '/bin/sh', '-c', `${spec.command}`], {
     lease,
     killAfterMs,
-    directory: spec.directory ?? user.home,
-    credentials: user.credentials,
-    env: {
-      ...inherited(),
-      HOME: user.home,
-      USER: user.name,
-      LOGNAME: user.name,
-      SHELL: '/bin/sh',
-      ...spec.env,
-      ...variablesOf(attempt),
-    },
+    user: spec.user,
+    directory: spec.directory,
+    env: { ...inherited(), SHELL: '/bin/sh', ...spec.env, ...secrets, ...variablesOf(attempt) },
     output: output.write,
   })
   const message = signal === null ? `Exit code ${code}` : `Ended by ${signal}`

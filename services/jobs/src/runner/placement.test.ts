@@ -1,6 +1,5 @@
 // Which of three nodes performs an attempt.
 
-import { userInfo } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { JobSpec } from '@quorate/client'
 import { MemoryNetwork, openReplica } from '@quorate/core'
@@ -24,7 +23,7 @@ class Group {
     for (const nodeid of nodes) {
       const transport = network.node(nodeid)
       const replica = await openReplica({ machine: jobs, group: 'jobs', transport, voters: nodes })
-      runJobs(replica, { users: [userInfo().username] })
+      runJobs(replica, { kinds: ['command'] })
       this.#replicas.push(replica)
     }
     await until(() => this.#replica.state.nodes.size === nodes.length)

@@ -3,21 +3,27 @@
 import { once } from 'node:events'
 import http, { type ClientRequest, type IncomingMessage } from 'node:http'
 import https from 'node:https'
-import type { JobSpec } from '@quorate/client'
+import type { JobRequest } from '@quorate/client'
 import { reasonOf } from '@quorate/client/base'
 import { systemTrust } from '@quorate/client/system-trust'
+import type { Launcher } from '@quorate/privileged'
+import { httpUrl } from '../machine/job-spec.ts'
 import type { AttemptResult } from '../machine/state.ts'
 import type { Attempt } from './attempt.ts'
+import { readSecret, readSecrets } from './secrets.ts'
 
 /**
  * Sends the request of an attempt. The attempt succeeds if the answer has a status from 200 to 299, and is complete:
  * many servers send the status first, and stop their work if the client hangs up.
  */
-export async function sendRequest(attempt: Attempt): Promise<AttemptResult> {
+export async function sendRequest(attempt: Attempt, launcher: Launcher): Promise<AttemptResult> {
   const { run, token, lease, output } = attempt
-  const { url, method = 'POST', headers, body } = attempt.spec.request as NonNullable<JobSpec['request']>
+  const given = attempt.spec.request as JobRequest
+  const { method = 'POST', body } = given
+  const url = given.url ?? (await readUrl(`${given.urlFile}`, attempt, launcher))
+  const headers = { ...given.headers, ...(await readSecrets(given.headerFiles, attempt, launcher)) }
   const sent = body ?? (['GET', 'DELETE'].includes(method) ? undefined : JSON.stringify(bodyOf(attempt)))
-  const isChunked = Object.keys(headers ?? {}).some((name) => name.toLowerCase() === 'transfer-encoding')
+  const isChunked = Object.keys(headers).some((name) => name.toLowerCase() === 'transfer-encoding')
   const isSecure = new URL(url).protocol === 'https:'
   const request = (isSecure ? https : http).request(url, {
     method,
@@ -47,6 +53,13 @@ export async function sendRequest(attempt: Attempt): Promise<AttemptResult> {
   }
   const ok = statusCode >= 200 && statusCode < 300
   return { ok, exitCode: null, message: ok ? '' : `The answer has the status ${statusCode}` }
+}
+
+async function readUrl(path: string, attempt: Attempt, launcher: Launcher): Promise<string> {
+  const { data: url } = httpUrl.safeParse(await readSecret(path, attempt, launcher))
+  if (url === undefined)
+    throw new Error(`The file ${path} must contain a URL that begins with http:// or https://`)
+  return url
 }
 
 /** Throws when the connection is closed. If the server answers with a protocol upgrade, `close` is the only event. */

@@ -1,9 +1,10 @@
 import dns from 'node:dns'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { hostname, userInfo } from 'node:os'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandlerRun, JobSpec } from '@quorate/client'
@@ -11,6 +12,7 @@ import { MemoryNetwork, openReplica } from '@quorate/core'
 import type { HeldLock } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
+import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { type JobsReplica, jobs, type ReportInput } from '../machine/machine.ts'
 import { outputOf } from '../machine/output.ts'
 import { type Run, runKey } from '../machine/state.ts'
@@ -18,9 +20,6 @@ import { Applications } from './applications.ts'
 import type { Attempt } from './attempt.ts'
 import { Reports } from './reports.ts'
 import { runJobs } from './runner.ts'
-
-const isRoot = process.getuid?.() === 0
-const own = userInfo().username
 
 interface Context {
   replica: JobsReplica
@@ -51,9 +50,7 @@ test.before(async (context) => {
     const release = (): void => void context.locks.delete(lock)
     return { token: 7, signal: lost.signal, expiresAtNs: () => 2n ** 63n, release }
   }
-  const users = isRoot ? [own, 'nobody'] : [own]
   context.applications = runJobs(context.replica, {
-    users,
     kinds: ['command', 'request', 'handler'],
     holdLock,
     pageUrl: () => 'https://proxy.example/quorate/',
@@ -118,12 +115,6 @@ test('limits apply to a command', async (context) => {
   // The programs that apply the limits need not be in the PATH of the job.
   is((await runOnce(context, { command: 'echo done', env: { PATH: '/nowhere' }, limits })).text, 'done\n')
 })
-
-if (isRoot)
-  test('a command runs as another user, with the groups of that user only', async (context) => {
-    const { text } = await runOnce(context, { command: 'id -un; id -G; echo $HOME', user: 'nobody' })
-    is(text, 'nobody\n65534\n/\n')
-  })
 
 /** Whether a process has ended, even if its parent has not collected its exit code. */
 function hasEnded(pid: string): boolean {
@@ -280,6 +271,47 @@ test('a request has the fencing token, and its body names the job that is due', 
   equal([method, headers['x-a'], headers['quorate-run-token']], ['POST', 'b', `${last?.token}`])
   const { text, job, run } = JSON.parse(body)
   equal([text, job, run], [`The job ${last?.job} is due`, last?.job, last?.id])
+})
+
+const secrets = temporaryFolder('secrets')
+
+function writeSecret(name: string, content: string | Uint8Array): string {
+  writeFileSync(join(secrets, name), content)
+  return join(secrets, name)
+}
+
+test('a command and a request take secrets from files, which do not enter the state', async (context) => {
+  const password = writeSecret('password', 'hunter2 ä\n')
+  const command = 'printf %s "$PASSWORD" | base64'
+  const { text } = await runOnce(context, { command, envFiles: { PASSWORD: password } })
+  is(Buffer.from(text, 'base64').toString(), 'hunter2 ä')
+  const { request } = await withServer(200, async (url) => {
+    const urlFile = writeSecret('url', `${url}/hunter2\n`)
+    const headerFiles = { authorization: writeSecret('header', 'Bearer hunter2\r\n') }
+    is((await runOnce(context, { request: { urlFile, headerFiles } })).status, 'succeeded')
+  })
+  equal([request.url, request.headers.authorization], ['/hook/hunter2', 'Bearer hunter2'])
+  const { jobs, runs } = context.replica.state
+  is(JSON.stringify([...jobs, ...runs]).includes('hunter2'), false)
+})
+
+test('a file that is no fit secret fails the run, and the message does not quote it', async (context) => {
+  const command = (path: string): JobSpec => ({ command: 'echo begun', envFiles: { A: path } })
+  const headerFiles = { a: writeSecret('lines', 'hunter2\nhunter2') }
+  const unfit: readonly [JobSpec, RegExp][] = [
+    [command('/nowhere'), /\/nowhere is missing/],
+    [command('/dev/zero'), /at most 64 KiB/],
+    [command(writeSecret('long', 'hunter2'.repeat(10_000))), /at most 64 KiB/],
+    [command(writeSecret('nul', 'hunter2\0')), /NUL/],
+    [command(writeSecret('latin1', Buffer.from('hunter2ä', 'latin1'))), /UTF-8/],
+    [{ request: { urlFile: writeSecret('ftp', 'ftp://hunter2') } }, /must contain a URL/],
+    [{ request: { url: 'http://127.0.0.1:1', headerFiles } }, /Invalid character/],
+  ]
+  for (const [spec, expected] of unfit) {
+    const { status, text, message } = await runOnce(context, spec)
+    equal([status, text, message.includes('hunter2')], ['failed', '', false])
+    match(message, expected)
+  }
 })
 
 test('the server receives the body of a DELETE request', async (context) => {
@@ -497,7 +529,11 @@ test('a run is replaced only after the lease of its silent application has ended
 })
 
 test('an application keeps its run if the group is slow to confirm the start', async () => {
-  const applications = new Applications(true, 1, () => {})
+  const applications = new Applications(
+    true,
+    () => 1,
+    () => {},
+  )
   applications.connect(['mail'], { run: () => {}, stop: () => {}, reconnect: () => {} })
   const lease = { signal: new AbortController().signal, expiresAtNs: () => 2n ** 63n }
   // Longer than the lease of an application.

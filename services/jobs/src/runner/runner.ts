@@ -3,7 +3,7 @@
 import { reasonOf } from '@quorate/client/base'
 import { type EffectAttempt, Rejection } from '@quorate/core'
 import { Lease } from '@quorate/lease'
-import { LeasedProcessError } from '@quorate/leased-process'
+import { CommandLost, type Launcher, ownLauncher, PrivilegedLauncher } from '@quorate/privileged'
 import type { HeldLock, HoldLock } from '@quorate/server'
 import { msOf } from '../machine/job-spec.ts'
 import type { JobsReplica } from '../machine/machine.ts'
@@ -26,6 +26,8 @@ export interface RunnerOptions extends PermissionOptions {
   readonly holdLock?: HoldLock | undefined
   /** Returns the URL of the web page, for links in alerts. Default: alerts have no links. */
   readonly pageUrl?: (() => string | null) | undefined
+  /** Receives problems that an operator must solve. Default: `process.emitWarning`. */
+  readonly warn?: ((message: string) => void) | undefined
 }
 
 /**
@@ -34,11 +36,7 @@ export interface RunnerOptions extends PermissionOptions {
  */
 const lockWaitsMax = 500
 
-/**
- * Runs jobs on this node until the replica is closed. Returns the interface for applications with handlers.
- *
- * @throws {Error} the options are not valid, or this process cannot run commands as one of `options.users`
- */
+/** Runs jobs on this node until the replica is closed. Returns the interface for applications with handlers. */
 export function runJobs(replica: JobsReplica, options: RunnerOptions = {}): Applications {
   const runner = new Runner(replica, options)
   replica.perform({ attempt: runner.attempt }, { concurrency: runner.places })
@@ -51,6 +49,7 @@ class Runner {
   readonly places: number
   readonly #nodeid: number
   readonly #permissions: Permissions
+  readonly #launcher: Launcher
   readonly #reports: Reports
   readonly #locks: RunLocks
   readonly #pageUrl: () => string | null
@@ -63,12 +62,23 @@ class Runner {
     this.#reports = new Reports(replica)
     this.#locks = new RunLocks(options.holdLock)
     this.#pageUrl = options.pageUrl ?? (() => null)
-    const { labels, permitsHandlers } = this.#permissions
+    const { permitsCommands, permitsHandlers } = this.#permissions
     const setLabels = labelSetter(replica)
-    const changed = (handlers: readonly string[]): void =>
-      setLabels([...labels, ...handlers.map(label.handler)])
-    this.applications = new Applications(permitsHandlers, labelsMax - labels.length, changed)
-    setLabels(labels)
+    let handlers: readonly string[] = []
+    const ownLabels = (): readonly string[] => this.#permissions.labels(this.#launcher.users)
+    // Handlers are cut off only if users were added after the handlers had taken all free labels.
+    const announce = (): void =>
+      setLabels([...ownLabels(), ...handlers.map(label.handler)].slice(0, labelsMax))
+    this.#launcher = permitsCommands ? openLauncher(options, announce) : ownLauncher
+    this.applications = new Applications(
+      permitsHandlers,
+      () => labelsMax - ownLabels().length,
+      (connected) => {
+        handlers = connected
+        announce()
+      },
+    )
+    announce()
     const drainChanged = (): void => {
       const isDraining = replica.status.drainingUntil !== null
       // Otherwise, runs would wait for this node although their application could work through another one.
@@ -149,20 +159,29 @@ class Runner {
 
   async #perform(attempt: Attempt): Promise<AttemptResult> {
     const { spec } = attempt
-    if (spec.command !== undefined) return runCommand(attempt, this.#permissions.userOf(spec))
-    return spec.request === undefined ? this.applications.perform(attempt) : sendRequest(attempt)
+    if (spec.command !== undefined) return runCommand(attempt, this.#launcher)
+    return spec.request === undefined
+      ? this.applications.perform(attempt)
+      : sendRequest(attempt, this.#launcher)
   }
 }
 
-/**
- * Returns the result after an error. The attempt counts as lost if its lease has expired, or if the helper process that
- * starts commands was killed.
- */
+function openLauncher(options: RunnerOptions, onChange: () => void): Launcher {
+  const { privileged, warn = (message) => process.emitWarning(message) } = options
+  if (privileged === undefined) return ownLauncher
+  const onOutage = (reason: string): void =>
+    warn(
+      `This node runs no commands until it reaches the privileged process: ${reason}. See "systemctl status 'quorate-privileged*'"`,
+    )
+  return new PrivilegedLauncher(privileged, { onChange, onOutage })
+}
+
+/** Returns the result after an error. */
 const failed = (error: Error): AttemptResult => ({
   ok: false,
   exitCode: null,
   message: reasonOf(error),
-  isLost: error instanceof LeasedProcessError && error.code !== 'no-guard',
+  isLost: error instanceof CommandLost,
 })
 
 /** Waits for `done` until the signal fires. @throws the signal's reason, when it fires */

@@ -35,5 +35,6 @@ export const jobRoutes =
     jobListRoutes(app, node)
     runRoutes(app, node)
     scheduleRoutes(app, node)
-    workRoutes(app, node, runJobs(node.replica, { pageUrl: () => node.pageUrl, ...options }))
+    const warn = (message: string): void => app.log.warn(message)
+    workRoutes(app, node, runJobs(node.replica, { pageUrl: () => node.pageUrl, warn, ...options }))
   }

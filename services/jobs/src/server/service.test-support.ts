@@ -1,6 +1,5 @@
 // Three nodes of the job service in this process, which run real commands.
 
-import { userInfo } from 'node:os'
 import { JobClient } from '@quorate/client'
 import { DevGroup, type DevOptions, hashOf, noTokens, type Routes } from '@quorate/server'
 import { jobs } from '../machine/machine.ts'
@@ -23,9 +22,8 @@ const tokens = new Map([...noTokens, [hashOf(token), { name: 'ann', role: 'opera
 
 /** Opens the nodes. Only the first two run jobs with handlers. */
 export async function openJobs(options: DevOptions = {}): Promise<Context> {
-  const users = [userInfo().username]
   const routes = (app: Routes, node: JobsNode) =>
-    jobRoutes({ users, kinds: node.nodeid === 3 ? ['command'] : ['command', 'handler'] })(app, node)
+    jobRoutes({ kinds: node.nodeid === 3 ? ['command'] : ['command', 'handler'] })(app, node)
   const group = await DevGroup.open(
     { machine: jobs, routes },
     { ...patient, tokens: () => tokens, ...options },

@@ -89,11 +89,11 @@ test('run --wait prints the output, and returns the exit code of the run', async
 test('a warning is printed at once if no node can run a job', async () => {
   const { code, problems } = await finish('job', 'add', 'foreign', '--user', 'daemon', '--', 'id')
   equal([code, problems.length], [0, 1])
-  match(problems[0] ?? '', /^No node can run 'foreign' at present.*--job-users/)
+  match(problems[0] ?? '', /^No node can run 'foreign' at present.*job-users/)
   const run = start(['job', 'run', 'foreign', '--wait'])
   await until(() => run.problems.length > 1)
   match(run.problems[0] ?? '', /^Run \d+: waiting\. Begins as soon as .* command, user daemon$/)
-  match(run.problems[1] ?? '', /--job-users/)
+  match(run.problems[1] ?? '', /job-users/)
   equal((await finish('job', 'logs', 'foreign')).problems, ["No run of 'foreign' has begun"])
   await done('stop', 'foreign')
   is(await run.code, 1)

@@ -32,6 +32,10 @@ const fieldOptions = [
   new Option('--user <name>', 'user who runs COMMAND, if the nodes permit it'),
   new Option('--directory <path>', 'working directory of COMMAND; default: home of the user'),
   new Option('--env <name=value>', 'environment variable; repeat the option for each').argParser(addVariable),
+  new Option(
+    '--env-files <name=path>',
+    'secret environment variable, from a file on the node; repeat the option for each',
+  ).argParser(addVariable),
   new Option('--nodes <which>', 'run on any node, or on every node; default: any').choices(
     jobSpec.shape.nodes.unwrap().options,
   ),

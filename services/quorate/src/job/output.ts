@@ -36,7 +36,7 @@ export async function warnAbout(jobs: readonly JobInfo[], client: JobClient, io:
 }
 
 const howToPermit =
-  'On each node, the options --job-users, --job-kinds and --job-tags of quorate serve say what it can run'
+  'On each node, /etc/quorate/job-users and the options --job-kinds and --job-tags of quorate serve say what it can run'
 
 export function runsText(runs: readonly RunInfo[]): string {
   const head = ['RUN', 'JOB', 'DUE', 'STATUS', 'DURATION', 'EXIT', 'NODE', 'ATTEMPT', 'MESSAGE']

@@ -5,7 +5,7 @@ import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/comman
 import { type JobKind, jobKinds, type RunnerOptions } from '@quorate/jobs'
 
 export interface JobOptions {
-  readonly jobUsers?: string[] | undefined
+  readonly privileged?: string | undefined
   readonly jobKinds?: JobKind[] | undefined
   readonly jobTags?: string[] | undefined
   readonly jobConcurrency?: number | undefined
@@ -14,13 +14,12 @@ export interface JobOptions {
 export const addJobOptions = (program: Command): Command<[], JobOptions & Record<string, unknown>> =>
   program
     .option(
-      '--job-users <names>',
-      'system users that the commands of jobs may run as, such as backup,www-data. Jobs that name no user run as the first one. Default: the user of this program, or none if that is root',
-      list,
+      '--privileged <socket>',
+      'let the privileged process at this socket run the commands of jobs, as the users that root has listed. Default: commands run as the user of this program',
     )
     .option(
       '--job-kinds <kinds>',
-      `jobs that this node runs: none, or some of ${jobKinds.join(',')}. Default: all`,
+      `jobs that this node runs: none, or some of ${jobKinds.join(',')}. Default: all, except for commands if they would run as root`,
       kinds,
     )
     .option('--job-tags <tags>', 'tags of this node, which jobs can require, such as db,ssd', list)
@@ -41,14 +40,14 @@ function kinds(text: string): JobKind[] {
 
 /** @param dev whether this is a trial. Jobs can then run as the user of this program, even if that is root */
 export const runnerOptions = ({
-  jobUsers,
+  privileged,
   jobKinds: kinds,
   jobTags: tags,
   jobConcurrency: concurrency,
   dev,
 }: JobOptions & { readonly dev?: true | undefined }): RunnerOptions => ({
-  users: jobUsers ?? (dev && process.getuid?.() === 0 ? ['root'] : undefined),
-  kinds,
+  privileged,
+  kinds: kinds ?? (dev ? jobKinds : undefined),
   tags,
   concurrency,
 })

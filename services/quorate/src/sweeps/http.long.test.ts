@@ -47,7 +47,9 @@ function* cases(...kinds: Field['kind'][]): Iterable<Case> {
 function partsOf({ route, field }: Case, value: unknown, name: string): Parts {
   const parts = field.fill(value, name) as Parts
   if (route.schema.properties?.['body']?.properties?.['command'] === undefined) return parts
-  const spec = parts.body as object
+  const spec = parts.body as { request?: object }
+  if (spec.request !== undefined && !('urlFile' in spec.request))
+    spec.request = { url: 'http://127.0.0.1:1/', ...spec.request }
   const work =
     'request' in spec || 'handler' in spec ? {} : 'input' in spec ? { handler: name } : { command: 'true' }
   return { ...parts, body: { ...work, ...('timeZone' in spec && { cron: '0 2 1 1 *' }), ...spec } }

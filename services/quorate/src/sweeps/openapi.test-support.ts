@@ -108,6 +108,7 @@ export function sampleOf(schema: Schema, field: string, name: string): unknown {
   if (type === 'boolean') return false
   if (type === 'integer' || type === 'number') return field === 'ttlMs' ? 60_000 : Math.max(1, minimum)
   if (isDuration(schema)) return '1m'
+  if (schema.pattern === '^\\/') return `/${name}`
   return samples[field] ?? formats[format] ?? (field === 'session' ? `ann:${name}` : name)
 }
 

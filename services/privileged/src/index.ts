@@ -1,0 +1,8 @@
+export { CommandLost, type Exit, type LaunchOptions } from './connection.ts'
+export {
+  type Launcher,
+  ownLauncher,
+  PrivilegedLauncher,
+  type PrivilegedOptions,
+  programForThisHost,
+} from './launcher.ts'
