@@ -2,7 +2,13 @@ import { execFileSync } from 'node:child_process'
 import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
-import { isSystemCrontab, ownerOfCrontab, seemsToNameUsers, translateCrontab } from './crontab.ts'
+import {
+  findSecrets,
+  isSystemCrontab,
+  ownerOfCrontab,
+  seemsToNameUsers,
+  translateCrontab,
+} from './crontab.ts'
 import { readJobs } from './yaml.ts'
 
 const translate = (crontab: string, { hasUsers = false, user = undefined as string | undefined } = {}) => {
@@ -147,6 +153,21 @@ test('comments say which lines mean something else to another cron', () => {
   match(translate('0 2 * * * true').text, warning)
   for (const crontab of ['0 2 * * * true\n', '0 2 * * * true\n# End'])
     not.match(translate(crontab).text, warning)
+})
+
+test('variables that look like passwords are found, but not those that say where a password is', () => {
+  const crontab = `
+PGPASSWORD=hunter2
+api_key = "abc"
+DATABASE=postgres://ann:hunter2@db/shop
+PGPASSFILE=/etc/pgpass
+TOKEN_FILE=/etc/token
+SECRET=""
+KEYBOARD=de
+HOME_PAGE=https://example.org:8443/a@b
+# 0 1 * * * OLD_PASSWORD=hunter2 backup
+0 2 * * * MYSQL_PWD=hunter2 TOKEN=$(cat /etc/token) PGPASSWORD=again backup`
+  equal(findSecrets(crontab), ['PGPASSWORD', 'api_key', 'DATABASE', 'MYSQL_PWD'])
 })
 
 test.run()

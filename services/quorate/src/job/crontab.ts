@@ -15,6 +15,8 @@ export interface CrontabOptions {
   readonly timeZone: string
 }
 
+const assignment = /^([A-Za-z_]\w*)\s*=\s*(.*)$/
+
 /** Returns a file of jobs. Comments in it say what could not be translated. */
 export function translateCrontab(crontab: string, { hasUsers, user, timeZone }: CrontabOptions): string {
   const userField = hasUsers ? String.raw`(?<user>\S+)\s+` : ''
@@ -24,7 +26,7 @@ export function translateCrontab(crontab: string, { hasUsers, user, timeZone }: 
 
   const translate = (line: string): string => {
     if (line === '' || line.startsWith('#')) return line
-    const [, variable, value = ''] = /^([A-Za-z_]\w*)\s*=\s*(.*)$/.exec(line) ?? []
+    const [, variable, value = ''] = assignment.exec(line) ?? []
     if (variable === 'MAILTO')
       return `# ${line}: not translated, because quorate keeps the output and sends no mail`
     if (variable !== undefined) {
@@ -54,6 +56,26 @@ export function translateCrontab(crontab: string, { hasUsers, user, timeZone }: 
     .join('\n')
     .replaceAll(/\n{3,}/g, '\n\n')
     .trim()}\n`
+}
+
+const secretName = /PASS(WORD|WD|PHRASE)?(_|$)|(_|SQL)PWD$|SECRET|TOKEN|CREDENTIAL|(^|_|API)KEY(_|$)/i
+const urlWithPassword = /:\/\/[^\s/:@]*:[^\s/@]+@/
+
+/** Returns the names of the variables that look like passwords, also of those that are set within a command. */
+export function findSecrets(crontab: string): string[] {
+  const names = crontab.split('\n').flatMap((text) => {
+    const line = text.trim()
+    const whole = assignment.exec(line)
+    const found = whole === null ? [...line.matchAll(/(?<=\s)([A-Za-z_]\w*)=(\S*)/g)] : [whole]
+    // A value that is a path, or is computed by the shell, only says where the secret is.
+    return (line.startsWith('#') ? [] : found)
+      .filter(
+        ([, name = '', value = '']) =>
+          urlWithPassword.test(value) || (secretName.test(name) && !/^["']?([/$`]|["']?$)/.test(value)),
+      )
+      .map(([, name = '']) => name)
+  })
+  return [...new Set(names)]
 }
 
 type Variables = Record<string, string>

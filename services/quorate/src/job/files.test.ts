@@ -173,4 +173,11 @@ test('on a terminal, apply asks for confirmation, and ends after the changes', a
   is(await exported(), 'new:\n  command: x')
 })
 
+test('import warns about a password, without repeating it', async () => {
+  const input = 'PGPASSWORD=hunter2\n0 2 * * * pg_dump\n'
+  const { code, problems } = start(['job', 'import', 'crontab', '-'], { input })
+  equal([await code, problems.length], [0, 1])
+  match(problems[0] ?? '', /^PGPASSWORD looks like a password(?!.*hunter2).*envFiles/)
+})
+
 test.run()

@@ -9,7 +9,13 @@ import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { decodeText } from '../text.ts'
 import { changesTo, differenceOf, makeChanges } from './changes.ts'
-import { isSystemCrontab, ownerOfCrontab, seemsToNameUsers, translateCrontab } from './crontab.ts'
+import {
+  findSecrets,
+  isSystemCrontab,
+  ownerOfCrontab,
+  seemsToNameUsers,
+  translateCrontab,
+} from './crontab.ts'
 import { warnAbout } from './output.ts'
 import { readJobs, yamlOf } from './yaml.ts'
 
@@ -111,6 +117,10 @@ export function importCommand(group: Command, io: Io): void {
       const options = { hasUsers: system, user, timeZone: timeZone ?? hostZone }
       const jobs = translateCrontab(crontab, options)
       await io.out(`${importNotes}\n${jobs.trimEnd()}`)
+      for (const name of findSecrets(crontab))
+        io.problem(
+          `${name} looks like a password, and every reader of the jobs would see it. Put its value into a file on the nodes, and name that file in envFiles`,
+        )
       if (!/^[^#\s]/m.test(jobs))
         throw new ProgramError(1, `${describeFile(file)} has no line that can become a job`)
     })
