@@ -2,7 +2,7 @@
 // the results with the counts that the reducers keep.
 
 import { bytesOfCountdown, bytesOfName, bytesOfRequest, bytesOfValue } from './budgets.ts'
-import { type ReadonlyLockState, type Request, requestKey, separator } from './state.ts'
+import { type ReadonlyLockState, type Request, requestKey, separator, tokenKey } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
 /** The part of the state that the invariants concern. */
@@ -37,6 +37,7 @@ export function assertInvariants(state: Seen, when: string, nowMs: number): void
   }
   checkNobodyForgotten(state, byLock, nowMs, check)
   checkTokens(requests, state.lastToken, check)
+  checkTokenTable(state, requests, check)
   for (const { session } of requests)
     check(sessionOf(state, session) !== undefined, 'a request has outlived its session')
   for (const [id, { requests: counted }] of [...state.sessions, ...state.ended]) {
@@ -137,6 +138,18 @@ function checkNobodyForgotten(
     })
     check(isHeldUp, `${request.session}/${request.id} waits for nothing`)
   }
+}
+
+/** Checks that the table of tokens counts exactly the present holds. */
+function checkTokenTable(state: Seen, requests: readonly Request[], check: Check): void {
+  const holds = new Map<string, number>()
+  for (const { wants, tokens } of requests)
+    for (const [place, token] of (tokens ?? []).entries()) {
+      const key = tokenKey(wants[place]?.lock as string, token)
+      holds.set(key, (holds.get(key) ?? 0) + 1)
+    }
+  const isSame = [...holds].every(([key, count]) => state.tokens.get(key) === count)
+  check(isSame && state.tokens.size === holds.size, 'the table of tokens differs from the holds')
 }
 
 /** Checks that all tokens are between 1 and the last one given. */

@@ -160,6 +160,8 @@ export interface LockState {
   readonly queues: Table<string>
   /** Keys of granted requests, by `holderKey`. */
   readonly holders: Table<string>
+  /** Number of holds with each fencing token, by `tokenKey`. It is above 1 if an owner has reentered the lock. */
+  readonly tokens: Table<number>
   /** The latest records, by the `ordinal` of their number. */
   readonly audit: Table<AuditRecord>
   /** Number of the last audit record; 0 if there is none. */
@@ -190,6 +192,7 @@ export const initialState = (): LockState => ({
   owners: new Table<string>(),
   queues: new Table<string>(),
   holders: new Table<string>(),
+  tokens: new Table<number>(),
   audit: new Table<AuditRecord>(),
   audited: 0,
   countdowns: new Table<Countdown>(),
@@ -220,6 +223,9 @@ export const holderKey = ({ lock, mode }: Want, { session, owner, sequence }: Re
 /** Beginning of the keys of an owner's holds of a lock. */
 export const holdsKey = (lock: string, { session, owner }: Pick<Request, 'session' | 'owner'>): string =>
   `${lockPrefix(lock)}${session}${separator}${owner}${separator}`
+
+/** Key of a fencing token of a lock. */
+export const tokenKey = (lock: string, token: number): string => `${lockPrefix(lock)}${token}`
 
 /** Key of a named value. The values of a lock are neighbours. */
 export const valueKey = (lock: string, name: string): string => `${lockPrefix(lock)}${name}`

@@ -16,6 +16,7 @@ import {
   type Request,
   requestKey,
   type Session,
+  tokenKey,
   type Want,
 } from './state.ts'
 
@@ -90,16 +91,24 @@ export function hold(state: Draft, request: Request, tokens: readonly number[]):
   if (state.requests.has(key)) leaveQueues(state, request)
   else register(state, request)
   state.requests.set(key, { ...request, tokens })
-  for (const want of request.wants) {
+  for (const [place, want] of request.wants.entries()) {
     state.holders.set(holderKey(want, request), key)
+    countToken(state, tokenKey(want.lock, tokens[place] as number), 1)
     countHold(state, want, 1)
   }
 }
 
+function countToken({ tokens }: Draft, key: string, by: 1 | -1): void {
+  const holds = (tokens.get(key) ?? 0) + by
+  if (holds === 0) tokens.delete(key)
+  else tokens.set(key, holds)
+}
+
 /** Removes a request that holds its locks. */
 export function unhold(state: Draft, request: Request): void {
-  for (const want of request.wants) {
+  for (const [place, want] of request.wants.entries()) {
     state.holders.delete(holderKey(want, request))
+    countToken(state, tokenKey(want.lock, request.tokens?.[place] as number), -1)
     countHold(state, want, -1)
   }
   forget(state, request)

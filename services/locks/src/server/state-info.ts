@@ -11,6 +11,7 @@ import {
   type Request,
   requestKey,
   type Session,
+  tokenKey,
   type Want,
 } from '../machine/state.ts'
 import { lockOf } from '../machine/tables.ts'
@@ -50,6 +51,8 @@ const shownOf = new WeakMap<ReadonlyLockState, Map<string, TaggedLock>>()
 
 /** Shows a lock, even if nobody uses it. */
 export function showLock(state: ReadonlyLockState, name: string): TaggedLock {
+  // Clients can ask for any number of unused names, so these must not fill the cache.
+  if (!state.locks.has(name)) return showTagged(state, name)
   const shown = shownOf.get(state) ?? new Map<string, TaggedLock>()
   shownOf.set(state, shown)
   const lock = shown.get(name) ?? showTagged(state, name)
@@ -116,11 +119,8 @@ function showRequest(
 }
 
 /** Returns whether a present holder of the lock has this token. */
-export function isHeldWith(state: ReadonlyLockState, lock: string, token: number): boolean {
-  for (const [, key] of state.holders.prefix(lockPrefix(lock)))
-    if (showRequest(state.requests.get(key) as Request, lock).token === token) return true
-  return false
-}
+export const isHeldWith = ({ tokens }: ReadonlyLockState, lock: string, token: number): boolean =>
+  tokens.has(tokenKey(lock, token))
 
 export const listSession = (session: string, { client, ...rest }: Session): SessionInfo => ({
   session,
