@@ -144,17 +144,6 @@ test('connections cannot use up the open files of the process', ({ group }) => {
   is(connections < Number(execFileSync('sh', ['-c', 'ulimit -n'])), true)
 })
 
-test('if a client sends many requests before it reads the answers, the later requests are refused', async ({
-  group,
-}) => {
-  const client = connect(Number(new URL(group.url(1)).port), '127.0.0.1')
-  const request = (connection: string): string =>
-    `GET /openapi.json HTTP/1.1\r\nhost: localhost\r\nconnection: ${connection}\r\n\r\n`
-  client.write(request('keep-alive').repeat(99) + request('close'))
-  const statuses = [...(await text(client)).matchAll(/HTTP\/1.1 (\d+)/g)].map(([, status]) => status)
-  equal([statuses.length, statuses[0], statuses.at(-1)], [100, '200', '429'])
-})
-
 test('the answer to a rejected command has the data and HTTP status of the rejection', async ({ group }) => {
   const refused = await group.node(1).app.inject({ method: 'POST', url: '/value', payload: { by: 1_001 } })
   equal(

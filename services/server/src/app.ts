@@ -1,11 +1,9 @@
 // The HTTP application of a node: the routes of its service, the routes that every service has, and the hooks for both.
 
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { maxHeaderSize, type ServerResponse } from 'node:http'
+import { maxHeaderSize } from 'node:http'
 import { Server as TlsServer } from 'node:https'
 import { Server as NetServer, type Socket } from 'node:net'
-import { Readable } from 'node:stream'
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import cors from '@fastify/cors'
 import swagger from '@fastify/swagger'
@@ -21,6 +19,8 @@ import Fastify, {
 import { jsonSchemaTransform, serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
 import { allow, authenticate, noTokens, type TokenSource } from './access.ts'
 import { backupRoute } from './backup.ts'
+import { boundClients } from './bounds/bound-clients.ts'
+import type { Turns } from './bounds/turns.ts'
 import { drainRoutes } from './drains.ts'
 import { answerFailures, answerUnparsable, endLines, jsonLine, RequestError } from './failures.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
@@ -46,6 +46,7 @@ export type ServiceRoutes<M extends Machine> = (app: Routes, node: ServiceNode<M
 export interface AppOptions<M extends Machine> extends AccessOptions {
   readonly routes: ServiceRoutes<M>
   readonly status: GroupStatus
+  readonly turns: Turns
   /** Title of the OpenAPI document. */
   readonly title: string
   readonly log: FastifyBaseLogger | null
@@ -71,6 +72,7 @@ export async function openApp<M extends Machine>(
   const {
     routes,
     status,
+    turns,
     title,
     log,
     tokens = () => noTokens,
@@ -80,13 +82,11 @@ export async function openApp<M extends Machine>(
   } = options
   const app = serverOf(node.nodeid, tls, log).withTypeProvider<ZodTypeProvider>()
   app.server.maxConnections = connectionsMax()
-  app.server.timeout = unreadMs
   app.setSerializerCompiler(serializerCompiler)
-  app.addHook('onRequest', async (_, reply) => {
+  app.addHook('onRequest', (_, reply, done) => {
     reply.header('quorate-node', node.nodeid)
-    disconnectIfUnread(reply.raw)
+    done()
   })
-  limitUnanswered(app)
   answerFailures(app, () => node.replica.status.primary)
   const names = { hosts: allowedHosts, urls: () => status.urls }
   await allowOwnPages(app, names)
@@ -94,8 +94,8 @@ export async function openApp<M extends Machine>(
   markStale(app)
   readRequests(app)
   endLines(app)
-  sendInParts(app)
   closeConnectionsAtEnd(app, node)
+  boundClients(app, turns, node.metrics, unreadMs)
   measure(app, node)
   await describeRoutes(app, title)
   const refuseMethods = refuseOtherMethods(app)
@@ -159,63 +159,6 @@ async function allowOwnPages(app: FastifyInstance, names: OwnNames): Promise<voi
     methods: ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'],
     // Browsers repeat the preflight request after this time, in seconds.
     maxAge: 600,
-  })
-}
-
-/**
- * Disconnects a client that does not read its answer, which would otherwise stay in this process's memory. The process
- * sees progress only when the kernel takes more data. The kernel buffers megabytes, and takes more only after the
- * client has read a third of them. Over a slow network, this takes many seconds, so the time limit must be long.
- */
-function disconnectIfUnread(response: ServerResponse): void {
-  // The timer of the server also fires while there is nothing to send, for example because the answer is delayed.
-  response.on('timeout', () => {
-    if ((response.socket?.writableLength ?? 0) > 0) response.destroy()
-  })
-}
-
-/** Size of the parts of a long answer, in bytes. */
-const partBytes = 64 * 1024
-
-/**
- * Sends long answers in parts. Over TLS, the timer of `disconnectIfUnread` restarts only after a whole part. Without
- * parts, it would disconnect clients that read slowly.
- */
-function sendInParts(app: FastifyInstance): void {
-  app.addHook('onSend', async (_, reply, payload) => {
-    if (typeof payload !== 'string' || payload.length <= partBytes) return payload
-    const bytes = Buffer.from(payload)
-    reply.header('content-length', bytes.length)
-    return Readable.from(partsOf(bytes))
-  })
-}
-
-function* partsOf(bytes: Buffer): Iterable<Buffer> {
-  for (let start = 0; start < bytes.length; start += partBytes) yield bytes.subarray(start, start + partBytes)
-}
-
-/** Highest number of requests on one connection that can wait for their answers. */
-const unansweredMax = 20
-
-/**
- * Refuses further requests on a connection that has many unanswered ones. A client can send thousands of requests at
- * once, and read nothing. Their answers would fill the memory, and the node would do nothing else for minutes.
- */
-function limitUnanswered(app: FastifyInstance): void {
-  const unanswered = new WeakMap<Socket, number>()
-  app.addHook('onRequest', async ({ raw: { socket } }, { raw: response }) => {
-    const countOf = (): number => unanswered.get(socket) ?? 0
-    if (countOf() === unansweredMax)
-      throw new RequestError(
-        429,
-        'too-many-unanswered',
-        `${unansweredMax} requests on this connection have no answer yet. Wait for the answers before you send more`,
-      )
-    unanswered.set(socket, countOf() + 1)
-    response.once('close', () => unanswered.set(socket, countOf() - 1))
-    // An answer gets the socket after the earlier ones. Until then, it would not learn that its client has gone, and its
-    // route would never release a stream or a quota.
-    if (response.socket === null) await once(response, 'socket')
   })
 }
 
@@ -290,8 +233,9 @@ function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode): void {
     hasLingered = true
     closeIdle()
   })
-  app.addHook('onSend', async (_, reply) => {
+  app.addHook('onSend', (_, reply, payload, done) => {
     if (isEnding) reply.header('connection', 'close')
+    done(null, payload)
   })
   // Event streams sent their headers before the shutdown began, so the hook above did not close their connections.
   app.addHook('onResponse', async () => {

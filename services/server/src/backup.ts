@@ -42,7 +42,7 @@ export function backupRoute(app: Routes, node: ServiceNode): void {
       if (!identity.isProven) throw new RequestError(403, 'identity-needed', unproven)
       finished(reply.raw, quota.take(identity.name))
       const stored = await node.replica.capture({ deadlineMs: node.limits.deadlineMs })
-      const blocks = Readable.from(encodeBackup(stored))
+      const blocks = Readable.from(encodeBackup(stored), { objectMode: false })
       // Once the answer has begun, the client sees only that its connection closes.
       blocks.once('error', (err) => log.error({ err }, 'A backup has failed'))
       return reply.type(backupType).header('cache-control', 'no-store').send(blocks)

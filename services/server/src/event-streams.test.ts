@@ -7,6 +7,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { noTokens } from './access.ts'
+import { Turns } from './bounds/turns.ts'
 import { type EventFeed, EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits } from './limits.ts'
 
@@ -15,11 +16,16 @@ const streamsOf = (limits: Partial<HttpLimits> = {}): EventStreams =>
     {} as Replica,
     () => ({ ...defaultHttpLimits, ...limits }),
     () => noTokens,
+    new Turns(),
   )
 
 /** Opens a stream, and returns it as a client would read it. */
 function open(feed: (wake: () => void) => EventFeed, streams = streamsOf()): Readable {
-  const request = { identity: { name: 'reader' }, routeOptions: { config: {} } } as unknown as FastifyRequest
+  const request = {
+    raw: {},
+    identity: { name: 'reader' },
+    routeOptions: { config: {} },
+  } as unknown as FastifyRequest
   let stream: unknown
   const reply = {
     headers: () => reply,

@@ -5,6 +5,8 @@ import { Readable } from 'node:stream'
 import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { stillAdmitted, type TokenSource } from './access.ts'
+import { findClient } from './bounds/bound-clients.ts'
+import type { Turns } from './bounds/turns.ts'
 import { RequestError } from './failures.ts'
 import { type HttpLimits, Quota } from './limits.ts'
 
@@ -42,11 +44,13 @@ const headers = {
 export class EventStreams {
   readonly #replica: Replica
   readonly #tokens: TokenSource
+  readonly #turns: Turns
   readonly #quota: Quota
   readonly #open = new Set<EventStream>()
   #hasEnded = false
 
-  constructor(replica: Replica, limits: () => HttpLimits, tokens: TokenSource) {
+  constructor(replica: Replica, limits: () => HttpLimits, tokens: TokenSource, turns: Turns) {
+    this.#turns = turns
     this.#replica = replica
     this.#tokens = tokens
     this.#quota = new Quota(
@@ -78,7 +82,9 @@ export class EventStreams {
     const isAdmitted = stillAdmitted(request, this.#tokens)
     const giveBack = this.#quota.take(request.identity.name)
     try {
-      const stream = new EventStream(open, isAdmitted, needsMajority ? this.#replica : null)
+      const client = findClient(request)
+      const inTurn = (task: () => void): void => this.#turns.run(client, 'begin', task)
+      const stream = new EventStream(open, isAdmitted, inTurn, needsMajority ? this.#replica : null)
       this.#open.add(stream)
       stream.once('close', () => {
         this.#open.delete(stream)
@@ -118,6 +124,7 @@ const heartbeat = ':\n\n'
 class EventStream extends Readable {
   readonly #feed: EventFeed
   readonly #isAdmitted: () => boolean
+  readonly #inTurn: (task: () => void) => void
   /** `null` if the events do not depend on a majority. */
   readonly #replica: Replica | null
   readonly #cleanups: readonly (() => void)[]
@@ -126,12 +133,22 @@ class EventStream extends Readable {
   /** False after a `no-quorum` event, until the majority is back. */
   #hasMajority = true
   #isFinished = false
+  #awaitsTurn = false
   #writtenAtMs = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
-  /** @param isAdmitted whether the client may continue to read. Otherwise the stream ends */
-  constructor(open: (wake: () => void) => EventFeed, isAdmitted: () => boolean, replica: Replica | null) {
+  /**
+   * @param isAdmitted whether the client may continue to read. Otherwise the stream ends
+   * @param inTurn runs a task in the client's turn
+   */
+  constructor(
+    open: (wake: () => void) => EventFeed,
+    isAdmitted: () => boolean,
+    inTurn: (task: () => void) => void,
+    replica: Replica | null,
+  ) {
     super({ highWaterMark: unreadMax })
+    this.#inTurn = inTurn
     this.#isAdmitted = isAdmitted
     this.#replica = replica
     this.#feed = open(this.#wake)
@@ -148,8 +165,6 @@ class EventStream extends Readable {
   override _read(): void {
     this.#isWaiting = true
     this.#send()
-    // The headers are sent with the first text. Clients expect them soon, even if there are no events yet.
-    if (this.#writtenAtMs < 0) this.#write(heartbeat)
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
@@ -169,10 +184,24 @@ class EventStream extends Readable {
   readonly #send = (): void => {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    if (!this.#isWaiting || this.#isFinished) return
-    const text = this.#next()
+    if (this.#awaitsTurn) return
+    this.#awaitsTurn = true
+    this.#inTurn(this.#sendNow)
+  }
+
+  readonly #sendNow = (): void => {
+    this.#awaitsTurn = false
+    if (!this.#isWaiting || this.#isFinished || this.destroyed) return
+    let text: string | null
+    try {
+      text = this.#next()
+    } catch (error) {
+      this.destroy(error as Error)
+      return
+    }
     if (text === null) this.finish()
-    else this.#write(text)
+    // The headers are sent with the first text. Clients expect them soon, even if there are no events yet.
+    else this.#write(text === '' && this.#writtenAtMs < 0 ? heartbeat : text)
   }
 
   #next(): string | null {

@@ -176,8 +176,8 @@ export const jsonLine = (body: object): string => `${JSON.stringify(body)}\n`
 
 /** Appends the line feed to all JSON answers of an application. */
 export function endLines(app: FastifyInstance): void {
-  app.addHook('onSend', async (_, reply, payload) => {
+  app.addHook('onSend', (_, reply, payload, done) => {
     const isJson = `${reply.getHeader('content-type')}`.startsWith('application/json')
-    return isJson && typeof payload === 'string' ? `${payload}\n` : payload
+    done(null, isJson && typeof payload === 'string' ? `${payload}\n` : payload)
   })
 }

@@ -9,6 +9,9 @@ export const bodyBytesMax = 64 * 1024
 /** Highest `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s. */
 export const holdMsMax = 50_000
 
+/** After this many milliseconds, a search returns what it has found. The client can continue it with another request. */
+export const searchMs = 1_000
+
 const count = (value: number) => z.number().int().min(1).default(value)
 
 export const httpLimits = z.object({

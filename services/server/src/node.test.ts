@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
 import { Nodes } from '@quorate/client/base'
 import { FileMap } from '@quorate/cmap-config'
@@ -348,19 +348,6 @@ test('a node that fails to open leaves nothing behind', async () => {
   const node = await openNode(service, options)
   await node.replica.ready()
   await node.close()
-})
-
-test('when many clients ask for lists at the same time, the node does other work between two lists', async (context) => {
-  const { service } = (await context.open()).node(1)
-  let turns = 0
-  let isOver = false
-  const otherWork = (async () => {
-    for (; !isOver; turns++) await turn()
-  })()
-  const answers = Array.from({ length: 20 }, () => service.lookInTurn(false, () => turns))
-  is(new Set(await Promise.all(answers)).size, 20)
-  isOver = true
-  await otherWork
 })
 
 test('a bug of the machine is logged with its stack', async () => {

@@ -17,12 +17,12 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import { noTokens } from './access.ts'
 import { type AccessOptions, openApp, type ServiceRoutes } from './app.ts'
+import { Turns } from './bounds/turns.ts'
 import { EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits, httpLimits } from './limits.ts'
 import { isWildcard, listen, urlOf } from './listen.ts'
 import { logQuorum } from './operator-messages.ts'
 import { Polls } from './polls.ts'
-import { oneByOne } from './searches.ts'
 import { type Closable, Majority, ServiceNode } from './service-node.ts'
 import { GroupStatus } from './status/group-status.ts'
 
@@ -146,7 +146,8 @@ async function open<M extends Machine>(
       (error) => polls.fail(error),
     ),
   )
-  const streams = new EventStreams(replica, limits, tokens)
+  const turns = new Turns()
+  const streams = new EventStreams(replica, limits, tokens, turns)
   const status = keep(new GroupStatus(replica, machine, version ?? null))
   await status.open(transport)
   const { load } = status
@@ -160,11 +161,11 @@ async function open<M extends Machine>(
     streams,
     metrics: new Registry(),
     map,
-    inTurn: oneByOne(),
+    turns,
     keep,
   }
   const service = new ServiceNode(replica, host, prefix)
-  const app = keep(await openApp(service, { ...options, routes, status, title: machine.name, log }))
+  const app = keep(await openApp(service, { ...options, routes, status, turns, title: machine.name, log }))
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
   if (endReport) keep({ close: endReport })
   return {

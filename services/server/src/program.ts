@@ -22,6 +22,7 @@ import { notifySystemd } from '@quorate/systemd'
 import { type Logger, pino } from 'pino'
 import { noTokens, optionalToken, TokenFile } from './access.ts'
 import type { AccessOptions, ServiceRoutes } from './app.ts'
+import { limitGarbage } from './bounds/garbage.ts'
 import type { DefinedService } from './derived/define-service.ts'
 import { addVerbs } from './derived/verbs.ts'
 import { DevGroup } from './dev-group.ts'
@@ -163,6 +164,7 @@ async function run<M extends Machine, Own>(
   service: ServiceProgram<M, Own>,
   options: Options & Own,
 ): Promise<void> {
+  limitGarbage()
   const log = await openLog(options)
   // Read the files first: errors in them must be reported before anything is opened.
   const files = openFiles(options, log)

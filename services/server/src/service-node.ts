@@ -14,12 +14,12 @@ import {
 import type { FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { z } from 'zod'
+import type { Turns } from './bounds/turns.ts'
 import type { EventStreams } from './event-streams.ts'
 import { readIdempotency } from './idempotency.ts'
 import type { HttpLimits } from './limits.ts'
 import { describeObstacle } from './operator-messages.ts'
 import type { Polls } from './polls.ts'
-import type { oneByOne } from './searches.ts'
 import type { Load } from './status/load.ts'
 
 /** Objects that all services on a node share. */
@@ -35,8 +35,7 @@ export interface NodeHost {
   readonly metrics: Registry
   /** Configuration of this node; `null` if all settings have their default values. */
   readonly map: Pick<ConfigMap, 'track'> | null
-  /** Runs long tasks one at a time, and lets the process do other work between two of them. */
-  readonly inTurn: ReturnType<typeof oneByOne>
+  readonly turns: Turns
   /** Returns `each`, and closes it when the node closes. */
   keep<T extends Closable>(each: T): T
 }
@@ -125,10 +124,17 @@ export class ServiceNode<M extends Machine = Machine> {
     return load.timed(this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency }).submit)
   }
 
-  /** Linearizable read: `select` sees every command that was confirmed before this call. */
+  /**
+   * Linearizable read: `select` sees every command that was confirmed before this call. If the node is busy, `select`
+   * waits for the client's turn. So do all costly work in `select`, and call `read` before the handler's first `await`.
+   */
   read<T>(select: (state: StateOf<M>) => T): Promise<T> {
-    this.#host.majority.check()
-    return this.replica.read(select, { deadlineMs: this.limits.deadlineMs })
+    const { majority, turns } = this.#host
+    const { client } = turns
+    majority.check()
+    return this.replica
+      .read((state) => state, { deadlineMs: this.limits.deadlineMs })
+      .then((state) => turns.call(client, 'handle', () => select(state)))
   }
 
   /** Like `read`, for routes that need no state. It also works while the group runs an older version of the machine. */
@@ -143,12 +149,16 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Like `look`, for answers that take long to make, such as lists. The node makes these answers one at a time, and
-   * does other work in between.
+   * Iterates over many items, in the turns of the client. Call it in `select`, or before the handler's first `await`.
+   * End a search after `searchMs`.
    */
-  async lookInTurn<T>(isStale: boolean, select: (state: StateOf<M>) => T): Promise<T> {
-    const state = await this.look(isStale, (state) => state)
-    return this.#host.inTurn(async () => select(state))
+  async *givingWay<T>(items: Iterable<T>): AsyncGenerator<T> {
+    const { turns } = this.#host
+    const { client } = turns
+    for (const item of items) {
+      yield item
+      if (!turns.hasTime()) await turns.call(client, 'begin', () => {})
+    }
   }
 
   /** Returns the node for the routes of one part of a combined machine, as in `lockRoutes(app, node.part('locks'))`. */

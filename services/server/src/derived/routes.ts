@@ -79,7 +79,7 @@ const commands: Kind<Callable> = {
       if (!(error instanceof Rejection)) throw error
       throw new Rejection(error.code, error.message, { data: codec.encode(error.data) })
     })
-    return sendResult(reply, result, codec)
+    return reply.type(codec.mediaType).send(encodeResult(result, codec))
   },
 }
 
@@ -104,7 +104,9 @@ const queries: Kind<Selection> = {
     const { stale } = request.query as { readonly stale: boolean }
     // While the group runs an older version, only a read can tell whether its state has this version's shape.
     const isStale = stale && [0, machine.version].includes(node.replica.version)
-    return sendResult(reply, await node.lookInTurn(isStale, withInput(call)), codec)
+    const select = withInput(call)
+    const text = await node.look(isStale, (state) => encodeResult(select(state), codec))
+    return reply.type(codec.mediaType).send(text)
   },
 }
 
@@ -222,8 +224,8 @@ function withInput({ name, target, input }: Call<Selection>): (state: unknown) =
   }
 }
 
-const sendResult = (reply: FastifyReply, result: unknown, codec: Codec): FastifyReply =>
-  reply.type(codec.mediaType).send(JSON.stringify({ result: codec.encode(result) }))
+const encodeResult = (result: unknown, codec: Codec): string =>
+  JSON.stringify({ result: codec.encode(result) })
 
 async function sendFeed(
   { node, machine, request, reply }: Call<Callable>,

@@ -7,8 +7,8 @@ import { asJson } from '@quorate/core/tools'
 import { z } from 'zod'
 import { allow } from '../access.ts'
 import { RequestError } from '../failures.ts'
+import { Quota, searchMs } from '../limits.ts'
 import { events, failures, type Routes, strict } from '../schemas.ts'
-import { givingWay, oneByOne, searchMs } from '../searches.ts'
 import type { ServiceNode } from '../service-node.ts'
 import { LogFeed } from './log-feed.ts'
 import { mentions, recordsOf } from './records.ts'
@@ -29,10 +29,24 @@ const path = z
 /** A page of changes ends after this many characters of JSON, because the node does nothing else while it sends them. */
 const changesLengthMax = 500_000
 
+/** Searches that one operator may run at the same time. Each keeps what it has found in memory until it ends. */
+const searchesMax = 8
+
+const tooManySearches = (name: string, most: number): RequestError =>
+  new RequestError(
+    429,
+    'too-many-searches',
+    `'${name}' already runs ${most} searches here. Wait until one has ended`,
+  )
+
 export function logRoutes(app: Routes, node: ServiceNode): void {
   const history = (): History<unknown> => node.replica.history
   const feed = new LogFeed(history)
-  const search = oneByOne()
+  const searches = new Quota(() => searchesMax, tooManySearches)
+  const search = <T>(client: string, find: () => Promise<T>): Promise<T> => {
+    const giveBack = searches.take(client)
+    return find().finally(giveBack)
+  }
 
   app.get(
     '/log',
@@ -49,21 +63,7 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
       },
       ...allow('operator'),
     },
-    ({ query }) =>
-      search(async () => {
-        const { service, text = '' } = query
-        const isWanted = (record: LogRecord): boolean => text === '' || JSON.stringify(record).includes(text)
-        const { first, last } = history()
-        const records: LogRecord[] = []
-        const endMs = performance.now() + searchMs
-        for await (const entry of givingWay(history().entries(query.before))) {
-          const found = recordsOf(entry, ({ part }) => service === undefined || part === service)
-          records.push(...found.filter(isWanted).reverse())
-          const isOver = records.length >= query.limit || performance.now() > endMs
-          if (isOver) return { first, last, before: entry.index > first ? entry.index : null, records }
-        }
-        return { first, last, before: null, records }
-      }),
+    ({ query, identity }) => search(identity.name, () => findRecords(node, query)),
   )
 
   app.get(
@@ -115,28 +115,56 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
       },
       ...allow('operator'),
     },
-    ({ query }) =>
-      search(async () => {
-        const { first } = history()
-        const changes: StateChange[] = []
-        let length = 0
-        const selected = (state: unknown): unknown => partAt(state, query.path)
-        for await (const { entry, before, after } of history().changes(selected, query.before)) {
-          const change = {
-            index: entry.index,
-            timeMs: entry.timeOfDayMs,
-            records: causesOf(entry, query.path),
-            ...(before !== nothing && { before: asJson(before, valueLengthMax) }),
-            ...(after !== nothing && { after: asJson(after, valueLengthMax) }),
-          }
-          changes.push(change)
-          length += JSON.stringify(change).length
-          const isOver = changes.length === query.limit || length > changesLengthMax
-          if (isOver) return { first, before: entry.index, changes }
-        }
-        return { first, before: null, changes }
-      }),
+    ({ query, identity }) => search(identity.name, () => findChanges(history(), query)),
   )
+}
+
+interface Page {
+  readonly before?: number | undefined
+  readonly limit: number
+}
+
+async function findRecords(
+  node: ServiceNode,
+  query: Page & { readonly service?: string | undefined; readonly text?: string | undefined },
+): Promise<z.input<typeof logPage>> {
+  const { history } = node.replica
+  const { service, text = '' } = query
+  const isWanted = (record: LogRecord): boolean => text === '' || JSON.stringify(record).includes(text)
+  const { first, last } = history
+  const records: LogRecord[] = []
+  const endMs = performance.now() + searchMs
+  for await (const entry of node.givingWay(history.entries(query.before))) {
+    const found = recordsOf(entry, ({ part }) => service === undefined || part === service)
+    records.push(...found.filter(isWanted).reverse())
+    const isOver = records.length >= query.limit || performance.now() > endMs
+    if (isOver) return { first, last, before: entry.index > first ? entry.index : null, records }
+  }
+  return { first, last, before: null, records }
+}
+
+async function findChanges(
+  history: History<unknown>,
+  query: Page & { readonly path: readonly string[] },
+): Promise<z.input<typeof changePage>> {
+  const { first } = history
+  const changes: StateChange[] = []
+  let length = 0
+  const selected = (state: unknown): unknown => partAt(state, query.path)
+  for await (const { entry, before, after } of history.changes(selected, query.before)) {
+    const change = {
+      index: entry.index,
+      timeMs: entry.timeOfDayMs,
+      records: causesOf(entry, query.path),
+      ...(before !== nothing && { before: asJson(before, valueLengthMax) }),
+      ...(after !== nothing && { after: asJson(after, valueLengthMax) }),
+    }
+    changes.push(change)
+    length += JSON.stringify(change).length
+    const isOver = changes.length === query.limit || length > changesLengthMax
+    if (isOver) return { first, before: entry.index, changes }
+  }
+  return { first, before: null, changes }
 }
 
 /** Returns the records that mention a name in the path. If none does, returns all. */

@@ -5,18 +5,13 @@ import { Readable } from 'node:stream'
 import { RequestError } from '@quorate/server'
 import type { FastifyReply } from 'fastify'
 
-/**
- * A list is encoded in parts. Each part ends once it has at least this many characters, or when the list ends.
- *
- * The server disconnects a client that reads nothing for too long. Over TLS, this time restarts only when the client
- * has read a whole part. So parts must be short, or slow clients would be disconnected.
- */
+/** A list is encoded in parts. Each part ends once it has at least this many characters, or when the list ends. */
 const partLength = 64 * 1024
 
 /** A list with at least this many parts is long. */
 const longListParts = 16
 
-/** Long lists that a node may send at the same time. */
+/** Long lists that a node may send at the same time. The server counts their unread bytes, but not their states. */
 const longListsMax = 8
 
 export class LongLists {
@@ -46,7 +41,7 @@ export class LongLists {
         `This node sends at most ${longListsMax} long lists at a time: ask again later, or ask another node`,
       )
     this.#sending += 1
-    const list = Readable.from(complete(first, parts), { objectMode: false })
+    const list = Readable.from(complete(first.join(''), parts), { objectMode: false })
     // `close` is emitted even if the client has already disconnected: Fastify then closes the stream at once.
     list.once('close', () => {
       this.#sending -= 1
@@ -56,8 +51,8 @@ export class LongLists {
 }
 
 /** Yields all parts, and then a line feed, because the server adds none to a stream. */
-function* complete(first: readonly string[], parts: Iterable<string>): Iterable<string> {
-  yield* first
+function* complete(first: string, parts: Iterable<string>): Iterable<string> {
+  yield first
   yield* parts
   yield '\n'
 }

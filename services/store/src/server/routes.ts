@@ -96,9 +96,8 @@ function readRoutes(app: Routes, node: StoreNode): void {
       ...allow('reader'),
     },
     async ({ query: { prefix, stale } }, reply) =>
-      lists.send(
-        reply,
-        await node.lookInTurn(stale, ({ revision, entries }) => listed(revision, entries.prefix(prefix))),
+      node.look(stale, ({ revision, entries }) =>
+        lists.send(reply, listed(revision, entries.prefix(prefix))),
       ),
   )
 }

@@ -35,7 +35,7 @@ function readJobs(app: Routes, node: JobsNode): void {
       ...allow('reader'),
     },
     ({ query }) =>
-      node.lookInTurn(query.stale, ({ jobs }) => {
+      node.look(query.stale, ({ jobs }) => {
         const { prefix, after, limit, text, state } = query
         const isFound = containing(text)
         const isWanted = (job: Job): boolean =>

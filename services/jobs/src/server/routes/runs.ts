@@ -5,10 +5,8 @@ import {
   allow,
   events,
   failures,
-  givingWay,
   idempotencyHeaders,
   nothing,
-  oneByOne,
   RequestError,
   type Routes,
   searchMs,
@@ -23,8 +21,6 @@ import { outputQuery, runInfo, runPage, runPath, runsQuery } from '../schemas.ts
 import { containing } from '../text-search.ts'
 
 export function runRoutes(app: Routes, node: JobsNode): void {
-  const search = oneByOne()
-
   app.get(
     '/runs',
     {
@@ -35,10 +31,7 @@ export function runRoutes(app: Routes, node: JobsNode): void {
       },
       ...allow('reader'),
     },
-    async ({ query }) => {
-      const state = await node.look(query.stale, (state) => state)
-      return query.text === undefined ? findRuns(state, query) : search(() => findRuns(state, query))
-    },
+    async ({ query }) => node.look(query.stale, (state) => findRuns(node, state, query)),
   )
 
   app.get(
@@ -118,6 +111,7 @@ function runOf({ runs }: ReadonlyJobsState, id: number): Run {
 }
 
 async function findRuns(
+  node: JobsNode,
   state: ReadonlyJobsState,
   { job, status, text, before, limit }: z.output<typeof runsQuery>,
 ): Promise<RunPage> {
@@ -128,7 +122,7 @@ async function findRuns(
     job === undefined
       ? state.runs.range({ below: before === undefined ? undefined : runKey(before), reverse: true })
       : state.runs.where('job', job, { reverse: true })
-  for await (const [, run] of givingWay(all)) {
+  for await (const [, run] of node.givingWay(all)) {
     if (before !== undefined && run.id >= before) continue
     if (runs.length === limit || performance.now() > endMs) return { runs, before: run.id + 1 }
     if (status !== undefined && run.status !== status) continue

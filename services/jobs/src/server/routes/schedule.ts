@@ -34,7 +34,7 @@ export function scheduleRoutes(app: Routes, node: JobsNode): void {
       ...allow('reader'),
     },
     ({ query }) =>
-      node.lookInTurn(query.stale, (state) => {
+      node.look(query.stale, (state) => {
         const { runs, nodes } = state
         const { fromMs = Date.now() - hourMs, untilMs = Date.now() + hourMs, limit, text } = query
         const isFound = containing(text)

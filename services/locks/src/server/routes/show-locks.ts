@@ -36,7 +36,7 @@ function readRoutes(app: Routes, node: LockNode): void {
       ...allow('reader'),
     },
     ({ query }) =>
-      node.lookInTurn(query.stale, (state) => {
+      node.look(query.stale, (state) => {
         const { entries, after } = pageOf(state.locks, query)
         const locks = [...fitting(listLocks(state, entries))]
         return { locks, after: locks.length < entries.length ? (locks.at(-1)?.lock ?? null) : after }
@@ -97,14 +97,6 @@ function valueRoute(app: Routes, node: LockNode): void {
   )
 }
 
-let lastTurn: Promise<unknown> = Promise.resolve()
-
-/** Resolves for one caller in each iteration of the event loop, so that many large answers do not block the node. */
-function ownTurn(): Promise<unknown> {
-  lastTurn = lastTurn.then(() => new Promise(setImmediate))
-  return lastTurn
-}
-
 function changesRoute(app: Routes, node: LockNode, waits: Waits): void {
   app.get(
     '/locks/:lock/changes',
@@ -128,7 +120,6 @@ function changesRoute(app: Routes, node: LockNode, waits: Waits): void {
       }
       await node.polls.hold(request, reply, holdMs, (signal) => waits.until([`lock ${lock}`], look, signal))
       if (shown.tag === known) return { changed: false as const, tag: known }
-      await ownTurn()
       // Fastify accepts a buffer here, although its type does not.
       reply.type('application/json; charset=utf-8').serializer(() => changeText(shown) as unknown as string)
       return { ...shown, changed: true as const }

@@ -1,0 +1,92 @@
+// Limits the bytes that a node keeps for its connections: requests that it has not read completely, and answers that
+// clients have not read. If there are too many, the client with the most bytes loses connections.
+
+/** Bytes that a node keeps for all connections together. */
+export const backlogBytesMax = 32 * 1024 * 1024
+
+const shortBytes = 4 * 1024
+
+/** A connection, as the backlog sees it. */
+export interface Holder {
+  readonly client: string
+  disconnect(): void
+}
+
+interface Held {
+  readonly bytes: number
+  readonly answer: Buffer | null
+}
+
+export class Backlog {
+  readonly #bytesMax: number
+  /** The holder that has made no progress for the longest time comes first. */
+  readonly #held = new Map<Holder, Held>()
+  /** Number of holders of each answer. Thousands of long polls may share one answer, which counts only once. */
+  readonly #sharers = new Map<Buffer, number>()
+  #bytes = 0
+
+  constructor(bytesMax = backlogBytesMax) {
+    this.#bytesMax = bytesMax
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /**
+   * Records what the node keeps for a connection from now on. This can disconnect any connection, also this one.
+   *
+   * @param answer an answer that other connections may share. `bytes` does not include it
+   */
+  set(holder: Holder, bytes: number, answer: Buffer | null = null): void {
+    this.delete(holder)
+    if (bytes === 0 && answer === null) return
+    const held = { bytes: this.#capped(bytes), answer }
+    this.#held.set(holder, held)
+    this.#count(held, 1)
+    if (this.#bytes > this.#bytesMax) this.#makeRoom()
+  }
+
+  delete(holder: Holder): void {
+    const held = this.#held.get(holder)
+    if (held === undefined) return
+    this.#held.delete(holder)
+    this.#count(held, -1)
+  }
+
+  /** Lets nothing count as more than a quarter of the limit, so that an answer of any length can be sent. */
+  #capped(bytes: number): number {
+    return Math.min(bytes, this.#bytesMax / 4)
+  }
+
+  #count({ bytes, answer }: Held, sign: 1 | -1): void {
+    this.#bytes += sign * bytes
+    if (answer === null) return
+    const others = (this.#sharers.get(answer) ?? 0) - (sign === 1 ? 0 : 1)
+    if (others === 0) this.#bytes += sign * this.#capped(answer.length)
+    if (others === 0 && sign === -1) this.#sharers.delete(answer)
+    else this.#sharers.set(answer, sign === 1 ? others + 1 : others)
+  }
+
+  /** Frees an eighth of the limit at once, because each call looks at all holders. */
+  #makeRoom(): void {
+    const clients = new Map<string, { bytes: number; readonly holders: [Holder, number][] }>()
+    for (const [holder, { bytes, answer }] of this.#held) {
+      const share = answer === null ? 0 : this.#capped(answer.length) / (this.#sharers.get(answer) as number)
+      const client = clients.get(holder.client) ?? { bytes: 0, holders: [] }
+      client.bytes += bytes + share
+      client.holders.push([holder, bytes + share])
+      clients.set(holder.client, client)
+    }
+    // Short requests come last: they free nothing, and may be those of others with the same address.
+    for (const { holders } of clients.values())
+      holders.sort(([, a], [, b]) => Number(a < shortBytes) - Number(b < shortBytes))
+    while (this.#bytes > (this.#bytesMax * 7) / 8) {
+      const largest = [...clients.values()].reduce((a, b) => (b.bytes > a.bytes ? b : a))
+      const [holder, bytes] = largest.holders.shift() as [Holder, number]
+      largest.bytes = largest.holders.length === 0 ? -1 : largest.bytes - bytes
+      this.delete(holder)
+      holder.disconnect()
+    }
+  }
+}

@@ -1,0 +1,74 @@
+// Keeps clients from exhausting a node, whatever they send and however slowly they read. Each step of a request waits
+// for its client's turn (turns.ts): parsing (connection.ts), the handler, the selection from the state (`ServiceNode`),
+// the encoding, and each part of the answer (parts.ts). backlog.ts limits the bytes that wait between these steps.
+//
+// All hooks are synchronous, so that they add almost nothing to a request while the node is not busy.
+
+import { Server as TlsServer } from 'node:https'
+import type { Socket } from 'node:net'
+import { Readable } from 'node:stream'
+import type { Identity } from '@quorate/client'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Registry } from 'prom-client'
+import { addGauges } from '../health-and-metrics.ts'
+import { Backlog } from './backlog.ts'
+import { Connection } from './connection.ts'
+import { Parts, partLength } from './parts.ts'
+import { nobody, type Turns } from './turns.ts'
+
+/** Requests from `app.inject` have no connection. */
+const connections = new WeakMap<Socket, Connection>()
+
+/** Returns the client in whose turns a request is answered. */
+export const findClient = ({ raw }: FastifyRequest): string => connections.get(raw.socket)?.client ?? nobody
+
+/**
+ * Call this after adding the other hooks that change answers, and before adding routes.
+ *
+ * @param unreadMs how long a client may read nothing of an answer, in milliseconds
+ */
+export function boundClients(app: FastifyInstance, turns: Turns, metrics: Registry, unreadMs: number): void {
+  const { server } = app
+  const backlog = new Backlog()
+  addGauges(metrics, 'quorate_', {
+    backlog_bytes: ['Unread requests and answers that this node keeps', () => backlog.bytes],
+  })
+  server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
+    connections.set(socket, new Connection(socket, turns, backlog))
+  })
+  server.prependListener('request', (request, response) =>
+    connections.get(request.socket)?.begin(request, response),
+  )
+  // The process sees progress only when the kernel takes more data. The kernel buffers megabytes, and takes more only
+  // after the client has read a third of them. Over a slow network, this takes many seconds, so the time must be long.
+  server.setTimeout(unreadMs, (socket: Socket) => {
+    if (connections.get(socket)?.isWaiting !== true) socket.destroy()
+  })
+
+  app.addHook('preHandler', (request, { raw: response }, done) => {
+    const connection = connections.get(request.raw.socket)
+    // Public routes have no identity.
+    const identity = request.identity as Identity | undefined
+    if (connection !== undefined && identity?.isProven) connection.client = `identity ${identity.name}`
+    const handle = (): void => turns.run(connection?.client ?? nobody, 'handle', done)
+    // A response gets the socket when the one before it has been sent, and that one closes in the next tick.
+    if (response.socket === null) response.once('socket', () => process.nextTick(handle))
+    else handle()
+  })
+  app.addHook('preSerialization', (request, _, payload, done) =>
+    turns.run(findClient(request), 'answer', () => done(null, payload)),
+  )
+  app.addHook('onSend', ({ raw, method }, reply, payload, done) => {
+    const connection = connections.get(raw.socket)
+    // Without a socket, this is a short refusal that waits for the answer before it.
+    if (connection === undefined || method === 'HEAD' || reply.raw.socket === null) return done(null, payload)
+    if (payload instanceof Readable) return done(null, new Parts(payload, connection, turns))
+    if (typeof payload !== 'string' && !Buffer.isBuffer(payload)) return done(null, payload)
+    if (payload.length <= partLength) {
+      connection.keep(payload.length)
+      return done(null, payload)
+    }
+    reply.header('content-length', Buffer.byteLength(payload))
+    return done(null, new Parts(payload, connection, turns))
+  })
+}

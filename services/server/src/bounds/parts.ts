@@ -1,0 +1,93 @@
+// Sends a long answer or a stream in short parts, each in a turn of the client.
+
+import { finished, Readable } from 'node:stream'
+import type { Connection } from './connection.ts'
+import type { Turns } from './turns.ts'
+
+/**
+ * Length of a part, in bytes or characters. Over TLS, the node notices that a client reads only when it has read a whole part. With
+ * longer parts, slow clients would be disconnected as if they read nothing.
+ */
+export const partLength = 64 * 1024
+
+/** A text is encoded part by part. A copy of all its bytes would stay in memory long after its client has gone. */
+type Piece = Buffer | string
+
+function cutPart(piece: Piece, start: number): Piece {
+  const end = start + partLength
+  if (typeof piece !== 'string') return piece.subarray(start, end)
+  const splitsPair = (piece.codePointAt(end - 1) ?? 0) > 0xffff
+  return piece.slice(start, splitsPair ? end - 1 : end)
+}
+
+export class Parts extends Readable {
+  readonly #source: Readable | null
+  readonly #connection: Connection
+  readonly #turns: Turns
+  /** The answer, or the last piece of the stream. */
+  #piece: Piece
+  #sentLength = 0
+  #isSourceOver = false
+  /** True while the client has read everything, and the source has nothing new. */
+  #isStarved = false
+
+  constructor(answer: Piece | Readable, connection: Connection, turns: Turns) {
+    // Without a buffer of its own, this stream takes a part only when the client can receive it.
+    super({ highWaterMark: 0 })
+    this.#connection = connection
+    this.#turns = turns
+    this.#source = answer instanceof Readable ? answer : null
+    this.#piece = answer instanceof Readable ? '' : answer
+    if (this.#source === null) this.#isSourceOver = true
+    else this.#follow(this.#source)
+    this.#account()
+  }
+
+  override _read(): void {
+    // A stream can be endless, so each of its pieces counts as new work.
+    const isNew = !this.#isSourceOver && this.#sentLength === this.#piece.length
+    this.#turns.run(this.#connection.client, isNew ? 'begin' : 'answer', this.#send)
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#source?.destroy()
+    done(error)
+  }
+
+  #follow(source: Readable): void {
+    const wake = (): void => {
+      this.#account()
+      if (!this.#isStarved) return
+      this.#isStarved = false
+      this._read()
+    }
+    source.on('readable', wake)
+    finished(source, { writable: false }, (error) => {
+      if (error) return void this.destroy(error)
+      this.#isSourceOver = true
+      wake()
+    })
+  }
+
+  readonly #send = (): void => {
+    if (this.destroyed) return
+    if (this.#sentLength === this.#piece.length) {
+      const piece: Uint8Array | string = this.#source?.read() ?? ''
+      this.#piece = typeof piece === 'string' || Buffer.isBuffer(piece) ? piece : Buffer.from(piece)
+      this.#sentLength = 0
+    }
+    const part = cutPart(this.#piece, this.#sentLength)
+    this.#sentLength += part.length
+    this.#account()
+    if (part.length > 0) this.push(part)
+    else if (this.#isSourceOver) this.push(null)
+    else this.#isStarved = true
+  }
+
+  #account(): void {
+    if (this.destroyed) return
+    const [piece, ahead] = [this.#piece, this.#source?.readableLength ?? 0]
+    if (typeof piece === 'string') this.#connection.keep(ahead + piece.length)
+    else this.#connection.keep(ahead, piece)
+  }
+}

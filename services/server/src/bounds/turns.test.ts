@@ -1,0 +1,50 @@
+import { mock } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { test } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { nobody, type Stage, Turns, turnMs } from './turns.ts'
+
+let nowMs = 0
+test.before.each(() => void mock.method(performance, 'now', () => nowMs))
+test.after.each(() => mock.restoreAll())
+
+/** Runs tasks that each take `costMs`. Returns their names, grouped by the turns of the event loop. */
+async function play(costMs: number, tasks: readonly (readonly [string, Stage?])[]): Promise<string[]> {
+  const turns = new Turns()
+  const done: string[] = []
+  for (const [name, stage = 'begin'] of tasks)
+    turns.run(name.charAt(0), stage, () => {
+      done.push(name)
+      nowMs += costMs
+    })
+  const groups = [done.splice(0).join(' ')]
+  while (groups.at(-1) !== '') groups.push(await turn().then(() => done.splice(0).join(' ')))
+  return groups.slice(0, -1)
+}
+
+test('nothing waits while the node is not busy', async () => {
+  equal(await play(1, [['a1'], ['a2'], ['b1']]), ['a1 a2 b1'])
+})
+
+test('work beyond the time of a turn waits, and clients take turns', async () => {
+  const tasks = ['a1', 'a2', 'a3', 'a4', 'a5', 'a6', 'b1', 'b2'].map((name) => [name] as const)
+  equal(await play(turnMs / 2, tasks), ['a1 a2', 'a3 a4', 'b1 b2', 'a5 a6'])
+})
+
+test('a client ends its requests before it begins new ones', async () => {
+  equal(await play(turnMs, [['a1'], ['a2'], ['a3', 'handle'], ['a4', 'answer']]), ['a1', 'a4', 'a3', 'a2'])
+})
+
+test('a task that has waited knows its client, and its error reaches the caller', async () => {
+  const turns = new Turns()
+  turns.hasTime()
+  nowMs += turnMs
+  const fail = (): never => {
+    throw new Error(`failed for ${turns.client}`)
+  }
+  const failed = turns.call('ann', 'handle', fail) as Promise<never>
+  is(await failed.catch((error: Error) => error.message), 'failed for ann')
+  is(turns.client, nobody)
+})
+
+test.run()

@@ -1,0 +1,98 @@
+// Shares the processor among clients. In each turn of the event loop, a node works for its clients for `turnMs`. The
+// remaining work waits, so that the replica, timers and the watchdog keep running. Clients then take turns. While the
+// node is not busy, nothing waits.
+
+/** A node begins no further work for clients once a turn of the event loop has taken this many milliseconds. */
+export const turnMs = 10
+
+/**
+ * Kinds of work, in the order in which one client's waiting work is done. A node ends requests before it begins new
+ * ones. Otherwise, half-made answers would fill its memory.
+ */
+const stages = ['answer', 'handle', 'begin'] as const
+export type Stage = (typeof stages)[number]
+
+type Task = () => void
+type Queues = Readonly<Record<Stage, Task[]>>
+
+/** The client of all work for which no client is known. */
+export const nobody = ''
+
+export class Turns {
+  /** Waiting work by client. The first client is next. */
+  readonly #waiting = new Map<string, Queues>()
+  /** End of this turn; `null` until work is done in it. */
+  #endMs: number | null = null
+  #client = nobody
+
+  /** The client whose task runs now. After the task's first `await`, this is `nobody`. */
+  get client(): string {
+    return this.#client
+  }
+
+  /** Returns whether this turn has time for more work. The first call in a turn starts its clock. */
+  hasTime(): boolean {
+    if (this.#endMs !== null) return performance.now() < this.#endMs
+    this.#startTurn()
+    return true
+  }
+
+  /** Runs a task at once if the node is not busy, and otherwise in the client's turn. It must not throw. */
+  run(client: string, stage: Stage, task: Task): void {
+    if (this.isFree()) this.#runFor(client, task)
+    else this.#enqueue(client, stage, task)
+  }
+
+  /** Like `run`, for a task that returns or throws something. */
+  call<T>(client: string, stage: Stage, task: () => T): T | Promise<T> {
+    if (this.isFree()) return this.#runFor(client, task)
+    return new Promise((resolve) => this.#enqueue(client, stage, () => resolve((async () => task())())))
+  }
+
+  #startTurn(): void {
+    this.#endMs = performance.now() + turnMs
+    setImmediate(this.#nextTurn)
+  }
+
+  /** Returns whether new work can begin at once: this turn has time, and no work waits. */
+  isFree(): boolean {
+    return this.hasTime() && this.#waiting.size === 0
+  }
+
+  #runFor<T>(client: string, task: () => T): T {
+    const outer = this.#client
+    this.#client = client
+    try {
+      return task()
+    } finally {
+      this.#client = outer
+    }
+  }
+
+  #enqueue(client: string, stage: Stage, task: Task): void {
+    const queues = this.#waiting.get(client) ?? { answer: [], handle: [], begin: [] }
+    queues[stage].push(task)
+    this.#waiting.set(client, queues)
+  }
+
+  /** Gives the turn to the next client, and what it leaves to those after it. So clients get equal time, not equal tasks. */
+  readonly #nextTurn = async (): Promise<void> => {
+    this.#endMs = null
+    if (this.#waiting.size > 0) this.#startTurn()
+    for (const [client, queues] of this.#waiting) {
+      for (let task = takeTask(queues); task !== undefined; task = takeTask(queues)) {
+        this.#runFor(client, task)
+        // A task continues in promises. They must run first, or their time would not count.
+        await new Promise((resolve) => process.nextTick(resolve))
+        if (this.hasTime()) continue
+        this.#waiting.delete(client)
+        if (stages.some((stage) => queues[stage].length > 0)) this.#waiting.set(client, queues)
+        return
+      }
+      this.#waiting.delete(client)
+    }
+  }
+}
+
+const takeTask = ({ answer, handle, begin }: Queues): Task | undefined =>
+  answer.shift() ?? handle.shift() ?? begin.shift()
