@@ -1,17 +1,16 @@
 // Sends odd texts and numbers to every field of every route in the OpenAPI document.
 
 import { suite } from 'uvu'
-import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'
 import {
-  type Answer,
   type Field,
   fieldsOf,
   type Parts,
   type Route,
   readRoutes,
   sampleOf,
-  send,
-} from './openapi.test-support.ts'
+} from '../../../../test/support/openapi.ts'
+import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'
+import { type Answer, send } from './send.test-support.ts'
 import { Stage } from './stage.test-support.ts'
 
 const test = suite('sweep of the HTTP interface')

@@ -5,7 +5,8 @@ import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { type Parts, type Route, readRoutes, sampleOf, send } from './openapi.test-support.ts'
+import { type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
+import { send } from './send.test-support.ts'
 import { Clients, Stage } from './stage.test-support.ts'
 
 /** The routes that need no `Idempotency-Key`, by the reason. */

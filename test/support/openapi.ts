@@ -1,10 +1,5 @@
 // Makes requests from the OpenAPI document: for each field of each route, a valid request with a gap for this field.
 
-import { once } from 'node:events'
-import { type IncomingMessage, request } from 'node:http'
-import { text } from 'node:stream/consumers'
-import { token } from '../program.test-support.ts'
-
 export interface Schema {
   readonly type?: string | readonly string[]
   readonly properties?: Readonly<Record<string, Schema>>
@@ -137,36 +132,18 @@ function kindOf(schema: Schema): Field['kind'] | null {
   return Object.keys(schema).every((key) => key === 'description') ? 'any' : null
 }
 
-/** Writes numbers that JSON lacks as other languages do, or in the way that JSON.parse reads as infinite. */
-const formatJson = (body: unknown): string =>
-  JSON.stringify(body, (_, value) => (typeof value === 'number' ? `<<${value}>>` : value))
-    .replaceAll(/"<<(.*?)>>"/g, '$1')
-    .replace('Infinity', '1e999')
-
 /** Encodes half of a surrogate pair as bytes that are not valid UTF-8. */
-const bytesOf = (value: unknown): Buffer =>
+export const bytesOf = (value: unknown): Buffer =>
   value === '\ud83d' ? Buffer.of(0xed, 0xa0, 0xbd) : Buffer.from(`${value}`)
 
 const encode = (value: unknown): string => bytesOf(value).toString('hex').replaceAll(/../g, '%$&')
 
-export interface Answer {
-  readonly status: number
-  /** The parsed JSON, or `undefined` for other types. */
-  readonly body: { readonly error?: { code: string; message: string } } | undefined
-}
-
-/**
- * Sends a request without our clients, and without `fetch`, which would simplify the path.
- *
- * @param namesIn where the parameters of the path are sent
- */
-export async function send(
-  url: string,
-  { method, template, isBodyText }: Omit<Route, 'schema' | 'headers'>,
-  { path = {}, query = {}, body, headers }: Parts,
+/** Returns the path and the query of a request. @param namesIn where the parameters of the path are sent */
+export function formatTarget(
+  template: string,
+  { path = {}, query = {} }: Parts,
   namesIn: 'path' | 'query' = 'path',
-  signal: AbortSignal = new AbortController().signal,
-): Promise<Answer> {
+): string {
   const search: string[] = []
   const filled = template.replaceAll(/\{(.*?)\}/g, (_, name) => {
     if (namesIn === 'path') return encode(path[name])
@@ -175,21 +152,5 @@ export async function send(
   })
   for (const [name, values] of Object.entries(query))
     for (const value of [values].flat()) search.push(`${name}=${encode(value)}`)
-  const { hostname, port, pathname } = new URL(url)
-  const type = body !== undefined && { 'content-type': isBodyText ? 'text/plain' : 'application/json' }
-  const sent = request({
-    method,
-    hostname,
-    port,
-    signal,
-    path: `${pathname.replace(/\/$/, '')}${filled}?${search.join('&')}`,
-    headers: { authorization: `Bearer ${token}`, ...type, ...headers },
-  })
-  sent.end(body === undefined ? body : isBodyText ? bytesOf(body) : formatJson(body))
-  const [response] = (await once(sent, 'response')) as [IncomingMessage]
-  const status = response.statusCode ?? 0
-  if (response.headers['content-type']?.startsWith('application/json'))
-    return { status, body: JSON.parse(await text(response)) }
-  response.destroy()
-  return { status, body: undefined }
+  return `${filled}?${search.join('&')}`
 }

@@ -1,0 +1,75 @@
+// Test program: one node with all services and a large state, in which the largest things have the name `large`.
+// Sends its URL and socket to the parent. Then answers each message with the part of the time in which it was busy.
+
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { MemoryNetwork } from '@quorate/core'
+import { hashOf, limitGarbage, openNode } from '@quorate/server'
+import { service } from 'quorate'
+
+/** The token of each client is its name. */
+const tokens = new Map(['ann', 'bob'].map((name) => [hashOf(name), { name, role: 'operator' as const }]))
+
+limitGarbage()
+const node = await openNode(service, {
+  group: 'large',
+  transport: new MemoryNetwork({ nodes: [1] }).node(1),
+  voters: [1],
+  tokens: () => tokens,
+  limits: { deadlineMs: 60_000 },
+  log: null,
+})
+await node.replica.ready()
+
+/** Runs `act` for the numbers below `count`, a hundred at a time. */
+async function repeat(count: number, act: (place: number) => Promise<unknown>): Promise<void> {
+  for (let first = 0; first < count; first += 100)
+    await Promise.all(Array.from({ length: Math.min(100, count - first) }, (_, place) => act(first + place)))
+}
+
+async function send(method: 'PUT' | 'POST', url: string, payload: object | string = {}): Promise<void> {
+  const answer = await node.app.inject({ method, url, payload, headers: { authorization: 'Bearer ann' } })
+  if (answer.statusCode >= 300) throw new Error(`${method} ${url}: ${answer.payload}`)
+}
+
+const text = 'x'.repeat(1_000)
+const sessions = ['large', ...'123456789']
+for (const id of sessions) await send('POST', '/sessions', { id, ttlMs: 300_000 })
+setInterval(() => Promise.all(sessions.map((id) => send('PUT', `/sessions/ann:${id}/alive`))), 60_000)
+
+// 8,000 holders and 1,000 waiters of one lock, and 1,000 other locks.
+await repeat(10_000, (place) =>
+  node.replica.part('locks').submit.acquire({
+    session: `ann:${sessions[Math.floor(place / 1_000)]}`,
+    id: place === 0 ? 'large' : `${place}`,
+    owner: `${place}`,
+    wants: [
+      { lock: place < 9_000 ? 'large' : `other/${place}`, mode: place < 8_000 ? 'shared' : 'exclusive' },
+    ],
+    waitMs: null,
+    reentrant: false,
+    detectDeadlock: false,
+    value: text,
+  }),
+)
+await send('PUT', '/countdowns/large', { count: 1_000 })
+await repeat(300, (place) => send('PUT', `/keys/large${place || ''}`, text.repeat(60)))
+await send('PUT', '/jobs/large', { command: 'seq 200000' })
+await send('POST', '/jobs/large/runs')
+await repeat(500, async (place) => {
+  await send('PUT', `/jobs/job${place}`, { handler: 'absent', description: text, cron: '0 2 1 1 *' })
+  await send('POST', `/jobs/job${place}/runs`)
+})
+
+process.on('message', async () => {
+  const before = performance.eventLoopUtilization()
+  await sleep(20)
+  process.send?.(performance.eventLoopUtilization(before).utilization)
+})
+process.on('disconnect', () => process.exit())
+// Over loopback, the kernel would take megabytes of each unread answer. At this socket it takes little, as in a network.
+const path = `\0quorate-siege-${randomUUID()}`
+await once(createServer((socket) => node.app.server.emit('connection', socket)).listen(path), 'listening')
+process.send?.({ url: await node.listen(0), path })

@@ -1,0 +1,223 @@
+// Attacks a node that has a large state and a process of its own, while a well-behaved client uses it. A sweep of
+// services/quorate checks the node's memory, and bench/siege.ts measures how long that client waits.
+
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { type IncomingMessage, request } from 'node:http'
+import { connect, type Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { formatTarget, type Parts, type Route, readRoutes, sampleOf } from '../openapi.ts'
+
+/** A request that an attacker repeats. */
+export interface Target {
+  readonly title: string
+  /** The request line, and any headers. Each line ends with CRLF. */
+  readonly head: string
+  readonly body: string
+}
+
+/** Values for which the sample of the OpenAPI document would be refused, or would get only a short answer. */
+const adjustments: Readonly<Record<string, Parts>> = {
+  'GET /events': { query: { lock: '' } },
+  'GET /locks/{lock}/changes': { query: { seen: 'another' } },
+  'PUT /jobs/{job}': { body: { handler: 'absent' } },
+}
+
+function makeTarget({ method, template, schema, isBodyText }: Route, lastIndex: number): Target {
+  const title = `${method} ${template}`
+  // Reads ask for the largest things, and changes must leave them as they are.
+  const sample = sampleOf(schema, '', method === 'GET' ? 'large' : 'small') as Parts
+  const { maximum } = schema.properties?.['query']?.properties?.['limit'] ?? {}
+  const query = { ...sample.query, ...(maximum && { limit: maximum }) }
+  const path = { ...sample.path, index: lastIndex }
+  const parts = { ...sample, path, query, ...adjustments[title] }
+  const line = `${method} ${formatTarget(template, parts)} HTTP/1.1\r\n`
+  if (parts.body === undefined) return { title, head: line, body: '' }
+  const body = isBodyText ? `${parts.body}` : JSON.stringify(parts.body)
+  const type = isBodyText ? 'text/plain' : 'application/json'
+  return { title, head: `${line}content-type: ${type}\r\ncontent-length: ${body.length}\r\n`, body }
+}
+
+/** Requests that the OpenAPI document does not list. */
+const strays: readonly Target[] = [
+  { title: 'the web page', head: 'GET / HTTP/1.1\r\n', body: '' },
+  { title: 'an unknown path', head: 'GET /nothing HTTP/1.1\r\n', body: '' },
+  { title: 'a wrong method', head: 'DELETE /status HTTP/1.1\r\n', body: '' },
+  { title: 'a malformed path', head: 'GET /%ff HTTP/1.1\r\n', body: '' },
+  { title: 'no HTTP', head: 'nonsense\r\n', body: '' },
+  { title: 'an unknown expectation', head: 'GET /status HTTP/1.1\r\nexpect: more\r\n', body: '' },
+  {
+    title: 'a body in chunks of one byte',
+    head: 'PUT /keys/small HTTP/1.1\r\ncontent-type: text/plain\r\ntransfer-encoding: chunked\r\n',
+    body: `${'1\r\nx\r\n'.repeat(10_000)}0\r\n\r\n`,
+  },
+]
+
+const format = ({ head, body }: Target, headers = ''): string =>
+  `${head}host: localhost\r\n${headers}\r\n${body}`
+const withToken = 'authorization: Bearer ann\r\n'
+const fill = (request: string): string => request.repeat(Math.ceil(65_536 / request.length))
+
+interface Attack {
+  readonly connections: number
+  /** Returns what each connection sends. The node has dealt with each text before it gets the next. */
+  send(target: Target): readonly string[]
+  readonly reads: 'all' | 'slowly' | 'nothing'
+}
+
+export const attacks = {
+  unauthenticated: { connections: 80, send: (target) => [fill(format(target))], reads: 'all' },
+  pipelined: { connections: 80, send: (target) => [fill(format(target, withToken))], reads: 'all' },
+  unread: { connections: 200, send: (target) => [format(target, withToken).repeat(3)], reads: 'nothing' },
+  slow: {
+    connections: 50,
+    send(target) {
+      const request = format(target, `${withToken}padding: ${'x'.repeat(15_000)}\r\n`)
+      return [request.slice(0, -1), request.slice(-1)]
+    },
+    reads: 'slowly',
+  },
+} as const satisfies Readonly<Record<string, Attack>>
+
+export interface Outcome {
+  /** Longest time that the well-behaved client has waited for an answer. */
+  readonly waitMs: number
+  /** Highest memory of the node so far, minus its memory before all attacks. */
+  readonly growthMb: number
+  /** HTTP statuses of the first answer on each connection. */
+  readonly statuses: ReadonlySet<number>
+}
+
+export class Siege implements AsyncDisposable {
+  readonly #routes: readonly Route[]
+  readonly #child: ChildProcess
+  readonly #path: string
+  readonly #beforeMb: number
+
+  private constructor(child: ChildProcess, path: string, routes: readonly Route[]) {
+    this.#child = child
+    this.#path = path
+    this.#routes = routes
+    // Lets the kernel forget the peak that the node had while it built its state.
+    writeFileSync(`/proc/${child.pid}/clear_refs`, '5')
+    this.#beforeMb = this.#peakMb
+  }
+
+  static async open(): Promise<Siege> {
+    const child = fork(fileURLToPath(new URL('large-node.ts', import.meta.url)))
+    const { url, path } = await receive<{ url: string; path: string }>(child)
+    return new Siege(child, path, await readRoutes(url))
+  }
+
+  /** Yields a request for each route of the OpenAPI document, and some that have no route. */
+  async *listTargets(): AsyncIterable<Target> {
+    for (const route of this.#routes) {
+      const { applied } = JSON.parse(await this.ask('GET', '/status/replica'))
+      yield makeTarget(route, applied)
+    }
+    yield* strays
+  }
+
+  /** @throws {Error} the node has ended, or has refused the well-behaved client */
+  async run(attack: Attack, target: Target): Promise<Outcome> {
+    const sockets = await Promise.all(Array.from({ length: attack.connections }, () => this.#connect()))
+    const statuses = new Set<number>()
+    let silent = sockets.length
+    for (const socket of sockets) void readStatus(socket, attack.reads, statuses).then(() => silent--)
+    const sips = setInterval(() => {
+      if (attack.reads === 'slowly') for (const socket of sockets) socket.read()
+    }, 100)
+    let isOver = false
+    const besiege = async (): Promise<void> => {
+      for (const each of attack.send(target)) {
+        while (await this.#isBusy());
+        const bytes = Buffer.from(each)
+        for (const socket of sockets) socket.write(bytes)
+      }
+      // Clients that read can keep a node busy for minutes. Their attack ends when each has had an answer.
+      while ((await this.#isBusy()) && (silent > 0 || attack.reads === 'nothing'));
+      isOver = true
+    }
+    try {
+      const [waitMs] = await Promise.all([this.#behave(() => isOver), besiege()])
+      return { waitMs, growthMb: this.#peakMb - this.#beforeMb, statuses }
+    } finally {
+      isOver = true
+      clearInterval(sips)
+      for (const socket of sockets) socket.destroy()
+    }
+  }
+
+  /** Sends a request of the well-behaved client, on a new connection. Returns the body of the answer. */
+  async ask(method: string, path: string, body?: string): Promise<string> {
+    const headers = { authorization: 'Bearer bob' }
+    const sent = request({ socketPath: this.#path, path, method, headers, agent: false }).end(body)
+    const [response] = (await once(sent, 'response')) as [IncomingMessage]
+    const answer = await text(response)
+    if ((response.statusCode ?? 0) >= 300) throw new Error(`${method} ${path} was refused: ${answer}`)
+    return answer
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (!this.#child.connected) return
+    this.#child.disconnect()
+    await once(this.#child, 'exit')
+  }
+
+  /** Writes and reads a key until the attack is over. Returns the longest wait in milliseconds. */
+  async #behave(isOver: () => boolean): Promise<number> {
+    let longestMs = 0
+    for (let count = 0; count < 2 || !isOver(); count++) {
+      const startMs = performance.now()
+      await (count % 2 === 0 ? this.ask('PUT', '/keys/own', 'value') : this.ask('GET', '/keys/own'))
+      longestMs = Math.max(longestMs, performance.now() - startMs)
+      // Without a pause, this client alone would keep the node busy.
+      if (!isOver()) await sleep(50)
+    }
+    return longestMs
+  }
+
+  async #connect(): Promise<Socket> {
+    const socket = connect(this.#path)
+    await once(socket, 'connect')
+    // The node may disconnect an attacker at any time.
+    return socket.on('error', () => {})
+  }
+
+  async #isBusy(): Promise<boolean> {
+    this.#child.send('load')
+    return (await receive<number>(this.#child)) > 0.5
+  }
+
+  get #peakMb(): number {
+    const [, kilobytes] =
+      /^VmHWM:\s*(\d+)/m.exec(readFileSync(`/proc/${this.#child.pid}/status`, 'utf8')) ?? []
+    return Number(kilobytes) / 1024
+  }
+}
+
+/** Returns the next message of the node. */
+function receive<T>(child: ChildProcess): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const fail = (code: number | null, signal: string | null): void =>
+      reject(new Error(`The node has ended (${signal ?? code})`))
+    child.once('exit', fail).once('message', (message) => {
+      child.off('exit', fail)
+      resolve(message as T)
+    })
+  })
+}
+
+/** Resolves when an answer begins or the connection ends. */
+function readStatus(socket: Socket, reads: Attack['reads'], statuses: Set<number>): Promise<void> {
+  return new Promise((resolve) => {
+    socket.once('close', resolve).once('data', (bytes: Buffer) => {
+      statuses.add(Number(bytes.toString('latin1', 9, 12)))
+      if (reads !== 'all') socket.pause()
+      resolve()
+    })
+  })
+}
