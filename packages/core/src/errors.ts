@@ -31,6 +31,8 @@ export type QuorateErrorCode =
   | 'KeyReused'
   /** The client's idempotency keys have reached the machine's `limits.idempotencyBytesMax`. */
   | 'TooManyKeys'
+  /** The records of `replica.metadata` have reached their limit. */
+  | 'MetadataFull'
   /** The command reached the log after its `notAfterMs`. The outcome concerns all copies with its idempotency key. */
   | 'TooLate'
   /** A value cannot be encoded or compared. The message names the place within the value. */

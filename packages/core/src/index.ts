@@ -106,6 +106,7 @@ export type {
   Warning,
 } from './replica/events.ts'
 export type { Term } from './replica/leadership.ts'
+export type { Metadata } from './replica/metadata.ts'
 export { openReplica } from './replica/open-replica.ts'
 export type { ForceOrder, ReplicaOptions } from './replica/options.ts'
 export type { EffectHandlers, PerformOptions } from './replica/perform-options.ts'

@@ -12,6 +12,7 @@ import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineLimits } from './define-machine.ts'
 import type { Effects } from './effects.ts'
 import { type MachineFailure, type Phase, phases } from './machine-failure.ts'
+import type { MetadataRecords } from './metadata.ts'
 import { RandomStream } from './random-stream.ts'
 import type { Timer, Timers } from './timers.ts'
 
@@ -217,6 +218,7 @@ export interface EntryContextOptions {
   readonly clocks: readonly VoterClock[]
   readonly timers: Timers
   readonly effects: Effects
+  readonly metadata: MetadataRecords
   readonly limits: Pick<MachineLimits, 'timersMax' | 'effectsMax'>
   readonly seed: number
   /** Has the functions of the version that runs. A migration replaces them. */
@@ -320,14 +322,16 @@ export class EntryContext implements Context {
     this.failures.push({ phase: this.#phase, place: this.#place, name: this.#functionName, error })
   }
 
-  /** Returns a function that undoes all later changes of timers, effects and events. */
+  /** Returns a function that undoes all later changes of timers, effects, metadata and events. */
   mark(): () => void {
     const { events } = this
-    const [timers, effects] = [this.timers.journal, this.effects.journal]
+    const [timers, effects, metadata] = [this.timers.journal, this.effects.journal, this.metadata.journal]
+    const metadataThen = metadata.changeCount
     const [timersThen, effectsThen, eventsThen] = [timers.changeCount, effects.changeCount, events.length]
     return () => {
       timers.rollback(timersThen)
       effects.rollback(effectsThen)
+      metadata.rollback(metadataThen)
       events.length = eventsThen
     }
   }
@@ -344,6 +348,10 @@ export class EntryContext implements Context {
   takeRevision(): number {
     this.#revisionMax += 1
     return this.#revisionMax
+  }
+
+  get metadata(): MetadataRecords {
+    return this.#options.metadata
   }
 
   get timeOfDay(): number {

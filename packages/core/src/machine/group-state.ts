@@ -10,6 +10,7 @@ import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { defaultMachineLimits, type Machine, type MachineLimits } from './define-machine.ts'
 import { Effects, type SavedEffects } from './effects.ts'
 import { IdempotencyKeys } from './idempotency.ts'
+import { MetadataRecords } from './metadata.ts'
 import { type GroupMember, Session, SessionTable } from './sessions.ts'
 import type { TableTree } from './tables/table-tree.ts'
 import { type Timer, Timers } from './timers.ts'
@@ -35,6 +36,7 @@ export interface GroupState {
   readonly keys: IdempotencyKeys
   readonly timers: Timers
   readonly effects: Effects
+  readonly metadata: MetadataRecords
 }
 
 /** @param guard initial setting of the determinism guard. The first VIEW entry replaces this setting */
@@ -54,11 +56,12 @@ export function emptyGroupState(guard: boolean): GroupState {
     keys: new IdempotencyKeys(),
     timers: new Timers(),
     effects: new Effects(),
+    metadata: new MetadataRecords(),
   }
 }
 
 const magic = 'quorate-state'
-const format = 9
+const format = 10
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
 type SavedSession = readonly [
@@ -82,12 +85,13 @@ type SavedTimer = readonly [
   command: Uint8Array,
   cron: CronSchedule | null,
 ]
-interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | 'effects'> {
+interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | 'effects' | 'metadata'> {
   readonly keys: unknown
   readonly sessions: readonly SavedSession[]
   readonly timers: readonly SavedTimer[]
   readonly scheduled: number
   readonly effects: SavedEffects
+  readonly metadata: ReadonlyMap<string, string>
 }
 
 /** `keys` and `application` are the results of their `save` for a snapshot, and their fingerprints for a digest. */
@@ -97,7 +101,7 @@ export function snapshotEncoder(
   keys: unknown,
   application: unknown,
 ): ChunkEncoder {
-  const { sessions, timers, effects, ...others } = state
+  const { sessions, timers, effects, metadata, ...others } = state
   const group: SavedGroup = {
     ...others,
     keys,
@@ -105,6 +109,7 @@ export function snapshotEncoder(
     timers: timers.all().map(saveTimer),
     scheduled: timers.scheduled,
     effects: effects.save(),
+    metadata: metadata.texts,
   }
   return new ChunkEncoder([magic, format, machine.name, state.versions.machine, group, application])
 }
@@ -190,13 +195,14 @@ function restoreTimer([key, atMs, isTimeOfDay, sequence, command, cron]: SavedTi
 }
 
 function restoreGroup(saved: SavedGroup): GroupState {
-  const { sessions, timers, scheduled, effects, ...others } = saved
+  const { sessions, timers, scheduled, effects, metadata, ...others } = saved
   return {
     ...others,
     keys: new IdempotencyKeys(saved.keys as TableTree),
     sessions: new SessionTable(sessions.map(restoreSession)),
     timers: new Timers(timers.map(restoreTimer), scheduled),
     effects: new Effects(effects),
+    metadata: new MetadataRecords(metadata),
   }
 }
 

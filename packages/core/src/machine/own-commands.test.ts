@@ -50,7 +50,7 @@ class Group {
   }
 
   get quorateState(): unknown {
-    return [this.replicated.effects.save(), this.replicated.cronSearches(1)]
+    return [this.replicated.effects.save(), this.replicated.cronSearches(1), this.replicated.metadata]
   }
 }
 
@@ -83,6 +83,30 @@ test('a malformed offer changes nothing', () => {
     ...withEach(run, 'attemptsIfLost', [Number.NaN, '1', {}]).map((run) => ({ ...offer, effects: { run } })),
     ...withEach(offer, 'labels', [undefined, null, {}, ['a'], new Set([5]), new Set(many)]),
   ])
+})
+
+test('a malformed change of the metadata changes nothing', () => {
+  const change = { key: 'owner', before: null, after: '"ann"' }
+  const deep = `${'['.repeat(100_000)}${']'.repeat(100_000)}`
+  assertIgnored('$metadata', [
+    ...withEach(change, 'key', [undefined, null, 5, {}]),
+    ...withEach(change, 'before', [undefined, 5, {}, '"bob"']),
+    ...withEach(change, 'after', [undefined, 5, {}, '', 'ann', deep]),
+  ])
+})
+
+test('a change of the metadata is applied once, although a later command of its entry fails', () => {
+  const { replicated } = new Group()
+  const change = { key: 'owner', before: null, after: '"ann"' }
+  const body = commands(
+    [
+      ['$metadata', change],
+      ['$drain', null],
+    ],
+    { first: 3 },
+  )
+  const { outcomes } = replicated.apply(replicated.index + 1, body, process(1).incarnation)
+  assert.equal(outcomes[0], { number: 3, type: 'result', result: 'done' })
 })
 
 test('a malformed report about an effect changes nothing', () => {

@@ -7,6 +7,7 @@ import type { Process } from '../model/identity.ts'
 import type { ReducerFunction } from './application-state.ts'
 import type { EntryContext } from './context.ts'
 import { type CronTimes, timesPerSearch } from './cron.ts'
+import { encode } from './data/encode.ts'
 import {
   concurrencyMax,
   type EffectOutcome,
@@ -16,6 +17,7 @@ import {
   type Settlement,
 } from './effects.ts'
 import { checkLabels } from './labels.ts'
+import type { MetadataChange } from './metadata.ts'
 import { type DrainOrder, type ProcessReport, waitMsMax } from './nodes.ts'
 
 /** Highest number of nodes that can be draining. No cluster has that many. */
@@ -46,6 +48,10 @@ export const ownCommands: ReadonlyMap<string, ReducerFunction> = new Map(
       check(!isDraining || effects.nodes.nodeids.length < nodesMax)
       effects.nodes.drain(order)
     },
+    $metadata(_: unknown, { key, before, after }: MetadataChange, { metadata }: EntryContext) {
+      check(typeof key === 'string' && (after === null || isJson(after)))
+      return metadata.change({ key, before, after })
+    },
     $cron(_: unknown, found: readonly CronTimes[], { timers }: EntryContext) {
       for (const times of found) {
         check(areTimes(times))
@@ -70,6 +76,16 @@ const isOutcome = (outcome: EffectOutcome): boolean =>
   outcome.status === 'failed'
     ? typeof outcome.error === 'string'
     : ['done', 'timed-out', 'lost', 'stopped'].includes(outcome.status)
+
+/** Replicas later freeze the value recursively, so deep nesting could exhaust their stacks. */
+function isJson(text: unknown): boolean {
+  try {
+    return typeof text === 'string' && encode(JSON.parse(text)).length > 0
+  } catch (error) {
+    if (error instanceof SyntaxError) return false
+    throw error
+  }
+}
 
 const areTimes = ({ searchedMs, times }: CronTimes): boolean =>
   Array.isArray(times) &&

@@ -150,6 +150,11 @@ export class ReplicatedState<State = unknown> {
     return this.#group.effects
   }
 
+  /** The values of the metadata as JSON. Each change replaces the map. */
+  get metadata(): ReadonlyMap<string, string> {
+    return this.#group.metadata.texts
+  }
+
   /** Returns up to `max` timers with a cron expression whose next times must be searched. */
   cronSearches(max: number): readonly CronTimer[] {
     return this.#group.timers.searches(max)
@@ -290,8 +295,8 @@ export class ReplicatedState<State = unknown> {
   #context(
     ofEntry: Pick<EntryContextOptions, 'index' | 'nowMs' | 'clocks' | 'seed' | 'revision'>,
   ): EntryContext {
-    const { timers, effects, limits } = this.#group
-    return new EntryContext({ ...ofEntry, timers, effects, limits, application: this.#application })
+    const { timers, effects, metadata, limits } = this.#group
+    return new EntryContext({ ...ofEntry, timers, effects, metadata, limits, application: this.#application })
   }
 
   #runAtomically<T>(context: EntryContext, guard: boolean, perform: () => T): T {
@@ -309,12 +314,14 @@ export class ReplicatedState<State = unknown> {
     this.#application.rollback()
     this.#group.timers.journal.rollback()
     this.#group.effects.journal.rollback()
+    this.#group.metadata.journal.rollback()
   }
 
   #finalize(context: EntryContext): void {
     this.#application.finalize()
     this.#group.timers.journal.finalize()
     this.#group.effects.journal.finalize()
+    this.#group.metadata.journal.finalize()
     context.endCall()
   }
 

@@ -7,6 +7,7 @@ import { defaultMachineLimits, defineMachine } from './define-machine.ts'
 import { Effects } from './effects.ts'
 import { Ledger, one } from './ledger.test-support.ts'
 import { commands, startedState, tick } from './machine.test-support.ts'
+import { MetadataRecords } from './metadata.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import { type Timer, Timers } from './timers.ts'
 
@@ -100,6 +101,7 @@ function changeAtRandom(timers: Timers, choose: (count: number) => number): void
 test('a timer keeps only the bytes of its command in memory, not the buffer around them', () => {
   const timers = new Timers()
   const context = new EntryContext({
+    metadata: new MetadataRecords(),
     index: 1,
     nowMs: 0,
     clocks: [],

@@ -91,6 +91,8 @@ export interface ReplicaEventMap {
   readonly leader: { readonly leader: Leader | null }
   /** This replica has begun to drain: see `replica.drain`. `until` is `null` if it was resumed instead. */
   readonly drain: { readonly until: DrainEnd | null }
+  /** `replica.metadata.records` has changed. */
+  readonly metadata: object
   /** This replica lacks entries and fetches them. `bytes` is the size of the part of a snapshot that has arrived. */
   readonly 'catching-up': { readonly from: Index; readonly to: Index; readonly bytes: number }
   /**
@@ -125,6 +127,7 @@ const eventNames = namesOf<ReplicaEventMap>({
   'no-quorum': true,
   leader: true,
   drain: true,
+  metadata: true,
   'catching-up': true,
   current: true,
   warning: true,

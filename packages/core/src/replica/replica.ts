@@ -16,6 +16,7 @@ import type { Tunables } from './change-bounds.ts'
 import type { DrainOptions, ResumeOptions } from './drains.ts'
 import type { EmittedStream, ReplicaEventMap, ReplicaEventName } from './events.ts'
 import type { Term } from './leadership.ts'
+import type { Metadata } from './metadata.ts'
 import type { ForceOrder } from './options.ts'
 import { type EffectHandlers, type PerformOptions, workOf } from './perform-options.ts'
 import type { ReplicaRuntime } from './runtime.ts'
@@ -180,6 +181,11 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
   *timers(): Generator<{ readonly key: string; readonly dueMs: number }, undefined> {
     for (const { key, dueMs } of this.#runtime.loop.replicated.timersInOrder())
       if (key.startsWith(this.#view.prefix)) yield { key: key.slice(this.#view.prefix.length), dueMs }
+  }
+
+  /** Small replicated records beside the machine's state, for the program that hosts the machine. */
+  get metadata(): Metadata {
+    return this.#runtime.metadata
   }
 
   get status(): ReplicaStatus {

@@ -39,6 +39,7 @@ import { Drains } from './drains.ts'
 import { type Leader, MachineEvents, ReplicaEvents, StateSubscriptions, type Warning } from './events.ts'
 import { Leadership, leaderIn } from './leadership.ts'
 import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop.ts'
+import { Metadata } from './metadata.ts'
 import { type CompleteOptions, completeForce, type ForceOrder, roleOf } from './options.ts'
 import { Participation } from './participation.ts'
 import { EffectPerformer } from './performer.ts'
@@ -73,6 +74,7 @@ export class ReplicaRuntime {
   readonly reads: Reads
   readonly performer: EffectPerformer
   readonly drains: Drains
+  readonly metadata: Metadata
   readonly reporter: Reporter
   readonly #cronSearch: CronSearch
   readonly leadership: Leadership
@@ -86,6 +88,8 @@ export class ReplicaRuntime {
   #cancelStandstillWarning: CancelTimer = () => {}
   /** The voters of the last warning `voters-differ`. */
   #reportedVoters = ''
+  /** The metadata at the last event `metadata`. */
+  #reportedMetadata: ReadonlyMap<string, string>
   #closing: Promise<void> | null = null
   /** Fulfilled when the channel and the storage are closed and the vote is released; `null` until closing begins. */
   #left: Promise<void> | null = null
@@ -143,6 +147,16 @@ export class ReplicaRuntime {
         this.events.publish('drain', { until })
       },
     })
+    this.metadata = new Metadata({
+      clock,
+      texts: () => this.loop.replicated.metadata,
+      barrier: (call) => this.read(() => undefined, call),
+      submit: async (command, change, call) => {
+        if (this.ended !== null) throw copyOf(this.ended, 'unapplied')
+        return this.submissions.submitOwn(command, change, call)
+      },
+    })
+    this.#reportedMetadata = this.loop.replicated.metadata
     this.performer = new EffectPerformer({
       clock,
       effects,
@@ -321,15 +335,19 @@ export class ReplicaRuntime {
   #applied(index: Index): void {
     this.participation.applied(index)
     this.subscriptions.changed(index)
-    this.#effectsChanged()
+    this.#groupStateChanged()
     this.#cronSearch.applied()
     this.leadership.reportLeader()
   }
 
-  #effectsChanged(): void {
+  #groupStateChanged(): void {
     this.reporter.update()
     this.performer.applied()
     this.drains.update()
+    const { metadata } = this.loop.replicated
+    if (metadata === this.#reportedMetadata) return
+    this.#reportedMetadata = metadata
+    this.events.publish('metadata', {})
   }
 
   #noticed(notice: Notice): void {
@@ -339,7 +357,7 @@ export class ReplicaRuntime {
     if (notice.notice === 'archived') {
       this.machineEvents.startAfter(0)
       this.subscriptions.startAfter(0)
-      this.#effectsChanged()
+      this.#groupStateChanged()
     }
     if (notice.notice !== 'adopted') return
     this.machineEvents.startAfter(notice.base)
@@ -391,7 +409,7 @@ export class ReplicaRuntime {
     if (quorum !== null) this.loop.input({ type: 'quorum', ...quorum })
     this.submissions.resubmit()
     this.reads.resubmit()
-    this.#effectsChanged()
+    this.#groupStateChanged()
   }
 
   get #name(): string {

@@ -95,10 +95,16 @@ function objectOf(body: EntryBody, nodes: Nodes): object {
   return { ...rest, nodeid: nodes.get(body.origin) ?? null, commands }
 }
 
+/** People paste this output into reports, and the metadata has private keys. */
+const withoutSecrets = ({ name, input }: Command): Command => ({
+  name,
+  input: name === '$metadata' ? (input as { readonly key?: unknown } | null)?.key : input,
+})
+
 /** Decodes commands. If this fails, returns the error as text, so that later entries are still printed. */
 function readCommands(body: BodyOf<'commands'>): (Command | { readonly fault: string })[] {
   try {
-    return [...commandsOf(body)]
+    return [...commandsOf(body)].map(withoutSecrets)
   } catch (error) {
     return [{ fault: `(unreadable: ${(error as Error).message})` }]
   }
