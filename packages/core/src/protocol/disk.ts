@@ -61,8 +61,8 @@ export function onCompact(state: State, { at }: InputOf<'compact'>): void {
   persist(state)
 }
 
-/** Writes `commit` once more, for tools that read the closed storage (R9.4). */
-export function onClose(state: State): void {
+/** Writes `commit`, which otherwise reaches the disk only with the next entry (R9.4, R10.10). */
+export function onSave(state: State): void {
   state.unsaved = true
   persist(state)
 }

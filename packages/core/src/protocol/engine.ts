@@ -5,7 +5,7 @@ import type { Ballot } from '../model/ballot.ts'
 import { type Process, sameProcess } from '../model/identity.ts'
 import type { Message, Received } from '../wire/messages.ts'
 import { onDigest, onOwnDigest } from './digests.ts'
-import { leaveIfDiskLags, onClose, onCompact, onStored, persist } from './disk.ts'
+import { leaveIfDiskLags, onCompact, onSave, onStored, persist } from './disk.ts'
 import { dropSnapshot, forgetOld, onEncodedChunk, onFetch, onOwnChunk, onSnapshot } from './donor.ts'
 import { onAck } from './epoch.ts'
 import type { AppliedInput, Input, InputOf } from './input.ts'
@@ -103,7 +103,7 @@ const handlers: { readonly [Type in Input['type']]: (state: State, input: InputO
   },
   time: onTime,
   flush,
-  close: onClose,
+  save: onSave,
 }
 
 const receivers: {

@@ -61,8 +61,8 @@ export type Input =
   | { readonly type: 'time' }
   /** No further input is waiting, so the engine sends and stores what it has collected. */
   | { readonly type: 'flush' }
-  /** The replica is closing. This is the last input. */
-  | { readonly type: 'close' }
+  /** The storage must learn `commit` now, because the replica is closing, or its metadata has changed. */
+  | { readonly type: 'save' }
 
 export type InputOf<Type extends Input['type']> = Extract<Input, { readonly type: Type }>
 

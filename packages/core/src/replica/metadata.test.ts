@@ -39,11 +39,16 @@ test(
 )
 
 test(
-  'a replica that restarts without a majority has the records of its storage',
+  'a replica that crashes in an idle group, and restarts without a majority, has the last change',
   onCluster(async (cluster) => {
     const disk = new MemoryDisk()
-    const replicas = await cluster.openAll((nodeid) => (nodeid === 1 ? { storage: disk.open() } : {}))
+    const storage = disk.open()
+    const replicas = await cluster.openAll((nodeid) => (nodeid === 1 ? { storage } : {}))
     await replicas[0]?.metadata.update('owner', () => 'ann')
+    await replicas[0]?.barrier()
+    // This completes the pending writes. The replica cannot write when it closes.
+    await storage.close()
+    disk.crash()
     await cluster.close()
     assert.is((await cluster.open(1, { storage: disk.open() })).metadata.records.get('owner'), 'ann')
   }),

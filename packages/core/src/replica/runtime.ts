@@ -317,7 +317,7 @@ export class ReplicaRuntime {
   async #close(): Promise<void> {
     if (this.ended === null && this.performer.isActive) await this.performer.leave()
     try {
-      this.loop.input({ type: 'close' })
+      this.loop.input({ type: 'save' })
     } catch {
       // The storage throws if it was closed before its replica. Then nothing more can be stored.
     }
@@ -347,6 +347,7 @@ export class ReplicaRuntime {
     const { metadata } = this.loop.replicated
     if (metadata === this.#reportedMetadata) return
     this.#reportedMetadata = metadata
+    this.loop.enqueue({ type: 'save' })
     this.events.publish('metadata', {})
   }
 
