@@ -1,10 +1,8 @@
 // A backup of `quorate serve` on three daemons, taken while clients write. A new group is then started from it.
 
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { StoreClient } from '@quorate/client'
-import { hashOf } from '@quorate/server'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
@@ -14,8 +12,9 @@ import { hangLimitMs, waitUntil } from './support/wait-until.ts'
 const test = clusterTest('a backup under load')
 const folder = temporaryFolder('backup')
 const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
-const tokens = join(folder, 'tokens.json')
 const file = join(folder, 'quorate.backup')
+
+let token = ''
 
 /** Runs `quorate` on a node. Returns its output. */
 async function run(node: ClusterNode, ...args: string[]): Promise<string> {
@@ -28,7 +27,7 @@ async function run(node: ClusterNode, ...args: string[]): Promise<string> {
 async function serve({ nodes }: CorosyncCluster, name: string) {
   const services = nodes.map((node) => {
     const [storage, socket] = [join(folder, `${name}-${node.id}`), join(folder, `${name}-${node.id}.socket`)]
-    const options = ['--host', '0.0.0.0', '--tokens', tokens, '--storage', storage, '--operator', socket]
+    const options = ['--host', '0.0.0.0', '--storage', storage, '--operator', socket]
     const child = node.spawn(process.execPath, [...quorate, 'serve', ...options], {
       stdio: ['ignore', 'ignore', 'inherit'],
     })
@@ -73,6 +72,8 @@ class Writer {
 /** Writes a backup while twelve clients write. Returns how many writes of each were confirmed before it began. */
 async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<string, number>> {
   await using group = await serve(cluster, 'old')
+  const socket = `unix:${join(folder, 'old-1.socket')}`
+  token = (await run(cluster.node(1), 'token', 'create', 'ann', '--role', 'operator', '--url', socket)).trim()
   const stop = new AbortController()
   const writers = group.clients.flatMap((client, place) =>
     [...'abcd'].map((name) => new Writer(client, `${place}${name}/`, stop.signal)),
@@ -80,7 +81,7 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
   await waitUntil(() => writers.every(({ confirmed }) => confirmed >= 200))
   const before = new Map(writers.map(({ prefix, confirmed }) => [prefix, confirmed]))
   const url = `http://${cluster.node(2).address}:8090`
-  await run(cluster.node(3), 'backup', file, '--url', url, '--token', 'secret')
+  await run(cluster.node(3), 'backup', file, '--url', url, '--token', token)
   stop.abort()
   await Promise.all(writers.map(({ ended }) => ended))
   for (const { prefix, confirmed } of writers)
@@ -89,7 +90,6 @@ async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<st
 }
 
 test('the restored group has every write that was confirmed before the backup began, without a gap', async () => {
-  writeFileSync(tokens, JSON.stringify([{ name: 'ann', role: 'operator', sha256: hashOf('secret') }]))
   await using cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs })
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
   await cluster.node(1).reload()
@@ -97,6 +97,16 @@ test('the restored group has every write that was confirmed before the backup be
   await run(cluster.node(3), 'restore', file, join(folder, 'new-3'), '--node', '3')
   await using group = await serve(cluster, 'new')
   is(before.size, 12)
+  // The identities are part of the backup.
+  await run(
+    cluster.node(3),
+    'token',
+    'ls',
+    '--url',
+    `http://${cluster.node(2).address}:8090`,
+    '--token',
+    token,
+  )
   for (const client of group.clients)
     for (const [prefix, confirmed] of before) {
       const found = new Map((await client.list(prefix)).map(({ key, value }) => [key, value]))

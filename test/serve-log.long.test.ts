@@ -37,7 +37,10 @@ test('the log says where the service listens, and what to do when it has lost it
     /^Nothing can be committed here: .* start node 2, or restart it if it already runs$/,
   )
   const second = serve(cluster.node(2), '--host', '::1', '--port', '8091')
-  await waitForMessage(second, /^Node 2 answers at http:\/\/\[::1\]:8091$/)
+  await waitForMessage(
+    second,
+    /^Node 2 answers at http:\/\/\[::1\]:8091; operator socket: \/run\/quorate\/operator$/,
+  )
   await waitForMessage(second, /^This node is part of a majority$/)
   const began = await waitForMessage(first, /^This node is part of a majority$/, waits)
   await cluster.node(2).daemon.kill()

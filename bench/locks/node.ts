@@ -24,6 +24,7 @@ const node = await openNode(service, {
   transport: cpgTransport(),
   storage,
   limits: patientLimits,
+  insecure: true,
   log: null,
 })
 const { replica } = node

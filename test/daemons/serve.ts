@@ -2,9 +2,7 @@
 // killed.
 
 import type { ChildProcess } from 'node:child_process'
-import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
@@ -19,7 +17,6 @@ const test = clusterTest('quorate serve on daemons')
 
 const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
 const folder = temporaryFolder('serve')
-const tokens = join(folder, 'tokens.json')
 
 const operatorSocket = (nodeid: number): string => join(folder, `operator-${nodeid}`)
 
@@ -29,10 +26,10 @@ const services = new Map<number, ChildProcess>()
 /** Lines of the logs of all services. */
 const log: string[] = []
 
-const hashOf = (token: string): string => createHash('sha256').update(token).digest('hex')
+let token = 'unknown'
 
 function start(nodeid: number): void {
-  const options = ['--host', '0.0.0.0', '--storage', join(folder, `${nodeid}`), '--tokens', tokens]
+  const options = ['--host', '0.0.0.0', '--storage', join(folder, `${nodeid}`)]
   options.push('--operator', operatorSocket(nodeid))
   const child = cluster.node(nodeid).spawn(process.execPath, [...quorate, 'serve', ...options], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -67,7 +64,7 @@ async function ask(nodeid: number, method: string, path: string, body?: object):
 }
 
 async function askOnce(nodeid: number, method: string, path: string, body?: object): Promise<Answer> {
-  const options = ['-s', '-X', method, '-H', 'authorization: Bearer secret', '-w', '\n%{http_code}']
+  const options = ['-s', '-X', method, '-H', `authorization: Bearer ${token}`, '-w', '\n%{http_code}']
   const data = body === undefined ? [] : ['--json', JSON.stringify(body)]
   const url = `http://127.0.0.1:8090${path}`
   const { stdout } = await cluster.node(nodeid).exec('curl', [...options, ...data, url])
@@ -95,13 +92,12 @@ test('three services answer only clients with a known token', async () => {
   cluster = await sharedCluster(shortTokenMs)
   cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
   await cluster.node(1).reload()
-  writeFileSync(tokens, JSON.stringify([{ name: 'ann', role: 'operator', sha256: hashOf('other') }]))
   for (const { id } of cluster.nodes) start(id)
   await untilReady(1, 2, 3)
   is((await ask(1, 'GET', '/locks')).status, 401)
-  writeFileSync(tokens, JSON.stringify([{ name: 'ann', role: 'operator', sha256: hashOf('secret') }]))
-  for (const child of services.values()) child.kill('SIGHUP')
-  while ((await ask(1, 'GET', '/locks')).status !== 200) await sleep(50)
+  const create = ['token', 'create', 'ann', '--role', 'operator', '--url', `unix:${operatorSocket(2)}`]
+  token = (await cluster.node(2).exec(process.execPath, [...quorate, ...create])).stdout.trim()
+  is((await ask(1, 'GET', '/locks')).status, 200)
 })
 
 test('SIGTERM ends a service that still waits for the vote of its node', async () => {
@@ -150,7 +146,7 @@ test('locks survive a restart of all nodes', async () => {
 
 test('quorate lock run keeps its lock when the node that it talks to is killed', async () => {
   const script = 'echo runs; cat; exit 5'
-  const options = ['--token', 'secret', '--ttl', '30', '--grace', '1']
+  const options = ['--token', token, '--ttl', '30', '--grace', '1']
   const urls = cluster.nodes.flatMap(({ address }) => ['--url', `http://${address}:8090`])
   const args = [...quorate, 'lock', 'run', 'held', ...options, ...urls, '--', 'sh', '-c', script]
   const child = cluster.node(3).spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })

@@ -7,6 +7,7 @@ import { types } from 'node:util'
 import { Command, CommanderError, InvalidArgumentError, type Option } from '@commander-js/extra-typings'
 
 export { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings'
+export { plain, table } from './text.ts'
 
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 

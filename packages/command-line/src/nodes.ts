@@ -1,6 +1,6 @@
 // The options with which a program reaches the nodes of a service, and their environment variables.
 
-import { readFileSync } from 'node:fs'
+import { accessSync, constants, readFileSync } from 'node:fs'
 import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
 
 interface GivenOptions {
@@ -9,6 +9,24 @@ interface GivenOptions {
   readonly token?: string
   readonly ca?: string
 }
+
+/** Returns the socket file that a node of this group opens, unless `--operator` names another one. */
+export const defaultSocket = (group: string): string => `/run/${encodeURIComponent(group)}/operator`
+
+/** Returns the address of the node on this host. Prefers its socket, which needs no token. */
+export function findOwnNode(defaultPath: string, port: number): string {
+  const socket = process.env['QUORATE_OPERATOR'] || defaultPath
+  try {
+    accessSync(socket, constants.W_OK)
+    return `unix:${socket}`
+  } catch {
+    return `http://127.0.0.1:${port}`
+  }
+}
+
+/** Turns the message of an answer with the status 401 into one for the shell. Its advice about HTTP is left out. */
+export const explainUnauthorized = (message: string): string =>
+  `${message.split('. ')[0]}. Give a valid token with --token-file or $QUORATE_TOKEN_FILE, or run this as root on a host of the group`
 
 /** Adds the options with which a command finds the nodes. */
 export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {

@@ -1,12 +1,52 @@
-// The answers that every service gives about its group: /identity, /status, /drains and /log.
+// The answers that every service gives about its group: /identity, /identities, /status, /drains and /log.
+
+/**
+ * Prefixes of the names that an identity may use, by kind: `{ keys: ['app/'], locks: ['app/'] }`. It may use no name of
+ * a kind that is missing.
+ */
+export type Prefixes = Readonly<Record<string, readonly string[]>>
+
+/** The rights of an identity. */
+export interface Permissions {
+  /** A reader may read, a client may also change data, and an operator may do everything. */
+  readonly role: 'reader' | 'client' | 'operator'
+  /** `null` if the identity may use all names. */
+  readonly prefixes: Prefixes | null
+}
 
 /** The answer of /identity. */
-export interface Identity {
-  /** Name of the client or operator, from the token file. */
+export interface Identity extends Permissions {
   readonly name: string
-  readonly role: 'reader' | 'client' | 'operator'
-  /** Whether a token or the operator's socket proves this identity. Otherwise, the client may be anybody. */
+  /** Whether a credential or the operator's socket proves this identity. Otherwise, the client may be anybody. */
   readonly isProven: boolean
+}
+
+/** A token or a client certificate, without its secret. Times are milliseconds since 1970. */
+export interface CredentialInfo {
+  /** Names the credential in a request to revoke it. */
+  readonly id: string
+  readonly kind: 'token' | 'certificate'
+  /** `null` if it never expires. */
+  readonly expiresAtMs: number | null
+  readonly createdAtMs: number
+  /** Name of the identity that created it. */
+  readonly createdBy: string
+}
+
+/** An item in the answer of /identities. */
+export interface IdentityInfo extends Permissions {
+  readonly name: string
+  readonly credentials: CredentialInfo[]
+}
+
+/** The answer of POST /page-tokens. */
+export interface PageAccess {
+  /** URL of the web page; `null` if the node does not listen at a port. */
+  readonly url: string | null
+  /** Milliseconds since 1970. */
+  readonly expiresAtMs: number
+  /** Whether only this node accepts the token, because it has no majority. */
+  readonly isLocal: boolean
 }
 
 /** The worst problem that a node knows of. */

@@ -1,28 +1,23 @@
 // Connects the commands to the nodes: the connection options, their environment variables, and error messages.
 
 import { once } from 'node:events'
-import { accessSync, constants } from 'node:fs'
 import { type LockClientOptions, ServiceError } from '@quorate/client'
 import { type AnyCommand, ProgramError } from '@quorate/command-line'
-import { addNodeOptions, readNodeOptions } from '@quorate/command-line/nodes'
+import {
+  addNodeOptions,
+  defaultSocket,
+  explainUnauthorized,
+  findOwnNode,
+  readNodeOptions,
+} from '@quorate/command-line/nodes'
 import type { Io } from './io.ts'
 
 /** Socket file that a node of the Debian package opens. */
-export const operatorSocket = '/run/quorate/operator'
-
-/** Returns the address of the node on this host. Prefers its socket, which needs no token. */
-function ownNode(): string {
-  const socket = process.env['QUORATE_OPERATOR'] || operatorSocket
-  try {
-    accessSync(socket, constants.W_OK)
-    return `unix:${socket}`
-  } catch {
-    return 'http://127.0.0.1:8090'
-  }
-}
+export const operatorSocket = defaultSocket('quorate')
 
 /** Adds the options with which a command finds the nodes. */
-export const addConnectionOptions = (command: AnyCommand): void => addNodeOptions(command, ownNode())
+export const addConnectionOptions = (command: AnyCommand): void =>
+  addNodeOptions(command, findOwnNode(operatorSocket, 8090))
 
 /** How long to try while no node answers. This is short, because a person waits and can repeat the command. */
 const deadlineMs = 1_000
@@ -110,8 +105,7 @@ export function explain({ code, message, details }: ServiceError): string {
     return details['version'] === null
       ? 'The key does not exist'
       : `The key has version ${details['version']}`
-  if (code === 'unauthorized')
-    return 'The nodes need a valid access token. Give it with --token-file or $QUORATE_TOKEN_FILE'
+  if (code === 'unauthorized') return explainUnauthorized(message)
   // The message can begin with the location of the wrong value. Shorten `body/retries` to `retries`. For a key in the
   // URL, the location is literally `params/*`: omit it.
   if (code === 'bad-request') return message.replace(/^(params|querystring|body)\/(\* )?/, '')

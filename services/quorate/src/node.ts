@@ -3,11 +3,10 @@
 import { hostname } from 'node:os'
 import { type Drain, type DrainAnswer, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, ProgramError, seconds, UsageError } from '@quorate/command-line'
+import { type Command, ProgramError, plain, seconds, UsageError } from '@quorate/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'
-import { plain } from './text.ts'
 
 const drainNotes = `
 The node takes no new runs of jobs, lets its running ones finish, and hands its leadership over. It still

@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { JobSpec } from '@quorate/client'
-import { hashOf, noTokens } from '@quorate/server'
 import { equal, is, match } from 'uvu/assert'
 import { type PageContext, pageSuite } from './page.test-support.ts'
 
@@ -17,7 +16,7 @@ const specOf = ({ group }: PageContext, name: string): JobSpec | undefined =>
   group.nodes[0]?.replica.state.jobs.jobs.get(name)?.spec
 
 test('a newcomer can create and run a job once the page has the token that --dev prints', async (context) => {
-  context.tokens = new Map([...noTokens, [hashOf('secret'), { name: 'developer', role: 'operator' }]])
+  await context.group.createToken('developer', { role: 'operator', token: 'secret' })
   const page = await context.show('jobs')
   await page.getByRole('link', { name: 'Create the first job' }).click()
   await page.getByText('jobs with a command or an HTTP request only from people whom they know').waitFor()
@@ -172,7 +171,7 @@ test('a job is deleted after a warning', async (context) => {
 
 test('readers see why they cannot start or change a job', async (context) => {
   await put(context, 'seen', { command: 'true' })
-  context.tokens = new Map([[hashOf('eve'), { name: 'eve', role: 'reader' }]])
+  await context.group.createToken('eve', { role: 'reader', token: 'eve' })
   const page = await context.show('')
   await page.goto(`${context.group.url(1)}/#token=eve`)
   await page.getByRole('link', { name: 'Jobs' }).click()

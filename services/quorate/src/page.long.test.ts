@@ -2,11 +2,12 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'
-import { hashOf } from '@quorate/server'
+import { DevGroup } from '@quorate/server'
 import type { Route } from 'playwright-core'
 import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { type PageContext, pageSuite } from './page.test-support.ts'
+import { service } from './serve.ts'
 
 const { suite, test } = pageSuite('the web page')
 
@@ -341,8 +342,9 @@ test('no tab is wider than a phone', async ({ show }) => {
 
 test('the page asks for a token, and says what the role of this token does not permit', async (context) => {
   const { show } = context
-  const entry = (name: string, role: 'reader' | 'operator') => [hashOf(name), { name, role }] as const
-  context.tokens = new Map([entry('ann', 'reader')])
+  await context.group.close()
+  context.group = await DevGroup.open(service, { insecure: false, log: null })
+  await context.group.createToken('ann', { role: 'reader', token: 'ann' })
   const page = await show('log')
   await page.clock.install()
   await page.reload()
@@ -352,7 +354,7 @@ test('the page asks for a token, and says what the role of this token does not p
   is(await page.getByText('No node answers').count(), 0)
   await page.getByLabel('Token').fill('wrong')
   await page.keyboard.press('Enter')
-  await page.getByText('does not know the token').waitFor()
+  await page.getByText('The token is unknown').waitFor()
   await page.getByLabel('Token').fill('ann')
   await page.keyboard.press('Enter')
   await page.getByText('needs the role operator').waitFor()

@@ -1,7 +1,7 @@
 // The web page in a real browser, on three nodes of this process.
 
 import { spawnSync } from 'node:child_process'
-import { DevGroup, noTokens, type Tokens } from '@quorate/server'
+import { DevGroup } from '@quorate/server'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import * as uvu from 'uvu'
 import { build } from 'vite'
@@ -11,8 +11,6 @@ import { type Services, service } from './serve.ts'
 export interface PageContext {
   group: DevGroup<Services>
   browser: Browser
-  /** Tokens that the nodes know. Each test begins without any. */
-  tokens: Tokens
   /** Opens the web page of node 1. `address` is the part of the URL after `#/`, such as `jobs`. */
   show(address: string, options?: BrowserContextOptions): Promise<Page>
 }
@@ -29,9 +27,8 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
     return { suite, test: suite.skip }
   }
   suite.before(async (context) => {
-    context.tokens = noTokens
     await build({ root: 'services/page', logLevel: 'warn' })
-    context.group = await DevGroup.open(service, { tokens: () => context.tokens, log: null })
+    context.group = await DevGroup.open(service, { log: null })
     context.browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
     context.show = async (address, options = {}) => {
       const browsing = await context.browser.newContext(options)
@@ -40,9 +37,6 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
       await page.goto(`${context.group.url(1)}/#/${address}`)
       return page
     }
-  })
-  suite.before.each((context) => {
-    context.tokens = noTokens
   })
   suite.after.each(async ({ browser }) => {
     await Promise.all(browser.contexts().map((each) => each.close()))

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { DevGroup, hashOf, noTokens } from '@quorate/server'
+import { DevGroup } from '@quorate/server'
 import type { Io } from './io.ts'
 import { run } from './program.ts'
 import { type Services, service } from './serve.ts'
@@ -14,10 +14,12 @@ export type Nodes = DevGroup<Services>
 
 /** Access token of an operator. Only jobs with a command or request need it. */
 export const token = 'secret'
-const tokens = new Map([...noTokens, [hashOf(token), { name: 'ann', role: 'operator' as const }]])
 
-export const openNodes = (): Promise<Nodes> =>
-  DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 }, tokens: () => tokens })
+export async function openNodes(): Promise<Nodes> {
+  const nodes = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 } })
+  await nodes.createToken('ann', { role: 'operator', token })
+  return nodes
+}
 
 export const urlsOf = (nodes: Nodes): string[] => [1, 2, 3].map((nodeid) => nodes.url(nodeid))
 

@@ -2,6 +2,7 @@
 
 import { constants } from 'node:os'
 import { type AnyCommand, createProgram, runProgram } from '@quorate/command-line'
+import { tokenCommands } from './access.ts'
 import { completionCommands } from './completion.ts'
 import { examples } from './examples.ts'
 import { forceCommand } from './force.ts'
@@ -18,7 +19,7 @@ Exit codes:
   0        success
   1        failure
   2        wrong arguments
-  3        the key or job does not exist, or nobody holds the lock
+  3        the key, job or identity does not exist, or nobody holds the lock
   4        the key does not meet --if-version or --if-absent, or the job exists already
   128 + N  signal N ended the program`
 
@@ -36,6 +37,7 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   kvCommands(program, io)
   if (args.includes('job')) (await import('./job/commands.ts')).jobCommands(program, io)
   else program.command('job').description('schedule commands, and see how they ran')
+  tokenCommands(program, io)
   completionCommands(program, io)
   forceCommand(program, io)
   backupCommand(program, io)

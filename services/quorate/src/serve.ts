@@ -6,6 +6,7 @@ import { jobRoutes, jobs } from '@quorate/jobs'
 import { lockHolder, lockRoutes, locks } from '@quorate/locks'
 import { type Routes, type Service, type ServiceNode, serveCommand } from '@quorate/server'
 import { store, storeRoutes } from '@quorate/store'
+import { prefixKinds } from './access.ts'
 import { addJobOptions, type JobOptions, runnerOptions } from './job/serve-options.ts'
 import { version } from './version.ts'
 
@@ -29,6 +30,7 @@ export async function routes(
 
 export const service: Service<Services> = {
   version,
+  prefixKinds,
   machine: combine({
     name: 'quorate',
     version: 1,

@@ -8,10 +8,9 @@ import {
   type Status,
 } from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
-import { type Command, ProgramError } from '@quorate/command-line'
+import { type Command, ProgramError, plain, table } from '@quorate/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
-import { plain, table } from './text.ts'
 
 export function statusCommands(program: Command, io: Io): void {
   const command = (name: string, description: string, textOf: (status: Status) => string): void =>
@@ -34,23 +33,23 @@ export function statusCommands(program: Command, io: Io): void {
 
 /** Asks about the group itself, and not about one of its services. */
 export class GroupClient {
-  readonly #nodes: Nodes
+  readonly nodes: Nodes
 
   constructor({ urls, ...options }: ClientOptions) {
-    this.#nodes = new Nodes(urls, options)
+    this.nodes = new Nodes(urls, options)
   }
 
   async status(): Promise<Status> {
-    return resultOf(await this.#nodes.ask(() => ({ method: 'GET', path: '/status' })))
+    return resultOf(await this.nodes.ask(() => ({ method: 'GET', path: '/status' })))
   }
 
   /** `PUT` drains a node, `DELETE` resumes it, and `GET` changes nothing. */
   async drain(method: 'GET' | 'PUT' | 'DELETE', nodeid: string): Promise<DrainAnswer> {
-    return resultOf(await this.#nodes.ask(() => ({ method, path: `/drains/${nodeid}` })))
+    return resultOf(await this.nodes.ask(() => ({ method, path: `/drains/${nodeid}` })))
   }
 
   async close(): Promise<void> {
-    this.#nodes.close()
+    this.nodes.close()
   }
 }
 

@@ -1,15 +1,13 @@
 // Text from and for people.
 
 import { isUtf8 } from 'node:buffer'
+import { plain } from '@quorate/command-line'
 
 /** Decodes UTF-8. @throws {Error} the data is something else, which decoding would change */
 export function decodeText(data: Uint8Array, subject: string, advice: string): string {
   if (isUtf8(data)) return Buffer.from(data).toString()
   throw new Error(`${subject} must be UTF-8 text. ${advice}`)
 }
-
-/** Replaces control characters. Names and values come from other users, and could otherwise control the terminal. */
-export const plain = (line: string): string => line.replace(/\p{Cc}/gu, '\u{fffd}')
 
 /** Makes text of several lines safe to print on a terminal. Keeps line ends, tabs and colours. */
 export const forTerminal = (text: string): string =>
@@ -20,16 +18,4 @@ export const forTerminal = (text: string): string =>
 export function brief(value: string): string {
   const line = value.trim().replaceAll(/\s+/g, ' ')
   return plain(line.length > 200 ? `${line.slice(0, 199)}…` : line)
-}
-
-/** Aligns the columns of a table. */
-export function table(rows: readonly (readonly string[])[]): string {
-  const lines = rows.map((row) => row.map(plain))
-  const widths = (lines[0] ?? []).map((_, column) =>
-    Math.max(...lines.map((line) => line[column]?.length ?? 0)),
-  )
-  return lines
-    .map((line) => line.map((cell, column) => cell.padEnd(widths[column] ?? 0)))
-    .map((cells) => cells.join('  ').trimEnd())
-    .join('\n')
 }

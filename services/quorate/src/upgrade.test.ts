@@ -30,7 +30,13 @@ const newService: Service<typeof upgraded> = {
 test('a group gets a new service while clients use the old one', async () => {
   const network = new MemoryNetwork({ nodes: nodeids })
   const open = <M extends Machine>(service: Service<M>, nodeid: number): Promise<OpenNode<M>> =>
-    openNode(service, { group: 'all', transport: network.node(nodeid), voters: nodeids, log: null })
+    openNode(service, {
+      group: 'all',
+      transport: network.node(nodeid),
+      voters: nodeids,
+      insecure: true,
+      log: null,
+    })
   const nodes: OpenNode<Machine>[] = await Promise.all(nodeids.map((nodeid) => open(oldService, nodeid)))
   const urls = await Promise.all(nodes.map((node) => node.listen(0)))
   await using client = new LockClient({ urls, ...patience })

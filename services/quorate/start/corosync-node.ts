@@ -11,7 +11,7 @@ import { service } from '../src/serve.ts'
 process.on('SIGINT', () => {})
 process.on('disconnect', () => process.exit())
 
-const { app } = await openNode(service, { group: 'quorate', transport: cpgTransport() })
+const { app } = await openNode(service, { group: 'quorate', transport: cpgTransport(), insecure: true })
 process.send?.('ready')
 const [, listener] = (await once(process, 'message')) as [string, Server]
 app.server.listen(listener)

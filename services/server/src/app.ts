@@ -17,7 +17,10 @@ import Fastify, {
   type RouteOptions,
 } from 'fastify'
 import { jsonSchemaTransform, serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
-import { allow, authenticate, noTokens, type TokenSource } from './access.ts'
+import { auditRoutes } from './access/audit.ts'
+import { authenticate } from './access/authenticate.ts'
+import { identityRoutes } from './access/routes.ts'
+import { allow } from './access/rules.ts'
 import { backupRoute } from './backup.ts'
 import { boundClients } from './bounds/bound-clients.ts'
 import type { Turns } from './bounds/turns.ts'
@@ -47,6 +50,7 @@ export interface AppOptions<M extends Machine> extends AccessOptions {
   readonly routes: ServiceRoutes<M>
   readonly status: GroupStatus
   readonly turns: Turns
+  readonly prefixKinds?: readonly string[] | undefined
   /** Title of the OpenAPI document. */
   readonly title: string
   readonly log: FastifyBaseLogger | null
@@ -54,8 +58,8 @@ export interface AppOptions<M extends Machine> extends AccessOptions {
 
 /** Settings that say who may use the HTTP interface of a node, and how. */
 export interface AccessOptions {
-  /** Default: nobody needs a token. */
-  readonly tokens?: TokenSource
+  /** True: requests without a valid token count as those of an operator. Default: false. */
+  readonly insecure?: boolean | undefined
   /** Further host names by which clients reach this node. Web pages on these hosts may use it. Default: none. */
   readonly allowedHosts?: readonly string[]
   /** Certificate and key, or `null` for plain HTTP. Default: `null`. */
@@ -75,7 +79,8 @@ export async function openApp<M extends Machine>(
     turns,
     title,
     log,
-    tokens = () => noTokens,
+    prefixKinds = [],
+    insecure = false,
     allowedHosts = [],
     tls = null,
     unreadMs = 60_000,
@@ -90,7 +95,8 @@ export async function openApp<M extends Machine>(
   answerFailures(app, () => node.replica.status.primary)
   const names = { hosts: allowedHosts, urls: () => status.urls }
   await allowOwnPages(app, names)
-  authenticate(app, tokens, names)
+  authenticate(app, node, names, insecure)
+  auditRoutes(app)
   markStale(app)
   readRequests(app)
   endLines(app)
@@ -100,6 +106,7 @@ export async function openApp<M extends Machine>(
   await describeRoutes(app, title)
   const refuseMethods = refuseOtherMethods(app)
   monitoringRoutes(app, node)
+  identityRoutes(app, node, prefixKinds)
   forceRoute(app, node.replica)
   backupRoute(app, node)
   statusRoutes(app, node, status)

@@ -12,7 +12,6 @@ import { stateAtEnd } from '@quorate/core/tools'
 import { openBackup, writeBackup } from '@quorate/storage'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { hashOf, noTokens } from './access.ts'
 import { backupsMax } from './backup.ts'
 import { patientLimits } from './counter.test-support.ts'
 import { DevGroup } from './dev-group.ts'
@@ -36,15 +35,9 @@ const machine = defineMachine({
   },
 })
 
-const tokens = new Map([
-  ...noTokens,
-  [hashOf('ann'), { name: 'ann', role: 'operator' as const }],
-  [hashOf('bob'), { name: 'bob', role: 'client' as const }],
-])
-const group = await DevGroup.open(
-  { machine, routes: () => {} },
-  { log: null, limits: patientLimits, tokens: () => tokens },
-)
+const group = await DevGroup.open({ machine, routes: () => {} }, { log: null, limits: patientLimits })
+await group.createToken('ann', { role: 'operator', token: 'ann' })
+await group.createToken('bob', { role: 'client', token: 'bob' })
 await group.node(1).replica.submit.fill()
 
 test.after(async () => {

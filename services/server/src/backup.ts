@@ -4,7 +4,8 @@ import { finished, Readable } from 'node:stream'
 import { backupType } from '@quorate/client/base'
 import { encodeBackup } from '@quorate/storage'
 import { z } from 'zod'
-import { allow } from './access.ts'
+import { checkProven } from './access/authenticate.ts'
+import { allow } from './access/rules.ts'
 import { RequestError } from './failures.ts'
 import { Quota } from './limits.ts'
 import { failures, type Routes } from './schemas.ts'
@@ -12,10 +13,6 @@ import type { ServiceNode } from './service-node.ts'
 
 /** Backups that one operator may read from a node at the same time. Each keeps a past state in memory until it ends. */
 export const backupsMax = 4
-
-const unproven =
-  'A backup contains all data, so only an operator whose identity is proven may read it. Run `quorate backup` as root ' +
-  'on a host of the group, or use the access token of an operator'
 
 const tooMany = (name: string, most: number): RequestError =>
   new RequestError(
@@ -35,11 +32,12 @@ export function backupRoute(app: Routes, node: ServiceNode): void {
         response: { 200: { content: { [backupType]: { schema: z.any() } } }, ...failures },
       },
       ...allow('operator'),
+      audit: [],
       // For HEAD, fastify would encode the whole state and discard it.
       exposeHeadRoute: false,
     },
     async ({ identity, log }, reply) => {
-      if (!identity.isProven) throw new RequestError(403, 'identity-needed', unproven)
+      checkProven(identity, 'read a backup, which contains all data')
       finished(reply.raw, quota.take(identity.name))
       const stored = await node.replica.capture({ deadlineMs: node.limits.deadlineMs })
       const blocks = Readable.from(encodeBackup(stored), { objectMode: false })

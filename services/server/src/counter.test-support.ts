@@ -2,7 +2,7 @@
 
 import { defineMachine, Rejection } from '@quorate/core'
 import { z } from 'zod'
-import { allow } from './access.ts'
+import { allow } from './access/rules.ts'
 import { DevGroup, type DevOptions } from './dev-group.ts'
 import { eventText } from './event-streams.ts'
 import { answerRejections } from './failures.ts'

@@ -2,12 +2,16 @@
 // everything when they end.
 
 import { type Machine, MemoryNetwork } from '@quorate/core'
+import type { TokenOptions } from './access/identities.ts'
+import { generateToken } from './access/tokens.ts'
 import { type NodeOptions, type OpenNode, openNode, type Service } from './node.ts'
 
 export interface DevOptions
   extends Omit<NodeOptions, 'group' | 'transport' | 'voters' | 'storage' | 'signal'> {
   /** Default: `dev`. */
   readonly group?: string
+  /** False: requests need a token, as they do outside of development. Default: true. */
+  readonly insecure?: boolean | undefined
   readonly host?: string
   /** Port of the first node. The other nodes use the next two ports. 0 gives each node any free port. Default: 0. */
   readonly port?: number
@@ -63,6 +67,20 @@ export class DevGroup<M extends Machine> {
     return this.#urls.get(nodeid) ?? ''
   }
 
+  /**
+   * Creates a token, and returns it. All nodes that run must have a majority.
+   *
+   * @param options `token` is the token to use. Default: a random one
+   */
+  async createToken(
+    name: string,
+    { token = generateToken(), ...options }: TokenOptions & { readonly token?: string },
+  ): Promise<string> {
+    await this.nodes[0]?.service.identities.addToken(name, token, options)
+    await Promise.all(this.nodes.map(({ service }) => service.barrier()))
+    return token
+  }
+
   /** Kills a node. It loses its state. */
   async crash(nodeid: number): Promise<void> {
     const node = this.node(nodeid)
@@ -78,10 +96,11 @@ export class DevGroup<M extends Machine> {
    * @param service another version of the service, to play an upgrade. `node` keeps the types of the first version
    */
   async restart<Other extends Machine = M>(nodeid: number, service?: Service<Other>): Promise<void> {
-    const { port: first = 0, host, group = 'dev', log, ...options } = this.#options
+    const { port: first = 0, host, group = 'dev', insecure = true, log, ...options } = this.#options
     const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
       ...options,
       group,
+      insecure,
       transport: this.network.node(nodeid),
       voters: nodeids,
       log: log?.child({}, { msgPrefix: `Node ${nodeid}: ` }) ?? log,
@@ -100,5 +119,9 @@ export class DevGroup<M extends Machine> {
     await Promise.all(this.nodes.map(({ app }) => app.close()))
     await Promise.all(this.nodes.map((node) => node.close()))
     this.#open.clear()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
   }
 }

@@ -4,7 +4,7 @@ import type { Drain, DrainAnswer } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
 import type { FastifyBaseLogger } from 'fastify'
 import { z } from 'zod'
-import { allow } from './access.ts'
+import { allow } from './access/rules.ts'
 import { RequestError } from './failures.ts'
 import { type Describes, failures, type Routes, strict } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
@@ -56,10 +56,9 @@ export function drainRoutes(app: Routes, node: ServiceNode): void {
       },
       ...allow('operator'),
     },
-    async ({ params: { nodeid }, identity, log }) => {
+    async ({ params: { nodeid } }) => {
       await readKnown(nodeid)
       await replica.drain({ nodeid, wait: false, deadlineMs: node.limits.deadlineMs })
-      log.info(`'${identity.name}' has drained node ${nodeid}`)
       return show(nodeid)
     },
   )
@@ -67,10 +66,9 @@ export function drainRoutes(app: Routes, node: ServiceNode): void {
   app.delete(
     '/drains/:nodeid',
     { schema: { ...schema, summary: 'Resumes a node, so that it takes work again' }, ...allow('operator') },
-    async ({ params: { nodeid }, identity, log }) => {
+    async ({ params: { nodeid } }) => {
       await readKnown(nodeid)
       await replica.resume({ nodeid, deadlineMs: node.limits.deadlineMs })
-      log.info(`'${identity.name}' has resumed node ${nodeid}`)
       return show(nodeid)
     },
   )

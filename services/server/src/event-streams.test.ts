@@ -6,18 +6,12 @@ import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import { noTokens } from './access.ts'
 import { Turns } from './bounds/turns.ts'
 import { type EventFeed, EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits } from './limits.ts'
 
 const streamsOf = (limits: Partial<HttpLimits> = {}): EventStreams =>
-  new EventStreams(
-    {} as Replica,
-    () => ({ ...defaultHttpLimits, ...limits }),
-    () => noTokens,
-    new Turns(),
-  )
+  new EventStreams({} as Replica, () => ({ ...defaultHttpLimits, ...limits }), new Turns())
 
 /** Opens a stream, and returns it as a client would read it. */
 function open(feed: (wake: () => void) => EventFeed, streams = streamsOf()): Readable {

@@ -4,7 +4,6 @@
 import { Readable } from 'node:stream'
 import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { stillAdmitted, type TokenSource } from './access.ts'
 import { findClient } from './bounds/bound-clients.ts'
 import type { Turns } from './bounds/turns.ts'
 import { RequestError } from './failures.ts'
@@ -43,16 +42,14 @@ const headers = {
 /** The event streams of a node. */
 export class EventStreams {
   readonly #replica: Replica
-  readonly #tokens: TokenSource
   readonly #turns: Turns
   readonly #quota: Quota
   readonly #open = new Set<EventStream>()
   #hasEnded = false
 
-  constructor(replica: Replica, limits: () => HttpLimits, tokens: TokenSource, turns: Turns) {
+  constructor(replica: Replica, limits: () => HttpLimits, turns: Turns) {
     this.#turns = turns
     this.#replica = replica
-    this.#tokens = tokens
     this.#quota = new Quota(
       () => limits().streamsPerClientMax,
       (client, most) =>
@@ -79,12 +76,11 @@ export class EventStreams {
   ): FastifyReply {
     // Without the empty stream, Fastify would send `content-length: 0`.
     if (request.method === 'HEAD') return reply.headers(headers).send(Readable.from([]))
-    const isAdmitted = stillAdmitted(request, this.#tokens)
     const giveBack = this.#quota.take(request.identity.name)
     try {
       const client = findClient(request)
       const inTurn = (task: () => void): void => this.#turns.run(client, 'begin', task)
-      const stream = new EventStream(open, isAdmitted, inTurn, needsMajority ? this.#replica : null)
+      const stream = new EventStream(open, inTurn, needsMajority ? this.#replica : null)
       this.#open.add(stream)
       stream.once('close', () => {
         this.#open.delete(stream)
@@ -123,7 +119,6 @@ const heartbeat = ':\n\n'
 
 class EventStream extends Readable {
   readonly #feed: EventFeed
-  readonly #isAdmitted: () => boolean
   readonly #inTurn: (task: () => void) => void
   /** `null` if the events do not depend on a majority. */
   readonly #replica: Replica | null
@@ -137,19 +132,14 @@ class EventStream extends Readable {
   #writtenAtMs = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
-  /**
-   * @param isAdmitted whether the client may continue to read. Otherwise the stream ends
-   * @param inTurn runs a task in the client's turn
-   */
+  /** @param inTurn runs a task in the client's turn */
   constructor(
     open: (wake: () => void) => EventFeed,
-    isAdmitted: () => boolean,
     inTurn: (task: () => void) => void,
     replica: Replica | null,
   ) {
     super({ highWaterMark: unreadMax })
     this.#inTurn = inTurn
-    this.#isAdmitted = isAdmitted
     this.#replica = replica
     this.#feed = open(this.#wake)
     const heartbeats = setInterval(() => this.#write(heartbeat), heartbeatMs)
@@ -215,7 +205,6 @@ class EventStream extends Readable {
     if (text === '' || !this.#isWaiting || this.#isFinished) return
     this.#isWaiting = false
     this.#writtenAtMs = performance.now()
-    if (this.#isAdmitted()) this.push(text)
-    else this.finish()
+    this.push(text)
   }
 }

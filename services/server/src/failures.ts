@@ -82,6 +82,7 @@ const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'>
   Unserializable: { status: 400, code: 'bad-request' },
   TooLate: { status: 410, code: 'too-late' },
   KeyReused: { status: 422, code: 'key-reused', outcome: 'unapplied' },
+  MetadataFull: { status: 507, code: 'metadata-full' },
   TooManyKeys: { status: 429, code: 'too-many-keys', headers: retry },
 }
 

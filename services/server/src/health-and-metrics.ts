@@ -1,10 +1,10 @@
-// Health, metrics, the client's identity and the OpenAPI document. Load balancers and monitors need no token.
+// Health, metrics and the OpenAPI document. Load balancers and monitors need no token.
 
 import { QuorateError } from '@quorate/core'
 import type { FastifyInstance } from 'fastify'
 import { Gauge, Histogram, type Registry } from 'prom-client'
 import { z } from 'zod'
-import { allow, roles } from './access.ts'
+import { allow } from './access/rules.ts'
 import { RequestError } from './failures.ts'
 import { whyNot } from './operator-messages.ts'
 import { failures, type Routes } from './schemas.ts'
@@ -63,18 +63,6 @@ export function monitoringRoutes(app: Routes, node: ServiceNode): void {
     async (_, reply) => reply.type(metrics.contentType).send(await metrics.metrics()),
   )
 
-  app.get(
-    '/identity',
-    {
-      schema: {
-        summary: 'Returns the name and the role of the client',
-        response: { 200: identity, ...failures },
-      },
-      ...allow('reader'),
-    },
-    ({ identity }) => identity,
-  )
-
   let document: string | undefined
   app.get(
     '/openapi.json',
@@ -91,12 +79,6 @@ export function monitoringRoutes(app: Routes, node: ServiceNode): void {
     },
   )
 }
-
-const identity = z.object({
-  name: z.string(),
-  role: z.enum(roles),
-  isProven: z.boolean().describe("Whether a token or the operator's socket proves who the client is"),
-})
 
 /** Metrics by name, each with its help text and a function that returns its value. */
 export type Gauges = Readonly<Record<string, readonly [help: string, read: () => number]>>

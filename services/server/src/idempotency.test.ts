@@ -2,7 +2,6 @@ import { ServiceError } from '@quorate/client'
 import { askOnce, errorOf, NoAnswer, Nodes, type Request, resultOf } from '@quorate/client/base'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { hashOf, type Tokens } from './access.ts'
 import { type CounterGroup, openCounters } from './counter.test-support.ts'
 
 interface Context {
@@ -11,10 +10,9 @@ interface Context {
 
 const test = suite<Context>('idempotency keys')
 
-const tokens: Tokens = new Map(['ann', 'bob'].map((name) => [hashOf(name), { name, role: 'client' }]))
-
 test.before(async (context) => {
-  context.group = await openCounters({ tokens: () => tokens })
+  context.group = await openCounters({ insecure: false })
+  for (const name of ['ann', 'bob']) await context.group.createToken(name, { role: 'client', token: name })
 })
 test.after(({ group }) => group.close())
 

@@ -4,7 +4,7 @@
 import type { Idempotency } from '@quorate/core'
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { allow } from './access.ts'
+import { allow } from './access/rules.ts'
 import { keyedRequests, RequestError } from './failures.ts'
 import { failures, type Routes } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'

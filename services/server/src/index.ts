@@ -1,6 +1,7 @@
 export type { Identity } from '@quorate/client'
 export { main } from '@quorate/command-line'
-export { allow, hashOf, noTokens, type Role, type TokenSource, type Tokens } from './access.ts'
+export type { Identities, TokenOptions } from './access/identities.ts'
+export { allow, type Role } from './access/rules.ts'
 export type { AccessOptions, ServiceRoutes } from './app.ts'
 export { limitGarbage } from './bounds/garbage.ts'
 export { conditionOf, tagOf } from './conditions.ts'

@@ -19,7 +19,7 @@ import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, match, throws, unreachable } from 'uvu/assert'
 import { certify } from '../../../test/support/self-signed-certificate.ts'
-import { allow } from './access.ts'
+import { allow } from './access/rules.ts'
 import {
   type CounterGroup,
   counter,
@@ -295,6 +295,7 @@ const alone = () => ({
   group: 'alone',
   transport: new MemoryNetwork({ nodes: [1] }).node(1),
   voters: [1],
+  insecure: true,
   log: null,
 })
 const service = { machine: counter, routes: counterRoutes }

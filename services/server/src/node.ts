@@ -15,7 +15,7 @@ import {
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
-import { noTokens } from './access.ts'
+import { Identities } from './access/identities.ts'
 import { type AccessOptions, openApp, type ServiceRoutes } from './app.ts'
 import { Turns } from './bounds/turns.ts'
 import { EventStreams } from './event-streams.ts'
@@ -32,6 +32,8 @@ export interface Service<M extends Machine> {
   readonly routes: ServiceRoutes<M>
   /** Version of the program, for /status. */
   readonly version?: string
+  /** Kinds of names to which an identity can be restricted by prefixes, such as `keys`. Default: none. */
+  readonly prefixKinds?: readonly string[]
 }
 
 export interface NodeOptions extends AccessOptions {
@@ -114,7 +116,7 @@ export async function openNode<M extends Machine>(
 
 /** @param opened receives everything that the caller must close, in the order of opening. Close the last one first */
 async function open<M extends Machine>(
-  { machine, routes, version }: Service<M>,
+  { machine, routes, version, prefixKinds }: Service<M>,
   options: NodeOptions,
   opened: Closable[],
 ): Promise<Omit<OpenNode<M>, 'close'>> {
@@ -128,7 +130,7 @@ async function open<M extends Machine>(
     log = pino({ level: 'warn' }),
     signal,
   } = options
-  const { prefix = `quorate.${group}.`, tokens = () => noTokens, address = hostname() } = options
+  const { prefix = `quorate.${group}.`, address = hostname() } = options
   const keep = <T extends Closable>(each: T): T => {
     opened.push(each)
     return each
@@ -147,7 +149,7 @@ async function open<M extends Machine>(
     ),
   )
   const turns = new Turns()
-  const streams = new EventStreams(replica, limits, tokens, turns)
+  const streams = new EventStreams(replica, limits, turns)
   const status = keep(new GroupStatus(replica, machine, version ?? null))
   await status.open(transport)
   const { load } = status
@@ -155,6 +157,8 @@ async function open<M extends Machine>(
   const host = {
     limits,
     pageUrl: () => status.urls[0] ?? listeningUrl,
+    identities: new Identities(replica, () => limits().deadlineMs),
+    log,
     majority,
     load,
     polls,
@@ -165,7 +169,9 @@ async function open<M extends Machine>(
     keep,
   }
   const service = new ServiceNode(replica, host, prefix)
-  const app = keep(await openApp(service, { ...options, routes, status, turns, title: machine.name, log }))
+  const app = keep(
+    await openApp(service, { ...options, routes, prefixKinds, status, turns, title: machine.name, log }),
+  )
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
   if (endReport) keep({ close: endReport })
   return {

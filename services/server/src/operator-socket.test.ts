@@ -11,7 +11,6 @@ import { errorOf, follow, Nodes, resultOf } from '@quorate/client/base'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { hashOf } from './access.ts'
 import { type CounterGroup, counter, counterRoutes, openCounters } from './counter.test-support.ts'
 import { openNode } from './node.ts'
 import { openOperatorSocket } from './operator-socket.ts'
@@ -38,8 +37,8 @@ test.before(async (context) => {
   execFileSync('openssl', [...request, '-subj', '/CN=localhost', '-keyout', key, '-out', cert], {
     stdio: 'ignore',
   })
-  const tokens = new Map([[hashOf('secret'), { name: 'ann', role: 'operator' as const }]])
-  context.group = await openCounters({ tokens: () => tokens, tls: new Tls({ cert, key }) })
+  context.group = await openCounters({ insecure: false, tls: new Tls({ cert, key }) })
+  await context.group.createToken('ann', { role: 'operator', token: 'secret' })
   context.socket = await openOperatorSocket(context.group.node(1).app, context.path)
   context.client = new Nodes([`unix:${context.path.replace(' ', '%20')}`], { answerMs: 60_000 })
 })

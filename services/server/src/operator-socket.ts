@@ -7,7 +7,8 @@ import { createServer } from 'node:net'
 import { type ForceOrder, type Obstacle, QuorateError, type Replica, type ReplicaStatus } from '@quorate/core'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { allow, trust, usesOperatorSocket } from './access.ts'
+import { trust, usesOperatorSocket } from './access/authenticate.ts'
+import { allow } from './access/rules.ts'
 import { RequestError } from './failures.ts'
 import { listenPrivately } from './listen.ts'
 import { describeObstacle, whyNot } from './operator-messages.ts'
@@ -54,6 +55,7 @@ export function forceRoute(app: Routes, replica: Replica): void {
         response: { 200: z.looseObject({}), ...failures },
       },
       ...allow('operator'),
+      audit: ['missing', 'voters', 'logOf'],
       onRequest: async (request) => {
         if (!usesOperatorSocket(request)) throw new RequestError(403, 'forbidden', onlySocket)
       },

@@ -7,7 +7,7 @@ import { equal } from 'uvu/assert'
 import { defaultHttpLimits } from './limits.ts'
 import { Polls } from './polls.ts'
 
-const identity = { name: 'ann', role: 'client', isProven: true } as const
+const identity = { name: 'ann', role: 'client', prefixes: null, isProven: true } as const
 const reply = { raw: new EventEmitter() } as unknown as FastifyReply
 
 test('if the majority is lost while the answer to a POST is delayed, the outcome of the request is unknown', async () => {

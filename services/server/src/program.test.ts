@@ -2,17 +2,14 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { QuorateError, type Replica } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { hashOf } from './access.ts'
 import { listen } from './listen.ts'
 import { untilEnd } from './program.ts'
 
@@ -29,9 +26,8 @@ async function run(...options: string[]): Promise<readonly [code: number, output
 
 test('a wrong command line is reported before anything is opened', async () => {
   const cases = [
-    [['--help'], 0, /--group.*--port.*--storage.*--tokens.*--operator.*--dev/s],
+    [['--help'], 0, /--group.*--port.*--storage.*--insecure.*--operator.*--dev/s],
     [['--dev', '--storage', 'x'], 2, /'--dev' cannot be used with option '--storage/],
-    [['--host', '0.0.0.0'], 2, /^Without --tokens, everybody who can reach 0\.0\.0\.0 .*--insecure/],
     [['--tls-cert', 'x'], 2, /^--tls-cert and --tls-key must be given together/],
     // The message is one line without a stack trace.
     [['--tls-cert', '/nowhere', '--tls-key', '/nowhere'], 1, /^Cannot use certificate \/nowhere[^\n]*\n$/],
@@ -48,17 +44,13 @@ test('a wrong command line is reported before anything is opened', async () => {
 })
 
 test('--dev runs three nodes without Corosync, and answers waiting clients when it ends', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-dev-'))
-  const tokens = join(folder, 'tokens.json')
-  writeFileSync(tokens, JSON.stringify([{ name: 'ann', role: 'client', sha256: hashOf('secret') }]))
-  const child = start('--dev', '--port', '0', '--tokens', tokens)
+  const child = start('--dev', '--port', '0')
   const urls: string[] = []
   for await (const line of createInterface(child.stdout)) {
     const [, url] = / answers at (.*)/.exec(line) ?? []
     if (url !== undefined && urls.push(url) === 3) break
   }
-  const headers = { authorization: 'Bearer secret', 'content-type': 'application/json' }
-  is((await fetch(`${urls[0]}/value`)).status, 401)
+  const headers = { 'content-type': 'application/json' }
   is((await fetch(`${urls[0]}/value`, { method: 'POST', headers, body: '{"by":0}' })).status, 200)
   is(/koffi|libcpg/.test(readFileSync(`/proc/${child.pid}/maps`, 'utf8')), false)
 
@@ -71,7 +63,6 @@ test('--dev runs three nodes without Corosync, and answers waiting clients when 
   child.kill('SIGTERM')
   equal(await (await waits).json(), { value: 0 })
   equal(await exit, [0, null])
-  rmSync(folder, { recursive: true })
 })
 
 test('--dev prints a token that proves who the client is, and routes get the options that their service added', async () => {

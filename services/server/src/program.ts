@@ -1,9 +1,9 @@
 // The program of a service: one node on this host's Corosync, or three nodes in one process for development.
 
-import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { mkdirSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { Cmap, liveConfig, nodeList } from '@quorate/cmap-config'
 import {
   type Command,
@@ -15,12 +15,12 @@ import {
   UsageError,
   wholeNumber,
 } from '@quorate/command-line'
+import { defaultSocket } from '@quorate/command-line/nodes'
 import { type Machine, QuorateError, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import { notifySystemd } from '@quorate/systemd'
 import { type Logger, pino } from 'pino'
-import { noTokens, optionalToken, TokenFile } from './access.ts'
 import type { AccessOptions, ServiceRoutes } from './app.ts'
 import { limitGarbage } from './bounds/garbage.ts'
 import type { DefinedService } from './derived/define-service.ts'
@@ -52,9 +52,9 @@ export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Se
   /**
    * Returns example shell commands for nodes with these URLs. `--dev` prints them.
    *
-   * @param token proves who the client is; `null` if the service has a token file
+   * @param token proves that the client is an operator
    */
-  readonly examples?: (urls: readonly string[], token: string | null) => readonly string[]
+  readonly examples?: (urls: readonly string[], token: string) => readonly string[]
 }
 
 interface DevOption {
@@ -66,7 +66,6 @@ interface Options extends DevOption {
   readonly host: string
   readonly port: number
   readonly storage?: string | undefined
-  readonly tokens?: string | undefined
   readonly insecure?: true | undefined
   readonly advertise?: string | undefined
   /** Host names in lower case. */
@@ -80,7 +79,7 @@ interface Options extends DevOption {
 }
 
 /**
- * Runs the program of a service with the arguments of this process: a node, or one of the verbs `call` and `watch`.
+ * Runs the program of a service with the arguments of this process: a node, or a verb such as `call`, `watch` or `token`.
  *
  * ```ts
  * await serve(defineService({ machine, commands: { add: 'client' } }), { port: 8085 })
@@ -94,7 +93,7 @@ export function serve<M extends Machine>(
 ): Promise<void> {
   const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
   const command = serveCommand({ ...service, ...program, name, port, description })
-  addVerbs(command, service, port)
+  addVerbs(command, service, { port, group: program.group ?? name, prefixKinds: service.prefixKinds ?? [] })
   return main(command)
 }
 
@@ -123,8 +122,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       'where clients and web pages on other hosts reach this node (default: the address that it listens on; with --host 0.0.0.0, the address of this node in corosync.conf)',
     )
     .option('--storage <dir>', 'keep the state in this folder, so that it survives a restart of all nodes')
-    .option('--tokens <file>', 'JSON file of access tokens; read again when it changes')
-    .option('--insecure', 'let everybody do everything, even from other hosts')
+    .option('--insecure', 'let everybody who reaches the port act as an operator, without a token')
     .option(
       '--allow-host <name>',
       "accept requests to this host name; repeat the option for each name. Addresses, localhost and this host's own name are always accepted",
@@ -135,7 +133,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
     .option('--tls-key <file>', 'key of the certificate')
     .option(
       '--operator <path>',
-      'create a socket file that answers all requests without a token. Only root and the user of the service can open it',
+      'create a socket file that answers all requests without a token. Only root and the user of the service can open it (default: /run/GROUP/operator; none with --insecure)',
     )
     .option(
       '--config-prefix <prefix>',
@@ -167,14 +165,13 @@ async function run<M extends Machine, Own>(
   limitGarbage()
   const log = await openLog(options)
   // Read the files first: errors in them must be reported before anything is opened.
-  const files = openFiles(options, log)
-  const { group, allowHost: allowedHosts = [] } = options
-  const token = options.dev && files.tokens === null ? randomBytes(16).toString('hex') : null
-  const withoutFile = token === null ? noTokens : optionalToken(token)
-  const access = { group, allowedHosts, tls: files.tls, tokens: () => files.tokens?.tokens ?? withoutFile }
+  const files = openFiles(options)
+  const { group, host, dev, allowHost: allowedHosts = [] } = options
+  const insecure = options.insecure === true || (dev === true && isLoopback(host))
+  const access = { group, allowedHosts, tls: files.tls, insecure }
   const routes: ServiceRoutes<M> = (app, node) => service.routes(app, node, options)
   process.on('SIGHUP', () => reload(files, log))
-  if (options.dev) await runThree({ ...service, routes }, options, { ...access, token }, log)
+  if (options.dev) await runThree({ ...service, routes }, options, access, log)
   else await runOne({ ...service, routes }, options, access, log)
 }
 
@@ -182,12 +179,21 @@ type Access = AccessOptions & { readonly group: string }
 
 async function runOne<M extends Machine>(
   service: Service<M>,
-  { host, port, advertise, operator, storage: path, configPrefix: prefix, drainTimeout }: Options,
+  {
+    host,
+    port,
+    advertise,
+    operator: givenSocket,
+    storage: path,
+    configPrefix: prefix,
+    drainTimeout,
+  }: Options,
   access: Access,
   log: Logger,
 ): Promise<void> {
   const interrupted = interruption()
   await using map = await Cmap.open()
+  const operator = givenSocket ?? (access.insecure ? undefined : prepareSocket(access.group))
   const node = await openNode(service, {
     ...access,
     map,
@@ -218,6 +224,20 @@ async function runOne<M extends Machine>(
   }
 }
 
+/** Returns the default path of the operator's socket, and creates its folder. Without it, nobody could create a token. */
+function prepareSocket(group: string): string {
+  const path = defaultSocket(group)
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    return path
+  } catch (cause) {
+    const advice = 'Choose another path with --operator'
+    throw new Error(`Cannot create the operator's socket ${path}: ${(cause as Error).message}. ${advice}`, {
+      cause,
+    })
+  }
+}
+
 /** Returns the first address of this node in corosync.conf; `undefined` if the file has no node list. */
 async function addressOf(map: Cmap): Promise<string | undefined> {
   const config = await liveConfig({ map, ...nodeList })
@@ -225,20 +245,20 @@ async function addressOf(map: Cmap): Promise<string | undefined> {
   return config.value.local?.addresses[0]
 }
 
-/** @param access `token` proves who the client is; `null` if there is a token file */
 async function runThree<M extends Machine>(
   service: Service<M> & Pick<ServiceProgram<M>, 'examples'>,
   { host, port }: Options,
-  { token, ...access }: Access & { readonly token: string | null },
+  access: Access,
   log: Logger,
 ): Promise<void> {
   const interrupted = interruption()
   const group = await DevGroup.open(service, { ...access, host, port, log })
+  const token = await group.createToken('developer', { role: 'operator' })
   const urls = group.nodes.map(({ service: { nodeid } }) => group.url(nodeid))
   for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} answers at ${url}`)
   const examples = service.examples?.(urls, token) ?? []
   if (examples.length > 0) log.info(`Try these commands in another terminal:\n\n  ${examples.join('\n  ')}\n`)
-  const page = token === null ? urls[0] : `${urls[0]}/#token=${token}`
+  const page = `${urls[0]}/#token=${token}`
   log.info(`Open ${page} in a browser. Press Ctrl-C to end these nodes, which then lose their data`)
   if (!interrupted.aborted) await once(interrupted, 'abort')
   await group.close()
@@ -248,29 +268,20 @@ async function runThree<M extends Machine>(
 async function openLog({ dev }: DevOption): Promise<Logger> {
   if (!dev && !process.stdout.isTTY) return pino()
   const { default: pretty } = await import('pino-pretty')
-  return pino(pretty({ sync: true, ignore: 'pid,hostname', translateTime: 'SYS:HH:MM:ss' }))
+  return pino(pretty({ sync: true, ignore: 'pid,hostname,reqId,audit', translateTime: 'SYS:HH:MM:ss' }))
 }
 
 /** Files that are read again while the service runs. */
 interface Files {
-  readonly tokens: TokenFile | null
   readonly tls: Tls | null
 }
 
-function openFiles(
-  { host, advertise, tokens, insecure, tlsCert: cert, tlsKey: key }: Options,
-  log: Logger,
-): Files {
+function openFiles({ advertise, tlsCert: cert, tlsKey: key }: Options): Files {
   if (advertise !== undefined && !(/^https?:\/\//i.test(advertise) && URL.canParse(advertise)))
     throw new UsageError(`--advertise must be a URL such as https://node1.example:8090 (got '${advertise}').`)
-  if (tokens === undefined && !insecure && !isLoopback(host))
-    throw new UsageError(
-      `Without --tokens, everybody who can reach ${host} may do everything. Add --insecure if you want that.`,
-    )
   if ((cert === undefined) !== (key === undefined))
     throw new UsageError('--tls-cert and --tls-key must be given together.')
   return {
-    tokens: tokens === undefined ? null : new TokenFile(tokens, (error) => keepOld(error, log)),
     tls: cert === undefined || key === undefined ? null : new Tls({ cert, key }),
   }
 }
@@ -278,8 +289,7 @@ function openFiles(
 const isLoopback = (host: string): boolean =>
   host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
 
-function reload({ tokens, tls }: Files, log: Logger): void {
-  tokens?.look()
+function reload({ tls }: Files, log: Logger): void {
   try {
     tls?.reload()
   } catch (error) {

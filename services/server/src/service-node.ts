@@ -11,9 +11,11 @@ import {
   type Replica,
   type StateOf,
 } from '@quorate/core'
-import type { FastifyRequest } from 'fastify'
+import type { FastifyBaseLogger, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { z } from 'zod'
+import { writeAudit } from './access/audit.ts'
+import type { Identities } from './access/identities.ts'
 import type { Turns } from './bounds/turns.ts'
 import type { EventStreams } from './event-streams.ts'
 import { readIdempotency } from './idempotency.ts'
@@ -28,6 +30,8 @@ export interface NodeHost {
   readonly limits: () => HttpLimits
   /** See `ServiceNode.pageUrl`. */
   readonly pageUrl: () => string | null
+  readonly identities: Identities
+  readonly log: FastifyBaseLogger | null
   readonly majority: Majority
   readonly load: Load
   readonly polls: Polls
@@ -60,6 +64,8 @@ type PreviousNode<Previous> = Previous extends Machine ? ServiceNode<Previous> :
 export class ServiceNode<M extends Machine = Machine> {
   readonly replica: Replica<M>
   readonly nodeid: number
+  /** The identities of the group's clients. */
+  readonly identities: Identities
   /** Requests with delayed answers. */
   readonly polls: Polls
   readonly streams: EventStreams
@@ -70,9 +76,10 @@ export class ServiceNode<M extends Machine = Machine> {
   readonly #prefix: string
 
   constructor(replica: Replica<M>, host: NodeHost, prefix: string) {
-    const { polls, streams, metrics } = host
+    const { identities, polls, streams, metrics } = host
     this.replica = replica
     this.nodeid = replica.status.self.nodeid
+    this.identities = identities
     this.polls = polls
     this.streams = streams
     this.metrics = metrics
@@ -181,10 +188,16 @@ export class ServiceNode<M extends Machine = Machine> {
     select,
     submit,
   }: SharedConfig<StateOf<M>, Schema>): Promise<void> {
-    const { map, keep } = this.#host
+    const { map, log, keep } = this.#host
     if (map === null) return
     const config = keep(await liveConfig({ map, prefix: this.#prefix, schema }))
-    keep(replicatedConfig({ replica: this.replica, config, select, submit }))
+    const submitAudited = async (settings: z.output<Schema>): Promise<void> => {
+      const before = select(this.state)
+      await submit(settings)
+      const text = `has changed the settings ${this.#prefix}*`
+      if (log !== null) writeAudit(log, `corosync on node ${this.nodeid}`, text, { before, after: settings })
+    }
+    keep(replicatedConfig({ replica: this.replica, config, select, submit: submitAudited }))
   }
 }
 

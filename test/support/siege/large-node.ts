@@ -6,22 +6,20 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryNetwork } from '@quorate/core'
-import { hashOf, limitGarbage, openNode } from '@quorate/server'
+import { limitGarbage, openNode } from '@quorate/server'
 import { service } from 'quorate'
-
-/** The token of each client is its name. */
-const tokens = new Map(['ann', 'bob'].map((name) => [hashOf(name), { name, role: 'operator' as const }]))
 
 limitGarbage()
 const node = await openNode(service, {
   group: 'large',
   transport: new MemoryNetwork({ nodes: [1] }).node(1),
   voters: [1],
-  tokens: () => tokens,
   limits: { deadlineMs: 60_000 },
   log: null,
 })
 await node.replica.ready()
+// The token of each client is its name.
+for (const name of ['ann', 'bob']) await node.service.identities.addToken(name, name, { role: 'operator' })
 
 /** Runs `act` for the numbers below `count`, a hundred at a time. */
 async function repeat(count: number, act: (place: number) => Promise<unknown>): Promise<void> {

@@ -74,7 +74,7 @@ export class KeepAlive {
     if (lease.signal.aborted) return false
     const error = answer instanceof NoAnswer ? answer : errorOf(answer)
     if ('code' in error && error.code === 'session-ended') lease.end(error)
-    // Another node may accept an access token that this node refuses, because each node has its own token file.
+    // Another node may accept a token that this node refuses, for example because its clock is wrong.
     else nodes.leave(node, error.message)
     return false
   }

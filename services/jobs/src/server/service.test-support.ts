@@ -1,7 +1,7 @@
 // Three nodes of the job service in this process, which run real commands.
 
 import { JobClient } from '@quorate/client'
-import { DevGroup, type DevOptions, hashOf, noTokens, type Routes } from '@quorate/server'
+import { DevGroup, type DevOptions, type Routes } from '@quorate/server'
 import { jobs } from '../machine/machine.ts'
 import { type JobsNode, jobRoutes } from './routes.ts'
 
@@ -18,16 +18,13 @@ const patient = { log: null, limits: { deadlineMs: 60_000 } }
 
 const token = 'secret'
 export const headers = { authorization: `Bearer ${token}` }
-const tokens = new Map([...noTokens, [hashOf(token), { name: 'ann', role: 'operator' as const }]])
 
 /** Opens the nodes. Only the first two run jobs with handlers. */
 export async function openJobs(options: DevOptions = {}): Promise<Context> {
   const routes = (app: Routes, node: JobsNode) =>
     jobRoutes({ kinds: node.nodeid === 3 ? ['command'] : ['command', 'handler'] })(app, node)
-  const group = await DevGroup.open(
-    { machine: jobs, routes },
-    { ...patient, tokens: () => tokens, ...options },
-  )
+  const group = await DevGroup.open({ machine: jobs, routes }, { ...patient, ...options })
+  await group.createToken('ann', { role: 'operator', token })
   const urls = [3, 1, 2].map((nodeid) => group.url(nodeid))
   const open = (options: { token?: string }) => new JobClient({ urls, answerMs: 60_000, ...options })
   return { group, client: open({ token }), stranger: open({}) }

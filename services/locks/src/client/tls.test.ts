@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { LockClient, type ServiceError } from '@quorate/client'
 import { MemoryNetwork } from '@quorate/core'
-import { hashOf, openNode, Tls } from '@quorate/server'
+import { openNode, Tls } from '@quorate/server'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
@@ -16,7 +16,6 @@ import { patience } from './client-suite.test-support.ts'
 test('a client sends its token only to a node whose certificate it trusts', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lock-tls-'))
   const paths = certify(folder, 'node')
-  const tokens = new Map([[hashOf('secret'), { name: 'ann', role: 'client' as const }]])
   const node = await openNode(
     { machine: locks, routes: lockRoutes },
     {
@@ -25,11 +24,11 @@ test('a client sends its token only to a node whose certificate it trusts', asyn
       voters: [1],
       log: null,
       tls: new Tls(paths),
-      tokens: () => tokens,
     },
   )
   const urls = [await node.listen(0)]
   await node.replica.ready()
+  await node.service.identities.addToken('ann', 'secret', { role: 'client' })
   const ca = readFileSync(paths.cert)
 
   const failure = async (options: {

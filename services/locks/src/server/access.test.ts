@@ -1,6 +1,5 @@
 // Tests of access: each role may do certain things, and clients use only their own sessions.
 
-import { hashOf, type Tokens } from '@quorate/server'
 import { equal, is } from 'uvu/assert'
 import { nodesSuite, pathOf } from './service.test-support.ts'
 
@@ -15,8 +14,11 @@ const tokenOf = (name: string): string => `token-of-${name}`
 /** Options to send a request as this person. */
 const by = (name: string) => ({ token: tokenOf(name) })
 
-const tokens: Tokens = new Map(people.map(([name, role]) => [hashOf(tokenOf(name)), { name, role }]))
-const test = nodesSuite('roles and sessions', { tokens: () => tokens })
+const test = nodesSuite('roles and sessions', { insecure: false })
+
+test.before(async ({ nodes }) => {
+  for (const [name, role] of people) await nodes.group.createToken(name, { role, token: tokenOf(name) })
+})
 
 test('each route requires its role', async ({ nodes: { ask } }) => {
   const status = async (name: string, ...call: Parameters<typeof ask>): Promise<number> =>

@@ -26,10 +26,10 @@ export interface AskOptions {
 }
 
 export class Nodes {
-  readonly #group: DevGroup<typeof locks>
+  readonly group: DevGroup<typeof locks>
 
   private constructor(group: DevGroup<typeof locks>) {
-    this.#group = group
+    this.group = group
   }
 
   static async open(options: DevOptions = {}): Promise<Nodes> {
@@ -38,15 +38,15 @@ export class Nodes {
   }
 
   get urls(): readonly string[] {
-    return [1, 2, 3].map((nodeid) => this.#group.url(nodeid))
+    return [1, 2, 3].map((nodeid) => this.group.url(nodeid))
   }
 
   get network(): MemoryNetwork {
-    return this.#group.network
+    return this.group.network
   }
 
   node(nodeid = 1): OpenNode<typeof locks> {
-    return this.#group.node(nodeid)
+    return this.group.node(nodeid)
   }
 
   replica(nodeid = 1): LockReplica {
@@ -110,7 +110,7 @@ export class Nodes {
   }
 
   close(): Promise<void> {
-    return this.#group.close()
+    return this.group.close()
   }
 }
 

@@ -2,11 +2,10 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quorate/client'
-import { ProgramError } from '@quorate/command-line'
+import { ProgramError, plain } from '@quorate/command-line'
 import { previewTimes } from '@quorate/jobs/spec'
 import { structuredPatch } from 'diff'
 import type { Io } from '../io.ts'
-import { plain } from '../text.ts'
 import { nextTimesText } from './output.ts'
 import { type Jobs, yamlOf } from './yaml.ts'
 

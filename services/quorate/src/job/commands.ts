@@ -6,13 +6,13 @@ import {
   InvalidArgumentError,
   Option,
   ProgramError,
+  plain,
   UsageError,
   wholeNumber,
 } from '@quorate/command-line'
 import { jobSpec } from '@quorate/jobs/spec'
 import { addConnectionOptions, collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { plain } from '../text.ts'
 import { exportAndApply, importCommand } from './files.ts'
 import { follow } from './follow.ts'
 import { detailsText, jobsText, nextTimesText, runsText, warnAbout } from './output.ts'

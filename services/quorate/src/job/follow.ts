@@ -1,8 +1,8 @@
 // Follows a run until it has ended.
 
 import type { JobClient, RunInfo } from '@quorate/client'
+import { plain } from '@quorate/command-line'
 import type { Io } from '../io.ts'
-import { plain } from '../text.ts'
 import { messageOf, warnAbout } from './output.ts'
 
 /** If a run still waits after this time, `follow` says why, because the run may wait for hours. */

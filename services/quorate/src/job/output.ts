@@ -1,8 +1,9 @@
 // Jobs and their runs as text.
 
 import type { JobClient, JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
+import { plain, table } from '@quorate/command-line'
 import type { Io } from '../io.ts'
-import { brief, plain, table } from '../text.ts'
+import { brief } from '../text.ts'
 import { yamlOf } from './yaml.ts'
 
 export function jobsText(jobs: readonly JobInfo[]): string {

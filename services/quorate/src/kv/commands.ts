@@ -1,10 +1,18 @@
 // `quorate kv`: reads and changes keys of the configuration store from the shell.
 
 import { type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
-import { type Command, Option, ProgramError, seconds, UsageError, wholeNumber } from '@quorate/command-line'
+import {
+  type Command,
+  Option,
+  ProgramError,
+  plain,
+  seconds,
+  UsageError,
+  wholeNumber,
+} from '@quorate/command-line'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { brief, decodeText, plain } from '../text.ts'
+import { brief, decodeText } from '../text.ts'
 
 export function kvCommands(program: Command, io: Io): void {
   const group = program.command('kv').description('read, change and watch keys')

@@ -1,7 +1,8 @@
 // Locks and leaders as text.
 
 import type { LockInfo, RequestInfo } from '@quorate/client'
-import { brief, plain } from '../text.ts'
+import { plain } from '@quorate/command-line'
+import { brief } from '../text.ts'
 
 /** Describes a lock in one line, such as `backup: held by ann:9f0c (token 17); 2 waiting`. */
 export function lineOf(view: LockInfo): string {

@@ -1,9 +1,9 @@
 // Results of the commands for storages, as objects and as text.
 
+import { table } from '@quorate/command-line'
 import type { StorageOwner, StorageRecord } from '@quorate/core'
 import { asJson, asText, describeBallot, endOf, type StateAt } from '@quorate/core/tools'
 import type { BackupSummary } from '@quorate/storage'
-import { table } from '../text.ts'
 import type { Source } from './source.ts'
 
 interface Inspection {

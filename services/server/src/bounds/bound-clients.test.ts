@@ -7,7 +7,7 @@ import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { allow } from '../access.ts'
+import { allow } from '../access/rules.ts'
 import type { ServiceRoutes } from '../app.ts'
 import { counter, patientLimits } from '../counter.test-support.ts'
 import { type OpenNode, openNode } from '../node.ts'
@@ -47,7 +47,7 @@ const routes: ServiceRoutes<typeof counter> = (app, node) => {
 
 test.before(async () => {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
-  const options = { group: 'g', transport, voters: [1], log: null, limits: patientLimits }
+  const options = { group: 'g', transport, voters: [1], insecure: true, log: null, limits: patientLimits }
   node = await openNode({ machine: counter, routes }, options)
   port = Number(new URL(await node.listen(0)).port)
 })

@@ -7,7 +7,6 @@ import { build } from 'esbuild'
 import { chromium } from 'playwright-core'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { hashOf, type Tokens } from '../access.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../dev-group.ts'
 import { listen } from '../listen.ts'
@@ -53,13 +52,13 @@ browserTest('calls are typed and applied once, and a watch resumes at another no
       .end(`<script type="module">${outputFiles[0]?.text}</script>`),
   )
   const port = await listen(site, 0, '127.0.0.1')
-  const tokens: Tokens = new Map([[hashOf('secret'), { name: 'ann', role: 'client' }]])
   const group = await DevGroup.open(notes, {
     log: null,
     limits: patientLimits,
-    tokens: () => tokens,
+    insecure: false,
     allowedHosts: ['app.example'],
   })
+  await group.createToken('ann', { role: 'client', token: 'secret' })
   const browser = await chromium.launch({
     executablePath,
     args: ['--no-sandbox', '--host-resolver-rules=MAP app.example 127.0.0.1'],

@@ -14,7 +14,7 @@ import type {
   Schema,
   StateOf,
 } from '@quorate/core'
-import { type Role, roles } from '../access.ts'
+import { type Role, roles } from '../access/rules.ts'
 import type { ServiceRoutes } from '../app.ts'
 import type { Service } from '../node.ts'
 import { derivedRoutes, type Interface, type Selection } from './routes.ts'

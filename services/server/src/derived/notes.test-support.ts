@@ -2,7 +2,7 @@
 
 import { declareEvents, defineMachine, Table } from '@quorate/core'
 import { z } from 'zod'
-import { allow } from '../access.ts'
+import { allow } from '../access/rules.ts'
 import { defineService, query } from './define-service.ts'
 
 export const typed = z.object({

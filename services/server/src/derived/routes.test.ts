@@ -5,7 +5,7 @@ import { type Connection, connect, ServiceError } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok, throws } from 'uvu/assert'
 import { z } from 'zod'
-import { hashOf, roles, type Tokens } from '../access.ts'
+import { roles } from '../access/rules.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../dev-group.ts'
 import { defineService, query } from './define-service.ts'
@@ -18,10 +18,9 @@ interface Context {
 
 const test = suite<Context>('derived routes')
 
-const tokens: Tokens = new Map(roles.map((role) => [hashOf(role), { name: role, role }]))
-
 test.before(async (context) => {
-  context.group = await DevGroup.open(notes, { log: null, limits: patientLimits, tokens: () => tokens })
+  context.group = await DevGroup.open(notes, { log: null, limits: patientLimits, insecure: false })
+  for (const role of roles) await context.group.createToken(role, { role, token: role })
   context.client = connect<typeof notes>(context.group.url(1), { token: 'client', answerMs: 60_000 })
 })
 test.after(async ({ group, client }) => {

@@ -5,7 +5,6 @@ import { defineMachine } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { z } from 'zod'
-import { optionalToken } from '../access.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../dev-group.ts'
 import { defineService } from './define-service.ts'
@@ -49,8 +48,8 @@ test.before(async (context) => {
   const group = await DevGroup.open(older, {
     log: null,
     limits: patientLimits,
-    tokens: () => optionalToken('secret'),
   })
+  await group.createToken('developer', { role: 'operator', token: 'secret' })
   context.group = group
   for (const [nodeid, service] of [
     [1, withPrevious],

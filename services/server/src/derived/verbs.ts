@@ -1,18 +1,38 @@
-// The verbs `call` and `watch` of a service's program. They read and write plain JSON.
+// The verbs of a service's program. `call` and `watch` read and write plain JSON.
 
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ServiceError, ServiceRejection } from '@quorate/client'
 import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
 import { type AnyCommand, Argument, type Command, ProgramError, UsageError } from '@quorate/command-line'
-import { addNodeOptions, readNodeOptions } from '@quorate/command-line/nodes'
+import {
+  addNodeOptions,
+  defaultSocket,
+  explainUnauthorized,
+  findOwnNode,
+  readNodeOptions,
+} from '@quorate/command-line/nodes'
+import { accessCommands } from '../access/commands.ts'
 import type { DefinedService } from './define-service.ts'
 import type { Interface } from './routes.ts'
 
 /** Exit code if the machine has rejected a command. */
 const rejected = 3
 
-export function addVerbs(program: Command, { interfaces }: DefinedService, port: number): void {
+interface VerbOptions {
+  /** The defaults of the program's node. */
+  readonly port: number
+  readonly group: string
+  readonly prefixKinds: readonly string[]
+}
+
+export function addVerbs(
+  program: Command,
+  { interfaces }: DefinedService,
+  { port, group, prefixKinds }: VerbOptions,
+): void {
+  const addConnectionOptions = (command: AnyCommand): void =>
+    addNodeOptions(command, findOwnNode(defaultSocket(group), port))
   const names = (kind: 'commands' | 'queries' | 'watches'): string[] => [
     ...new Set(interfaces.flatMap((each: Interface) => [...each[kind].keys()])),
   ]
@@ -22,7 +42,7 @@ export function addVerbs(program: Command, { interfaces }: DefinedService, port:
       .description(description)
       .addArgument(new Argument('<name>').choices(choices))
       .argument('[input]', `the input as JSON, such as '{"size": 5}' or '"text"'`)
-    addNodeOptions(command, `http://127.0.0.1:${port}`)
+    addConnectionOptions(command)
     return command
   }
   addVerb('call', 'submit a command or ask a query, and print the result as JSON', [
@@ -49,6 +69,13 @@ export function addVerbs(program: Command, { interfaces }: DefinedService, port:
     (name, input, _, command) =>
       printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )
+  accessCommands(program, {
+    prefixKinds,
+    addConnectionOptions,
+    withNodes,
+    out: async (line) => void process.stdout.write(`${line}\n`),
+    problem: (line) => void process.stderr.write(`${line}\n`),
+  })
 }
 
 function parseInput(text: string | undefined): unknown {
@@ -59,18 +86,22 @@ function parseInput(text: string | undefined): unknown {
   }
 }
 
-async function printEach(
+function printEach(
   command: AnyCommand,
   results: (calls: ServiceCalls) => AsyncIterable<unknown>,
 ): Promise<void> {
-  const { urls, ...options } = readNodeOptions(command)
-  const nodes = new Nodes(urls, options)
-  async function* lines(): AsyncIterable<string> {
+  async function* lines(nodes: Nodes): AsyncIterable<string> {
     for await (const result of results(new ServiceCalls(nodes, plainJson)))
       if (result !== undefined) yield `${JSON.stringify(result)}\n`
   }
+  return withNodes(command, (nodes) => pipeline(Readable.from(lines(nodes)), process.stdout, { end: false }))
+}
+
+async function withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<void>): Promise<void> {
+  const { urls, ...options } = readNodeOptions(command)
+  const nodes = new Nodes(urls, options)
   try {
-    await pipeline(Readable.from(lines()), process.stdout, { end: false })
+    await use(nodes)
   } catch (error) {
     // A reader that has closed the pipe, such as `head`, has all it wanted.
     if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw explain(error)
@@ -85,8 +116,7 @@ function explain(error: unknown): unknown {
   if (error instanceof ServiceRejection)
     return new ProgramError(rejected, code === message ? code : `${code}: ${message}`)
   if (code === 'bad-request') return new UsageError(message)
-  if (code === 'unauthorized')
-    return new Error(`${message}. Give a token with --token-file or $QUORATE_TOKEN_FILE`)
+  if (code === 'unauthorized') return new Error(explainUnauthorized(message))
   if (code !== 'unavailable') return error
   const doubt = outcome === 'unknown' ? '. A command may have been applied' : ''
   return new Error(`${message}${doubt}. Name the nodes with --url or $QUORATE_URL`)

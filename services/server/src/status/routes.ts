@@ -1,7 +1,7 @@
 // GET /status and the paths below it: who is in the group, how it is doing, and what is wrong.
 
 import { z } from 'zod'
-import { allow } from '../access.ts'
+import { allow } from '../access/rules.ts'
 import { events, failures, type Routes } from '../schemas.ts'
 import type { ServiceNode } from '../service-node.ts'
 import type { GroupStatus } from './group-status.ts'

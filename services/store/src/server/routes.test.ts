@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { DevGroup, hashOf, type Tokens } from '@quorate/server'
+import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { nodes } from '../../tour/tour.ts'
@@ -222,9 +222,6 @@ test('a node without a majority returns its last state only on request', async (
 })
 
 test('a reader can only read keys, a client can also change them, and the log names the client', async () => {
-  const tokens: Tokens = new Map(
-    (['reader', 'client'] as const).map((role) => [hashOf(role), { name: `the-${role}`, role }]),
-  )
   const logged: unknown[] = []
   const machine: typeof store = {
     ...store,
@@ -233,8 +230,10 @@ test('a reader can only read keys, a client can also change them, and the log na
       return input
     },
   }
-  const options = { ...patient, tokens: () => tokens }
+  const options = { ...patient, insecure: false }
   const group = await DevGroup.open({ machine, routes: storeRoutes }, options)
+  for (const role of ['reader', 'client'] as const)
+    await group.createToken(`the-${role}`, { role, token: role })
   const statusOf = async (method: string, token: string): Promise<number> => {
     const headers = { authorization: `Bearer ${token}` }
     return (await fetch(`${group.url(1)}/keys/a`, { method, headers })).status

@@ -33,6 +33,7 @@ async function open(options: Partial<NodeOptions> = {}): Promise<Context> {
     transport,
     voters: [1],
     history,
+    insecure: true,
     ...options,
   })
   const keys = Array.from({ length: 300 }, (_, place) => `key/${place}`)

@@ -77,7 +77,7 @@ function readJobs(app: Routes, node: JobsNode): void {
 
 const unproven =
   'A job with a command or request needs a valid access token, but yours is missing or unknown. Set QUORATE_TOKEN to ' +
-  'the one that `npm start` or `quorate serve --dev` has printed. On a node of a cluster, use --url unix:/run/quorate/operator as root'
+  'the one that `npm start` or `quorate serve --dev` has printed. On a node of a cluster, run the command as root'
 
 function changeJobs(app: Routes, node: JobsNode): void {
   app.put(
@@ -91,6 +91,8 @@ function changeJobs(app: Routes, node: JobsNode): void {
         response: { 200: changed, 201: changed, ...failures },
       },
       ...allow('operator'),
+      // The fields `env` and `request` are left out, because they often contain passwords.
+      audit: ['command', 'user', 'handler', 'cron', 'every', 'at', 'after'],
     },
     async (request, reply) => {
       const { params, headers, body: spec, identity } = request
@@ -139,6 +141,7 @@ function changeJobs(app: Routes, node: JobsNode): void {
         response: { 204: nothing, ...failures },
       },
       ...allow('operator'),
+      audit: ['paused'],
     },
     async (request, reply) => {
       const { params, body, identity } = request

@@ -23,6 +23,7 @@ function endRoutes(app: Routes, node: LockNode): void {
         response: { 200: forced, ...failures },
       },
       ...allow('operator'),
+      audit: ['lock'],
     },
     (request) => node.submitFor(request).forceRelease({ ...request.body, by: request.identity.name }),
   )
@@ -57,6 +58,7 @@ function pauseRoute(app: Routes, node: LockNode): void {
         response: { 204: nothing, ...failures },
       },
       ...allow('operator'),
+      audit: ['paused'],
     },
     async (request, reply) => {
       const { body, identity } = request

@@ -1,0 +1,254 @@
+// Tokens and roles: who gets in, and for how long.
+
+import { Writable } from 'node:stream'
+import type { IdentityInfo } from '@quorate/client'
+import { pino } from 'pino'
+import { suite } from 'uvu'
+import { equal, is, match, not, ok } from 'uvu/assert'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { type CounterGroup, openCounters } from '../counter.test-support.ts'
+import { roles } from './rules.ts'
+import { hashToken } from './tokens.ts'
+
+interface Context {
+  group: CounterGroup
+}
+
+const test = suite<Context>('tokens and roles')
+
+const tokenOf = (name: string): string => `token-of-${name}`
+
+/** The lines that the nodes have logged. */
+const logged: string[] = []
+const log = pino(
+  new Writable({
+    write(line, _, done) {
+      logged.push(`${line}`)
+      done()
+    },
+  }),
+)
+
+test.before(async (context) => {
+  context.group = await openCounters({ insecure: false, log })
+  for (const role of roles) await context.group.createToken(`the-${role}`, { role, token: tokenOf(role) })
+})
+test.after(({ group }) => group.close())
+
+const by = (name: string) => ({ authorization: `Bearer ${tokenOf(name)}` })
+
+async function statusOf({ group }: Context, headers: Record<string, string>, url: string): Promise<number> {
+  const request = url === '/value' ? ({ method: 'POST', payload: { by: 0 } } as const) : {}
+  return (await group.node(1).app.inject({ url, headers, ...request })).statusCode
+}
+
+test('requests without a valid token are refused, except for health, metrics and the OpenAPI document', async (context) => {
+  const { app } = context.group.node(1)
+  for (const headers of [{}, by('nobody'), { authorization: `Bearer ${hashToken(tokenOf('client'))}` }]) {
+    const answer = await app.inject({ url: '/value', headers })
+    equal([answer.statusCode, answer.json().error.code], [401, 'unauthorized'])
+    equal([answer.headers['www-authenticate'], answer.headers['quorate-node']], ['Bearer', '1'])
+  }
+  for (const path of ['/healthz', '/readyz', '/metrics', '/openapi.json'])
+    is(await statusOf(context, {}, path), 200, path)
+})
+
+test('a route accepts tokens with its role or a higher one, and refuses all others', async (context) => {
+  const rights = {
+    '/status': [200, 200, 200],
+    '/status/history': [200, 200, 200],
+    '/value': [403, 200, 200],
+    '/log': [403, 403, 200],
+    '/log/1/state': [403, 403, 200],
+    '/broken': [403, 403, 500],
+  }
+  for (const [url, expected] of Object.entries(rights))
+    equal(
+      await Promise.all(['reader', 'client', 'operator'].map((name) => statusOf(context, by(name), url))),
+      expected,
+      url,
+    )
+})
+
+test('an insecure node refuses requests of foreign web pages, unless they have a token', async () => {
+  await using group = await openCounters({ allowedHosts: ['counter.example'] })
+  const context = { group }
+  await context.group.createToken('ann', { role: 'client', token: tokenOf('ann') })
+  const foreign = [
+    { host: 'evil.example' },
+    { origin: 'https://evil.example' },
+    { 'sec-fetch-site': 'cross-site' },
+  ] as Record<string, string>[]
+  for (const headers of foreign) {
+    is(await statusOf(context, { ...headers, ...by('ann') }, '/value'), 200)
+    is(await statusOf(context, headers, '/value'), 403)
+    is(await statusOf(context, headers, '/healthz'), 200)
+  }
+  is(await statusOf(context, { host: 'counter.example' }, '/value'), 200)
+  // Otherwise, anybody could give themselves a proven identity.
+  const payload = { sha256: hashToken('mine') }
+  for (const url of ['/identities/ann/tokens', '/page-tokens']) {
+    const answer = await context.group.node(1).app.inject({ method: 'POST', url, payload })
+    is(answer.json().error.code, 'identity-needed')
+  }
+})
+
+test("a node's web page can read the answers of all nodes, but a foreign page cannot", async ({ group }) => {
+  const { app } = group.node(2)
+  const allowedAt = (headers: Readonly<Record<string, unknown>>) => headers['access-control-allow-origin']
+  const origin = group.url(1)
+  // The page must be able to read refusals, too: it then asks for a token.
+  for (const [token, status] of [
+    [by('nobody'), 401],
+    [by('reader'), 200],
+  ] as const) {
+    const answer = await app.inject({ url: '/status', headers: { origin, ...token } })
+    equal([answer.statusCode, allowedAt(answer.headers)], [status, origin])
+  }
+  const asks = { 'access-control-request-method': 'PUT', 'access-control-request-headers': 'authorization' }
+  const preflight = await app.inject({ url: '/value', method: 'OPTIONS', headers: { origin, ...asks } })
+  equal([preflight.statusCode, allowedAt(preflight.headers)], [204, origin])
+  match(`${preflight.headers['access-control-allow-methods']}`, 'PUT')
+  is(preflight.headers['access-control-allow-headers'], 'authorization')
+  const foreign = { origin: 'https://evil.example', ...by('reader') }
+  is(allowedAt((await app.inject({ url: '/status', headers: foreign })).headers), undefined)
+})
+
+/** Asks node 1 as an operator. */
+function manage(group: CounterGroup, method: 'GET' | 'POST' | 'DELETE', url: string, payload?: object) {
+  return group.node(1).app.inject({ method, url, headers: by('operator'), ...(payload && { payload }) })
+}
+
+const create = (group: CounterGroup, name: string, token: string, fields: object = {}) =>
+  manage(group, 'POST', `/identities/${name}/tokens`, { sha256: hashToken(tokenOf(token)), ...fields })
+
+const askAt = (group: CounterGroup, nodeid: number, name: string, url = '/value?stale=true') =>
+  group.node(nodeid).app.inject({ url, headers: by(name) })
+
+/** Opens a stream and a long poll. The promise in the result is fulfilled when the node has cut off both. */
+async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
+  const { polls } = group.node(nodeid).service
+  const [headers, before] = [by(name), polls.count]
+  const stream = await fetch(`${group.url(nodeid)}/changes`, { headers })
+  is(stream.status, 200)
+  const answers = Promise.allSettled([
+    stream.text(),
+    fetch(`${group.url(nodeid)}/value?holdMs=50000`, { headers }),
+  ])
+  await waitUntil(() => polls.count > before)
+  const isOpen = () => polls.count > before
+  const cut = answers.then((all) =>
+    equal(
+      all.map(({ status }) => status),
+      ['rejected', 'rejected'],
+    ),
+  )
+  return { isOpen, cut }
+}
+
+test('a new token works at all nodes, and its revocation cuts off its streams and long polls', async ({
+  group,
+}) => {
+  is((await create(group, 'ann', 'ann', { role: 'reader' })).statusCode, 201)
+  const open = await Promise.all([1, 2, 3].map((nodeid) => keepOpen(group, nodeid, 'ann')))
+  is((await manage(group, 'DELETE', '/identities/ann')).statusCode, 200)
+  await Promise.all(open.map(({ cut }) => cut))
+  for (const nodeid of [1, 2, 3]) is((await askAt(group, nodeid, 'ann')).statusCode, 401)
+  is((await manage(group, 'DELETE', '/identities/ann')).statusCode, 404)
+})
+
+test('a token can be replaced without a gap, but all tokens of a name have the same permissions', async ({
+  group,
+}) => {
+  const first: IdentityInfo = (await create(group, 'bob', 'bob-1', { role: 'client' })).json()
+  equal((await create(group, 'bob', 'bob-1', { role: 'client' })).json(), first)
+  const codeOf = async (...args: [string, string, object?]) =>
+    (await create(group, ...args)).json().error?.code
+  is(await codeOf('bob', 'bob-2', { role: 'operator' }), 'other-permissions')
+  is(await codeOf('bob', 'bob-2', { role: 'client', prefixes: {} }), 'other-permissions')
+  is(await codeOf('bob', 'bob-2', { role: 'client', prefixes: { typo: ['a'] } }), 'bad-request')
+  is(await codeOf('eve', 'bob-1', { role: 'client' }), 'credential-in-use')
+  is(await codeOf('eve', 'eve'), 'not-found')
+  is(await codeOf('operator', 'eve', { role: 'reader' }), 'bad-request')
+  is(await codeOf('bob', 'bob-2'), undefined)
+  const second = await keepOpen(group, 1, 'bob-2')
+  await manage(group, 'DELETE', `/identities/bob?id=${first.credentials[0]?.id}`)
+  is((await askAt(group, 1, 'bob-1')).statusCode, 401)
+  is((await askAt(group, 1, 'bob-2', '/identity')).json().role, 'client')
+  ok(second.isOpen())
+  await manage(group, 'DELETE', '/identities/bob')
+  await second.cut
+})
+
+test('an operator who revokes their own token still gets the answer', async ({ group }) => {
+  await create(group, 'leaving', 'leaving', { role: 'operator' })
+  const revoke = () =>
+    fetch(`${group.url(1)}/identities/leaving`, { method: 'DELETE', headers: by('leaving') })
+  equal([(await revoke()).status, (await revoke()).status], [200, 401])
+})
+
+test('the audit names the identity of each action of an operator, and no log shows a hash', async ({
+  group,
+}) => {
+  logged.length = 0
+  await create(group, 'cat', 'cat', { role: 'reader' })
+  await group.node(2).app.inject({ method: 'PUT', url: '/drains/1', headers: by('cat') })
+  await group.node(2).app.inject({ method: 'PUT', url: '/drains/1' })
+  await manage(group, 'GET', '/backup')
+  const listed = await manage(group, 'GET', '/identities')
+  const audits = logged.map((line) => JSON.parse(line).audit).filter(Boolean)
+  equal(
+    audits.map(({ identity, method, url, status, body }) => [identity, `${method} ${url}`, status ?? body]),
+    [
+      ['the-operator', 'POST /identities/cat/tokens', { role: 'reader' }],
+      ['the-operator', 'POST /identities/cat/tokens', 201],
+      ['cat', 'PUT /drains/1', 403],
+      ['the-operator', 'GET /backup', undefined],
+      ['the-operator', 'GET /backup', 200],
+    ],
+  )
+  const shown = [...logged, listed.body, (await manage(group, 'GET', '/log')).body].join()
+  for (const secret of [tokenOf('cat'), hashToken(tokenOf('cat')).slice(0, 12)]) not.match(shown, secret)
+})
+
+test('without a majority, a node goes by what it last knew, and still lets tokens expire', async () => {
+  await using group = await openCounters({ insecure: false })
+  const expiresAtMs = Date.now() + 3_600_000
+  await group.createToken('ann', { role: 'reader', token: tokenOf('ann'), expiresAtMs })
+  const { cut } = await keepOpen(group, 1, 'ann')
+  await Promise.all([group.crash(2), group.crash(3)])
+  await waitUntil(() => !group.node(1).replica.status.primary)
+  is((await askAt(group, 1, 'ann')).statusCode, 200)
+  is((await askAt(group, 1, 'unknown')).statusCode, 503)
+  const { now } = Date
+  Date.now = () => expiresAtMs
+  try {
+    await cut
+    match((await askAt(group, 1, 'ann')).json().error.message, /^The token expired at 20/)
+  } finally {
+    Date.now = now
+  }
+  // This node has no state, so it knows no token.
+  await group.crash(1)
+  await group.restart(1)
+  is((await askAt(group, 1, 'ann')).statusCode, 503)
+})
+
+test('a node that rejoins applies no command of a token that was revoked while it was away', async () => {
+  await using group = await openCounters({ insecure: false })
+  await group.createToken('ann', { role: 'client', token: tokenOf('ann') })
+  const { replica, app } = group.node(3)
+  group.network.partition([[1, 2], [3]])
+  await waitUntil(() => !replica.status.primary)
+  await group.node(1).service.identities.revoke('ann')
+  const answer = app.inject({ method: 'POST', url: '/value', headers: by('ann'), payload: { by: 1 } }).then(
+    ({ statusCode }) => statusCode,
+    () => 'cut off',
+  )
+  await waitUntil(() => replica.status.pending.reads + replica.status.pending.commands > 0)
+  group.network.heal()
+  is(await answer, 401)
+  is(await replica.read(({ value }) => value), 0)
+})
+
+test.run()

@@ -1,0 +1,58 @@
+// The audit: lines in the service's log that say who changed what. Unlike /log, no amount of other commands pushes
+// them out.
+
+import type { FastifyBaseLogger, FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
+import { usesOperatorSocket } from './authenticate.ts'
+
+declare module 'fastify' {
+  interface RouteShorthandOptions {
+    /**
+     * Audits the route, and names the fields of its body that the log may show. Changes that need the role `operator`
+     * are audited even without this option.
+     */
+    audit?: readonly string[]
+  }
+}
+
+/** Writes a line of the audit. Programs find these lines by their field `audit`. */
+export const writeAudit = (log: FastifyBaseLogger, identity: string, text: string, facts: object): void =>
+  log.info({ audit: { identity, ...facts } }, `Audit: '${identity}' ${text}`)
+
+/** Call this before adding routes. */
+export function auditRoutes(app: FastifyInstance): void {
+  app.addHook('onRoute', (route) => {
+    const { audit: fields = isOperatorsChange(route) ? [] : null } = route
+    if (fields === null) return
+    // This line precedes the action. So the action leaves a trace even if the process dies before it answers.
+    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
+      write(request, 'requests', { body: pick(request.body, fields) })
+      done()
+    })
+    route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode: status }, payload, done) => {
+      // Requests without an identity are left out, because anybody could fill the log with them.
+      if (request.identity !== undefined) write(request, `gets the status ${status} for`, { status })
+      done(null, payload)
+    })
+  })
+}
+
+const isOperatorsChange = ({ method, config }: RouteOptions): boolean =>
+  (config?.role ?? 'operator') === 'operator' &&
+  config?.role !== null &&
+  [method].flat().some((each) => each !== 'GET' && each !== 'HEAD')
+
+/** A client with a low role must not be able to write long lines. */
+const urlLengthMax = 1_000
+
+function write(request: FastifyRequest, verb: string, facts: object): void {
+  const { log, identity, method } = request
+  const url = request.url.slice(0, urlLengthMax)
+  const from = usesOperatorSocket(request) ? 'socket' : request.ip
+  writeAudit(log, identity.name, `${verb} ${method} ${url}`, { from, method, url, ...facts })
+}
+
+function pick(body: unknown, fields: readonly string[]): object | undefined {
+  const entries = Object.entries(typeof body === 'object' && body !== null ? body : {})
+  const shown = entries.filter(([field]) => fields.includes(field))
+  return shown.length === 0 ? undefined : Object.fromEntries(shown)
+}

@@ -1,0 +1,165 @@
+// The commands `token` and `page`, for `quorate` and for the program of every other service. This file is an entry
+// point of its own, because loading the rest of the server would make each command of the shell slow.
+
+import type { IdentityInfo, PageAccess, Prefixes } from '@quorate/client'
+import { failureOf, type Nodes, resultOf } from '@quorate/client/base'
+import { type AnyCommand, type Command, InvalidArgumentError, Option, table } from '@quorate/command-line'
+import { generateToken, hashToken } from './tokens.ts'
+
+/** The program that has the commands. */
+export interface Shell {
+  /** Kinds of names to which an identity can be restricted, such as `keys`. Each becomes an option. */
+  readonly prefixKinds: readonly string[]
+  addConnectionOptions(command: AnyCommand): void
+  /** Calls `use` with the nodes that the options of `command` name, and explains their errors. */
+  withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<void>): Promise<void>
+  /** Prints a line of the result. */
+  out(line: string): Promise<void>
+  /** Prints a line to stderr. */
+  problem(line: string): void
+}
+
+const createNotes = `
+Prints the token once. The group keeps only its hash. A reader may read, a client may also change data, and an
+operator may do everything. To replace a token without a gap, create a second one for the same name, and then
+revoke the first one by its id.`
+
+const prefixNotes = `
+
+Without prefixes, the identity may use all names. With prefixes, it gets nothing of a kind that has none.`
+
+export function accessCommands(program: Command, shell: Shell): void {
+  const group = program.command('token').description('create, list and revoke access tokens')
+
+  const create = group
+    .command('create')
+    .description('create a token for an identity, and print it')
+    .argument('<name>', 'name of the identity, such as that of an application or a person')
+  addCredentialOptions(create, shell.prefixKinds)
+  create
+    .option('--json', 'print the token and its identity as JSON')
+    .addHelpText('after', createNotes + (shell.prefixKinds.length > 0 ? prefixNotes : ''))
+    .action((name, { json }, self) =>
+      shell.withNodes(self, async (nodes) => {
+        const token = generateToken()
+        const body = { sha256: hashToken(token), ...readCredentialOptions(self, shell.prefixKinds) }
+        const path = `${identityPath(name)}/tokens`
+        const created: IdentityInfo = resultOf(await nodes.ask(() => ({ method: 'POST', path, body })))
+        await shell.out(json ? JSON.stringify({ token, ...created }) : token)
+      }),
+    )
+
+  group
+    .command('ls')
+    .description('list the identities with their tokens and client certificates')
+    .option('--stale', 'list what the node last knew, even if it has no majority')
+    .option('--json', 'print the answer of GET /identities')
+    .action(({ json, stale }, self) =>
+      shell.withNodes(self, async (nodes) => {
+        const path = `/identities${stale ? '?stale=true' : ''}`
+        const all: IdentityInfo[] = resultOf(await nodes.ask(() => ({ method: 'GET', path })))
+        if (json) await shell.out(JSON.stringify(all))
+        else if (all.length > 0) await shell.out(formatIdentities(all))
+        else shell.problem(`There are no tokens. Create one with "${program.name()} token create"`)
+      }),
+    )
+
+  group
+    .command('revoke')
+    .description('revoke all tokens and client certificates of an identity, at all nodes')
+    .argument('<name>', 'name of the identity')
+    .option('--id <id>', 'revoke only the token or certificate with this id')
+    .action((name, { id }, self) =>
+      shell.withNodes(self, async (nodes) => {
+        await revoke(nodes, `${identityPath(name)}${id === undefined ? '' : `?id=${encodeURIComponent(id)}`}`)
+        await shell.out(
+          `Revoked ${id === undefined ? 'all credentials' : `the credential ${id}`} of '${name}'`,
+        )
+      }),
+    )
+
+  const page = program
+    .command('page')
+    .description('print a link to the web page, with a token for one hour')
+    .action((_, self) => shell.withNodes(self, (nodes) => printLink(nodes, shell)))
+
+  for (const each of [...group.commands, page]) shell.addConnectionOptions(each)
+}
+
+export const identityPath = (name: string): string => `/identities/${encodeURIComponent(name)}`
+
+/** Adds the options that say what a new token or certificate may do, and for how long. */
+export function addCredentialOptions(command: AnyCommand, prefixKinds: readonly string[]): void {
+  const roles = ['reader', 'client', 'operator']
+  command.addOption(
+    new Option('--role <role>', 'default: the identity exists, and keeps its permissions').choices(roles),
+  )
+  for (const kind of prefixKinds)
+    command.option(
+      `--${kind} <prefix>`,
+      `allow only ${kind} whose names begin with PREFIX; repeat it for each prefix, or give '*' for all`,
+      (prefix, others: string[] = []) => [...others, prefix === '*' ? '' : prefix],
+    )
+  command.option('--expires <duration>', 'lifetime, such as 12h or 90d', parseLifetime)
+}
+
+/** Returns the options of `addCredentialOptions` as fields of a request. */
+export function readCredentialOptions(command: AnyCommand, prefixKinds: readonly string[]): object {
+  const given = prefixKinds.map((kind) => [kind, command.getOptionValue(kind)]).filter(([, list]) => list)
+  return {
+    role: command.getOptionValue('role'),
+    prefixes: given.length === 0 ? undefined : Object.fromEntries(given),
+    lifetimeMs: command.getOptionValue('expires'),
+  }
+}
+
+const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+
+function parseLifetime(text: string): number {
+  const [, count, unit] = /^([1-9]\d{0,4})([smhd])$/.exec(text) ?? []
+  if (unit === undefined) throw new InvalidArgumentError('It must be a duration such as 30m, 12h or 90d.')
+  return Number(count) * unitsMs[unit as keyof typeof unitsMs]
+}
+
+async function revoke(nodes: Nodes, path: string): Promise<void> {
+  let mayBeDone = false
+  const unanswered = (): void => {
+    mayBeDone = true
+  }
+  const answer = await nodes.ask(() => ({ method: 'DELETE', path, unanswered }))
+  if (!(mayBeDone && failureOf(answer)?.code === 'not-found')) resultOf(answer)
+}
+
+async function printLink(nodes: Nodes, shell: Shell): Promise<void> {
+  const token = generateToken()
+  const body = { sha256: hashToken(token) }
+  const answer = await nodes.ask(() => ({ method: 'POST', path: '/page-tokens', body }))
+  const { url, isLocal }: PageAccess = resultOf(answer)
+  // The address that has worked for this program also works for a browser beside it, even through a proxy.
+  const base = answer.node.url.startsWith('unix:') ? url : answer.node.url
+  await shell.out(`${`${base}`.replace(/\/$/, '')}/#token=${token}`)
+  if (isLocal) shell.problem('This node has no majority, so no other node accepts the link')
+}
+
+function formatIdentities(all: readonly IdentityInfo[]): string {
+  const rows = all.flatMap(({ name, role, prefixes, credentials }) =>
+    credentials.map(({ id, kind, createdAtMs, createdBy, expiresAtMs }) => [
+      ...[name, id, kind, role, formatPrefixes(prefixes)],
+      `${formatTime(createdAtMs)} by ${createdBy}`,
+      expiresAtMs === null
+        ? 'never'
+        : `${formatTime(expiresAtMs)}${expiresAtMs <= Date.now() ? ' (expired)' : ''}`,
+    ]),
+  )
+  return table([['NAME', 'ID', 'KIND', 'ROLE', 'PREFIXES', 'CREATED', 'EXPIRES'], ...rows])
+}
+
+const formatTime = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16)}Z`
+
+function formatPrefixes(prefixes: Prefixes | null): string {
+  if (prefixes === null) return 'all'
+  const kinds = Object.entries(prefixes).map(
+    ([kind, list]) => `${kind} ${list.map((each) => each || '*').join(' ')}`,
+  )
+  return kinds.join(', ') || 'none'
+}

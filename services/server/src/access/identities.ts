@@ -1,0 +1,197 @@
+// The identities of a group's clients, and the credentials that prove them. Each identity is a record in the replica's
+// metadata. So all nodes know the same identities, and a node without a majority goes by what it last knew.
+
+import { isDeepStrictEqual } from 'node:util'
+import type { CredentialInfo, IdentityInfo, Permissions } from '@quorate/client'
+import type { Replica } from '@quorate/core'
+import { RequestError } from '../failures.ts'
+import { hashToken } from './tokens.ts'
+
+/** A token or a client certificate. */
+export interface Credential extends Pick<CredentialInfo, 'kind' | 'expiresAtMs'> {
+  /** SHA-256 of the token, or of the certificate in DER, in hexadecimal. */
+  readonly sha256: string
+}
+
+type StoredCredential = Credential & Pick<CredentialInfo, 'createdAtMs' | 'createdBy'>
+
+interface IdentityRecord extends Permissions {
+  readonly credentials: readonly StoredCredential[]
+}
+
+/** The identity for which a credential stands. */
+export interface Holder extends Permissions, Pick<Credential, 'expiresAtMs'> {
+  readonly name: string
+}
+
+/** Permissions of root on a host of the group. */
+export const allPermissions: Permissions = { role: 'operator', prefixes: null }
+
+/** Highest number of valid credentials of one identity. */
+const credentialsMax = 100
+
+const keyPrefix = 'identity/'
+
+/** Expiry goes by this host's clock, because the group's clock stands still without a majority. */
+export const hasExpired = ({ expiresAtMs }: Pick<Credential, 'expiresAtMs'>): boolean =>
+  expiresAtMs !== null && expiresAtMs <= Date.now()
+
+export class Identities {
+  readonly #replica: Replica
+  readonly #deadlineMs: () => number
+  /** The metadata from which `#holders` was made. */
+  #indexed: ReadonlyMap<string, unknown> | null = null
+  #holders = new Map<string, Holder>()
+  /** Tokens that only this node knows, by their hashes. */
+  readonly #local = new Map<string, Holder>()
+
+  constructor(replica: Replica, deadlineMs: () => number) {
+    this.#replica = replica
+    this.#deadlineMs = deadlineMs
+  }
+
+  /** Returns the holder of a credential, as far as this replica knows. The credential may have expired. */
+  find(kind: Credential['kind'], sha256: string): Holder | undefined {
+    const { records } = this.#replica.metadata
+    if (records !== this.#indexed) {
+      this.#indexed = records
+      this.#holders = new Map()
+      for (const [name, { role, prefixes, credentials }] of this.#records())
+        for (const { kind, sha256, expiresAtMs } of credentials)
+          this.#holders.set(`${kind} ${sha256}`, { name, role, prefixes, expiresAtMs })
+    }
+    return this.#holders.get(`${kind} ${sha256}`) ?? (kind === 'token' ? this.#local.get(sha256) : undefined)
+  }
+
+  /** Returns all identities as far as this replica knows them, sorted by name. */
+  list(): IdentityInfo[] {
+    return [...this.#records()]
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([name, record]) => describe(name, record))
+  }
+
+  /**
+   * Adds a credential to an identity, and drops its expired ones. Adding the same credential again has no effect.
+   * Returns the identity with only this credential.
+   *
+   * @param permissions `null` if the identity exists, and keeps its permissions
+   * @param by name of the identity that asks for this
+   * @throws {RequestError} `not-found`, `other-permissions`, `credential-in-use`, `too-many-credentials`
+   */
+  async add(
+    name: string,
+    permissions: Permissions | null,
+    credential: Credential,
+    by: string,
+  ): Promise<IdentityInfo> {
+    const isSame = ({ sha256 }: Credential): boolean => sha256 === credential.sha256
+    const record = await this.#update(name, (old) => {
+      const { name: holder = name } = this.find(credential.kind, credential.sha256) ?? {}
+      if (holder !== name)
+        throw new RequestError(409, 'credential-in-use', 'Another identity has this token. Create a new one')
+      const valid = old?.credentials.filter((each) => !hasExpired(each)) ?? []
+      const { role, prefixes } = permissions ?? old ?? refuseUnknown(name, 'Give it a role to create it')
+      if (valid.length > 0 && (role !== old?.role || !isDeepStrictEqual(prefixes, old.prefixes)))
+        throw otherPermissions(name)
+      if (valid.some(isSame)) return old as IdentityRecord
+      if (valid.length >= credentialsMax) throw tooManyCredentials(name)
+      const added = { ...credential, createdAtMs: Date.now(), createdBy: by }
+      return { role, prefixes, credentials: [...valid, added] }
+    })
+    return describe(name, { ...record, credentials: record.credentials.filter(isSame) })
+  }
+
+  /**
+   * Adds a token for a program that runs in the same process as the node, such as a test.
+   *
+   * @throws {RequestError} as `add`
+   */
+  async addToken(
+    name: string,
+    token: string,
+    { role, prefixes = null, expiresAtMs = null }: TokenOptions,
+  ): Promise<void> {
+    const credential = { kind: 'token', sha256: hashToken(token), expiresAtMs } as const
+    await this.add(name, { role, prefixes }, credential, name)
+  }
+
+  /** Lets only this node accept a token. This works without a majority, so keep the token's life short. */
+  addLocally(sha256: string, holder: Holder): void {
+    for (const [each, old] of this.#local) if (hasExpired(old)) this.#local.delete(each)
+    this.#local.set(sha256, holder)
+  }
+
+  /**
+   * Revokes one credential of an identity, or all. The identity ends with its last credential. Returns the identity
+   * with the revoked credentials.
+   *
+   * @throws {RequestError} `not-found`
+   */
+  async revoke(name: string, id?: string): Promise<IdentityInfo> {
+    for (const [sha256, holder] of this.#local)
+      if (holder.name === name && id === undefined) this.#local.delete(sha256)
+    const isRevoked = (credential: Credential): boolean => id === undefined || shortId(credential) === id
+    let revoked!: IdentityRecord
+    await this.#update(name, (found) => {
+      const old = found ?? refuseUnknown(name, 'Check the list of identities')
+      revoked = { ...old, credentials: old.credentials.filter(isRevoked) }
+      if (revoked.credentials.length === 0)
+        throw new RequestError(404, 'not-found', `'${name}' has no credential with the id '${id}'`)
+      const credentials = old.credentials.filter((each) => !isRevoked(each))
+      return credentials.length === 0 ? undefined : { ...old, credentials }
+    })
+    return describe(name, revoked)
+  }
+
+  *#records(): Iterable<[name: string, record: IdentityRecord]> {
+    for (const [key, record] of this.#replica.metadata.records)
+      if (key.startsWith(keyPrefix)) yield [key.slice(keyPrefix.length), record as IdentityRecord]
+  }
+
+  #update<T>(name: string, change: (old: IdentityRecord | undefined) => T): Promise<T> {
+    return this.#replica.metadata.update(
+      keyPrefix + name,
+      (old) => change(old as IdentityRecord | undefined),
+      {
+        deadlineMs: this.#deadlineMs(),
+      },
+    )
+  }
+}
+
+/** The options of `Identities.addToken`. By default, the token has no restrictions and never expires. */
+export interface TokenOptions
+  extends Pick<Permissions, 'role'>,
+    Partial<Pick<Permissions, 'prefixes'> & Pick<Credential, 'expiresAtMs'>> {}
+
+/** Names a credential for people. It is a hash of the hash, so that lists and logs show no part of the hash. */
+const shortId = ({ sha256 }: Credential): string => hashToken(sha256).slice(0, 12)
+
+const describe = (name: string, { role, prefixes, credentials }: IdentityRecord): IdentityInfo => ({
+  name,
+  role,
+  prefixes,
+  credentials: credentials.map((credential) => {
+    const { kind, expiresAtMs, createdAtMs, createdBy } = credential
+    return { id: shortId(credential), kind, expiresAtMs, createdAtMs, createdBy }
+  }),
+})
+
+function refuseUnknown(name: string, advice: string): never {
+  throw new RequestError(404, 'not-found', `There is no identity '${name}'. ${advice}`)
+}
+
+/** Sessions and attempts belong to a name, so a weaker credential could use those of a stronger one. */
+const otherPermissions = (name: string): RequestError =>
+  new RequestError(
+    409,
+    'other-permissions',
+    `'${name}' exists with other permissions. Leave out the role and the prefixes to keep them, revoke the identity first, or choose another name`,
+  )
+
+const tooManyCredentials = (name: string): RequestError =>
+  new RequestError(
+    409,
+    'too-many-credentials',
+    `'${name}' already has ${credentialsMax} tokens and certificates. Revoke some of them`,
+  )
