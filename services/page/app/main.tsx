@@ -198,7 +198,10 @@ function TokenForm({ reason }: { readonly reason: string }): JSX.Element {
       <button type="submit" class="primary">
         Continue
       </button>
-      <p class="hint">This browser tab keeps the token until you close the tab.</p>
+      <p class="hint">
+        Or run <code>quorate page</code> as root on a host of the group, and open the link that it prints.
+        This browser tab keeps the token until you close the tab.
+      </p>
     </form>
   )
 }

@@ -98,14 +98,17 @@ export function addCredentialOptions(command: AnyCommand, prefixKinds: readonly 
     command.option(
       `--${kind} <prefix>`,
       `allow only ${kind} whose names begin with PREFIX; repeat it for each prefix, or give '*' for all`,
-      (prefix, others: string[] = []) => [...others, prefix === '*' ? '' : prefix],
+      (prefix, others: string[] = []) => [...others, prefix],
     )
   command.option('--expires <duration>', 'lifetime, such as 12h or 90d', parseLifetime)
 }
 
 /** Returns the options of `addCredentialOptions` as fields of a request. */
 export function readCredentialOptions(command: AnyCommand, prefixKinds: readonly string[]): object {
-  const given = prefixKinds.map((kind) => [kind, command.getOptionValue(kind)]).filter(([, list]) => list)
+  const given = prefixKinds.flatMap((kind) => {
+    const list = command.getOptionValue(kind) as string[] | undefined
+    return list === undefined ? [] : [[kind, list.map((prefix) => (prefix === '*' ? '' : prefix))]]
+  })
   return {
     role: command.getOptionValue('role'),
     prefixes: given.length === 0 ? undefined : Object.fromEntries(given),
