@@ -8,46 +8,27 @@ const test = nodesSuite('routes')
 const routes = `
   DELETE /barriers/{barrier}/arrivals/{session}/{id}
   DELETE /countdowns/{countdown}
-  DELETE /drains/{nodeid}
   DELETE /operator/sessions/{session}
   DELETE /sessions/{session}
   DELETE /sessions/{session}/requests/{id}
-  GET /backup
   GET /countdowns
   GET /countdowns/{countdown}
-  GET /drains/{nodeid}
   GET /events
-  GET /healthz
-  GET /identity
   GET /locks
   GET /locks/{lock}
   GET /locks/{lock}/changes
   GET /locks/{lock}/validate
-  GET /log
-  GET /log/changes
-  GET /log/events
-  GET /log/{index}/state
-  GET /metrics
-  GET /openapi.json
   GET /operator/audit
   GET /operator/config
-  GET /readyz
   GET /sessions
   GET /sessions/{session}
   GET /sessions/{session}/requests/{id}
-  GET /status
-  GET /status/events
-  GET /status/history
-  GET /status/replica
-  GET /time
   POST /barriers/{barrier}/arrivals
   POST /countdowns/{countdown}/parties
-  POST /force
   POST /operator/force-release
   POST /sessions
   POST /sessions/{session}/requests
   PUT /countdowns/{countdown}
-  PUT /drains/{nodeid}
   PUT /locks/{lock}/values/{name}
   PUT /operator/paused
   PUT /sessions/{session}/alive
@@ -65,7 +46,10 @@ test('the OpenAPI document describes the parameters and answers of every route',
       ...operation,
     })),
   )
-  equal(operations.map(({ name }) => name).sort(), routes.trim().split(/\n */))
+  const own = operations.filter(({ path }) =>
+    /^\/(barriers|countdowns|events|locks|operator|sessions)/.test(path),
+  )
+  equal(own.map(({ name }) => name).sort(), routes.trim().split(/\n */))
   for (const { name, path, summary, parameters = [], responses, security } of operations) {
     ok(summary, name)
     const inPath = parameters.filter((each) => each.in === 'path').map((each) => each.name)

@@ -153,7 +153,7 @@ test('a command is refused without a token, and the error says what to do', asyn
   const { code, problems } = await finish('job', 'add', 'shell', '--', 'id')
   process.env['QUORATE_TOKEN'] = token
   is(code, 1)
-  match(problems[0] ?? '', /token.*unix:\/run\/quorate\/operator/)
+  match(problems[0] ?? '', /token.*as root/)
 })
 
 for (const [args, message] of [
