@@ -45,8 +45,10 @@ const routes = [
 
 test('the OpenAPI document describes every route', async ({ group }) => {
   const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
-  const { '/force': force, '/backup': _, ...read } = paths
-  is(force.post.summary.length > 0, true)
+  // These routes need a proven identity, or have no GET.
+  const others = /^\/(force|backup|identities|page-tokens|tls)/
+  const read: typeof paths = Object.fromEntries(Object.entries(paths).filter(([path]) => !others.test(path)))
+  is(paths['/force'].post.summary.length > 0, true)
   equal(Object.keys(read).sort(), routes)
   for (const [path, { get }] of Object.entries<{ get: { security?: object[] } }>(read)) {
     is(get.security?.length === 0, /healthz|readyz|metrics|openapi/.test(path), path)

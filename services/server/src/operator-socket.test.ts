@@ -54,7 +54,7 @@ const ask = ({ client }: Context, method: Attempt['method'], path: string, body?
 
 test('only the owner of the socket can use it, and needs no token to be an operator', async (context) => {
   is(statSync(context.path).mode & 0o777, 0o600)
-  const identity = { name: 'operator', role: 'operator', isProven: true }
+  const identity = { name: 'operator', role: 'operator', prefixes: null, isProven: true }
   equal(resultOf(await ask(context, 'GET', '/identity')), identity)
   equal(resultOf(await ask(context, 'POST', '/value', { by: 5 })), { value: 5 })
   const stop = new AbortController()

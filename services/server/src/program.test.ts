@@ -77,9 +77,9 @@ test('--dev prints a token that proves who the client is, and routes get the opt
   match(printed, `curl -H "authorization: Bearer ${token}" ${url}/greeting`)
   const service = { greeting: 'Good morning', dev: true }
   const ask = async (headers: Record<string, string>) => (await fetch(`${url}/greeting`, { headers })).json()
-  const developer = { name: 'developer', role: 'operator', isProven: true }
+  const developer = { name: 'developer', role: 'operator', prefixes: null, isProven: true }
   equal(await ask({ authorization: `Bearer ${token}` }), { ...service, identity: developer })
-  const anybody = { name: 'anybody', role: 'operator', isProven: false }
+  const anybody = { name: 'anybody', role: 'operator', prefixes: null, isProven: false }
   equal(await ask({}), { ...service, identity: anybody })
   equal(await ask({ authorization: 'Bearer old' }), { ...service, identity: anybody })
   const exit = once(child, 'exit')

@@ -84,9 +84,6 @@ async function save(
   await io.out(json ? JSON.stringify(summary) : backupText(summary))
 }
 
-const revokedTokensReturn =
-  'Warning: tokens and certificates that were revoked after this backup are valid again. Check "quorate token ls" when the group runs'
-
 export async function restoreBackup(
   file: string,
   dir: string,
@@ -102,7 +99,6 @@ export async function restoreBackup(
     )
     const found = { path, owner, voters: record.voters, group: record.group, index: endOf(stored).index }
     await io.out(json ? JSON.stringify(found) : restoreText(found))
-    io.problem(revokedTokensReturn)
   } finally {
     await opened.close()
   }

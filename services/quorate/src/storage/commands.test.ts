@@ -180,6 +180,7 @@ test('a storage can be backed up and restored', async () => {
   const said = await done('restore', file, to, '--voters', '4,5', '--node', '5', '--group', 'g')
   match(said, /of group 'g' on node 5, .*\nnew group id \d+\nvoters 4, 5 by majority\n/)
   match(said, /one with an empty storage on each other node \(4\).*Never start a replica of the old group/)
+  match(said, /revoked after this backup are valid again/)
   const { record, log } = JSON.parse(await done('inspect', to, '--json'))
   equal([record.commit, record.certain, record.blank], [log.last, log.last, false])
   await fails(/is not empty\. Choose another directory/, 'restore', file, to)

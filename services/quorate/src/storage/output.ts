@@ -102,6 +102,7 @@ export function restoreText({ path, owner, voters, group, index }: RestoredStora
     `new group id ${group?.random}`,
     `voters ${votersText(voters)}`,
     `${start} Never start a replica of the old group again.`,
+    'Warning: tokens and certificates that were revoked after this backup are valid again. Check "quorate token ls".',
   ].join('\n')
 }
 

@@ -26,6 +26,9 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'A copy asks for the state that the first request has made': [
     'PUT /drains/{nodeid}',
     'DELETE /drains/{nodeid}',
+    'POST /identities/{identity}/tokens',
+    'DELETE /identities/{identity}',
+    'POST /page-tokens',
   ],
   'The request concerns only its node, and is no command': [
     'POST /attempts/{run}/lease',
