@@ -1,4 +1,4 @@
-// `quorate token` and `quorate page`. Every service has these commands, so `@quorate/server` defines them.
+// `quorate token`, `page` and `tls`. Every service has these commands, so `@quorate/server` defines them.
 
 import type { Command } from '@quorate/command-line'
 import { accessCommands } from '@quorate/server/commands'
@@ -7,7 +7,7 @@ import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'
 
 /** Kinds of names to which an identity can be restricted. */
-export const prefixKinds = ['keys', 'locks', 'jobs']
+export const prefixKinds: readonly string[] = ['keys', 'locks', 'jobs']
 
 export const tokenCommands = (program: Command, io: Io): void =>
   accessCommands(program, {

@@ -13,7 +13,7 @@ import {
 import type { Io } from './io.ts'
 
 /** Socket file that a node of the Debian package opens. */
-export const operatorSocket = defaultSocket('quorate')
+export const operatorSocket: string = defaultSocket('quorate')
 
 /** Adds the options with which a command finds the nodes. */
 export const addConnectionOptions = (command: AnyCommand): void =>

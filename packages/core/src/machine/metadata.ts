@@ -4,7 +4,7 @@
 import { Journal } from './journal.ts'
 
 /** Highest number of characters of all keys and values. Each digest of the state reads all of them. */
-export const metadataLengthMax = 4 * 1024 * 1024
+export const metadataLengthMax: number = 4 * 1024 * 1024
 
 /** The input of `$metadata`. The values are JSON, and `null` stands for a record that does not exist. */
 export interface MetadataChange {
