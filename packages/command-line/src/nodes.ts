@@ -1,5 +1,6 @@
 // The options with which a program reaches the nodes of a service, and their environment variables.
 
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, readFileSync } from 'node:fs'
 import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
 
@@ -8,6 +9,8 @@ interface GivenOptions {
   readonly tokenFile?: string
   readonly token?: string
   readonly ca?: string
+  readonly cert?: string
+  readonly key?: string
 }
 
 /** Returns the socket file that a node of this group opens, unless `--operator` names another one. */
@@ -38,6 +41,8 @@ export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
     new Option('--token-file <file>', 'file that contains the access token'),
     new Option('--token <token>', 'the access token itself, which other users of this host can see'),
     new Option('--ca <file>', "certificate of the authority that signed the nodes' certificates, in PEM"),
+    new Option('--cert <file>', 'client certificate in PEM, instead of an access token'),
+    new Option('--key <file>', 'private key of the client certificate'),
   ]
   for (const option of options) command.addOption(readEnvironment(option).helpGroup('Connection:'))
 }
@@ -48,20 +53,37 @@ export interface NodeOptions {
   readonly token: string | undefined
   /** Certificates in PEM. */
   readonly ca: string | undefined
+  /** The client's certificate in PEM. */
+  readonly cert?: string
+  /** Private key of `cert`, in PEM. */
+  readonly key?: string
 }
 
 /**
  * Returns the options of a client. The command line takes precedence over the environment.
  *
- * @throws {UsageError} a file cannot be read, or the token is not a single word
+ * @throws {UsageError} a file cannot be read, the token is not a single word, or the key is not that of the certificate
  */
 export function readNodeOptions(command: AnyCommand): NodeOptions {
-  const { url: urls, ca, token, tokenFile } = command.opts() as unknown as GivenOptions
+  const { url: urls, ca, cert, key, token, tokenFile } = command.opts() as unknown as GivenOptions
   const isInFile = tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli'
   const found = isInFile ? read(tokenFile).trim() : token
   if (found !== undefined && !/^[!-~]+$/.test(found))
     throw new UsageError(`The access token${isInFile ? ` in ${tokenFile}` : ''} must be a single word.`)
-  return { urls, token: found, ca: ca === undefined ? undefined : read(ca) }
+  return { urls, token: found, ca: ca === undefined ? undefined : read(ca), ...readPair(cert, key) }
+}
+
+function readPair(cert: string | undefined, key: string | undefined): Pick<NodeOptions, 'cert' | 'key'> {
+  if (cert === undefined && key === undefined) return {}
+  if (cert === undefined || key === undefined)
+    throw new UsageError('--cert and --key must be given together.')
+  const pair = { cert: read(cert), key: read(key) }
+  try {
+    if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair
+    throw new Error('the key belongs to another certificate')
+  } catch (error) {
+    throw new UsageError(`Cannot use certificate ${cert} with key ${key}: ${(error as Error).message}`)
+  }
 }
 
 function parseUrls(text: string): readonly string[] {

@@ -20,6 +20,14 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate token ls': ['quorate token ls', 'quorate token ls --json'],
   'quorate token revoke': ['quorate token revoke shop', 'quorate token revoke shop --id 5f2b9c01d7e4'],
   'quorate page': ['quorate page'],
+  'quorate tls': ['quorate tls enable', 'quorate tls ca >ca.pem'],
+  'quorate tls enable': ['quorate tls enable'],
+  'quorate tls ca': ['quorate tls ca >ca.pem'],
+  'quorate tls client': [
+    'quorate tls client shop --role client --keys shop/ --expires 90d',
+    'quorate tls client shop --out /etc/shop/quorate',
+  ],
+  'quorate tls disable': ['quorate tls disable'],
   'quorate force': ['quorate force --missing 2,3 --voters 1', 'quorate force --voters 1,2,3'],
   'quorate lock': ['quorate lock run backup -- pg_dump -f /backup/db.sql', 'quorate lock ls'],
   'quorate lock run': [

@@ -62,6 +62,12 @@ test('the error about an invalid connection option names the option, variable or
     [{}, ['--token', 'two words'], /^The access token must be a single word/],
     [{}, ['--token-file', file('empty', '')], /^The access token in \S+empty must be a single word/],
     [{}, ['--ca', '/nowhere'], /^Cannot read \/nowhere: /],
+    [{ QUORATE_CERT: '/nowhere' }, [], /^--cert and --key must be given together/],
+    [
+      {},
+      ['--cert', file('cert', 'x'), '--key', file('key', 'x')],
+      /^Cannot use certificate \S+cert with key/,
+    ],
   ] as const) {
     const { code, problems } = await runWithEnv(environment, 'kv', 'ls', ...args)
     equal([code, problems.at(-1)], [2, 'See quorate kv ls --help.'])

@@ -1,6 +1,5 @@
 // Behaviour that the routes of all services share: errors, limits, the OpenAPI document, metrics.
 
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
@@ -139,11 +138,6 @@ test('a client that does not read its answers is disconnected', async ({ group }
   // These answers are longer than the buffers of a connection.
   client.write('GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(30_000))
   await once(socket, 'close')
-})
-
-test('connections cannot use up the open files of the process', ({ group }) => {
-  const connections = group.nodes.reduce((sum, { app }) => sum + app.server.maxConnections, 0)
-  is(connections < Number(execFileSync('sh', ['-c', 'ulimit -n'])), true)
 })
 
 test('the answer to a rejected command has the data and HTTP status of the rejection', async ({ group }) => {

@@ -1,9 +1,7 @@
 // The HTTP application of a node: the routes of its service, the routes that every service has, and the hooks for both.
 
-import { readFileSync } from 'node:fs'
 import { maxHeaderSize } from 'node:http'
-import { Server as TlsServer } from 'node:https'
-import { Server as NetServer, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import cors from '@fastify/cors'
 import swagger from '@fastify/swagger'
@@ -33,12 +31,14 @@ import { bodyBytesMax } from './limits.ts'
 import { logRoutes } from './log/routes.ts'
 import { forceRoute } from './operator-socket.ts'
 import { pageRoutes } from './page.ts'
+import { Port } from './port.ts'
 import { namesParameter, readRequests } from './read-requests.ts'
 import type { Routes } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
 import type { GroupStatus } from './status/group-status.ts'
 import { statusRoutes } from './status/routes.ts'
-import type { Tls } from './tls.ts'
+import { Endpoint, type EndpointOptions } from './tls/endpoint.ts'
+import { certificateRoute, refusePlainText, tlsRoutes } from './tls/routes.ts'
 
 /**
  * Adds the routes of a service. This is a fastify plugin, which receives the node as its options. Its hooks, error
@@ -57,13 +57,11 @@ export interface AppOptions<M extends Machine> extends AccessOptions {
 }
 
 /** Settings that say who may use the HTTP interface of a node, and how. */
-export interface AccessOptions {
+export interface AccessOptions extends EndpointOptions {
   /** True: requests without a valid token count as those of an operator. Default: false. */
   readonly insecure?: boolean | undefined
   /** Further host names by which clients reach this node. Web pages on these hosts may use it. Default: none. */
   readonly allowedHosts?: readonly string[]
-  /** Certificate and key, or `null` for plain HTTP. Default: `null`. */
-  readonly tls?: Tls | null
   /** How long a client may leave an answer unread before it is disconnected, in milliseconds. Default: 60,000. */
   readonly unreadMs?: number
 }
@@ -72,7 +70,7 @@ export interface AccessOptions {
 export async function openApp<M extends Machine>(
   node: ServiceNode<M>,
   options: AppOptions<M>,
-): Promise<FastifyInstance> {
+): Promise<{ readonly app: FastifyInstance; readonly endpoint: Endpoint }> {
   const {
     routes,
     status,
@@ -82,17 +80,27 @@ export async function openApp<M extends Machine>(
     prefixKinds = [],
     insecure = false,
     allowedHosts = [],
-    tls = null,
     unreadMs = 60_000,
   } = options
-  const app = serverOf(node.nodeid, tls, log).withTypeProvider<ZodTypeProvider>()
-  app.server.maxConnections = connectionsMax()
+  const app = serverOf(node.nodeid, log).withTypeProvider<ZodTypeProvider>()
+  const port = new Port(app.server, (err) => app.log.error({ err }, 'This node cannot accept a connection'))
+  const endpoint = new Endpoint(node.replica, port, {
+    ...options,
+    allowedHosts,
+    insecure,
+    log: app.log,
+    advertised: (url) => {
+      status.url = url
+    },
+  })
+  app.addHook('preClose', async () => endpoint.close())
   app.setSerializerCompiler(serializerCompiler)
   app.addHook('onRequest', (_, reply, done) => {
     reply.header('quorate-node', node.nodeid)
     done()
   })
   answerFailures(app, () => node.replica.status.primary)
+  refusePlainText(app, endpoint)
   const names = { hosts: allowedHosts, urls: () => status.urls }
   await allowOwnPages(app, names)
   authenticate(app, node, names, insecure)
@@ -100,7 +108,7 @@ export async function openApp<M extends Machine>(
   markStale(app)
   readRequests(app)
   endLines(app)
-  closeConnectionsAtEnd(app, node)
+  closeConnectionsAtEnd(app, node, port)
   boundClients(app, turns, node.metrics, unreadMs)
   measure(app, node)
   await describeRoutes(app, title)
@@ -113,15 +121,19 @@ export async function openApp<M extends Machine>(
   timeRoute(app, node)
   drainRoutes(app, node)
   logRoutes(app, node)
+  tlsRoutes(app, node, endpoint)
+  certificateRoute(app, node, prefixKinds)
   pageRoutes(app)
   await app.register(routes, node)
   refuseMethods()
+  // The last hook runs first: the service closes only after its last connection.
+  app.addHook('onClose', () => port.close())
   await app.ready()
-  return app
+  return { app, endpoint }
 }
 
-function serverOf(nodeid: number, tls: Tls | null, log: FastifyBaseLogger | null): FastifyInstance {
-  const options = {
+function serverOf(nodeid: number, log: FastifyBaseLogger | null): FastifyInstance {
+  return Fastify({
     bodyLimit: bodyBytesMax,
     // By default, a node on a busy host would fail to start if its routes needed more than ten seconds.
     pluginTimeout: 0,
@@ -141,22 +153,7 @@ function serverOf(nodeid: number, tls: Tls | null, log: FastifyBaseLogger | null
     clientErrorHandler: (error: ConnectionError, socket: Socket) => answerUnparsable(error, socket, nodeid),
     // The schemas limit path parameters, so the router must not. No URL is longer than `maxHeaderSize`.
     routerOptions: { maxParamLength: maxHeaderSize },
-  }
-  if (tls === null) return Fastify(options)
-  // A connection that never begins TLS delays the shutdown for at most this long.
-  const app = Fastify({ ...options, https: { ...tls.pair, handshakeTimeout: 10_000 } })
-  tls.on('change', (pair) => app.server.setSecureContext(pair))
-  // This cast is safe, because no route depends on the kind of server.
-  return app as unknown as FastifyInstance
-}
-
-/**
- * Returns a quarter of the process's limit for open files. If clients could use up all of them, the process would
- * crash. With `--dev`, three nodes share the limit.
- */
-function connectionsMax(): number {
-  const [, limit = 1_024] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? []
-  return Math.floor(Number(limit) / 4)
+  })
 }
 
 /** Lets pages of other nodes read the answers. Call it before all checks, so that pages can read refusals, too. */
@@ -211,17 +208,18 @@ const lingerMs = 100
  * When the application closes, answers its open requests for up to `deadlineMs`, and closes each connection once it is
  * idle. Node.js by itself would wait for clients that keep their connection open, or that do not read.
  */
-function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode): void {
+function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode, port: Port): void {
   const { server } = app
   let [isEnding, hasLingered] = [false, false]
   /** Connections without any request. Node.js does not count them as idle. */
   const unused = new Set<Socket>()
-  server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
+  server.on('connection', (socket: Socket) => {
     unused.add(socket)
     socket.once('close', () => unused.delete(socket))
   })
   server.on('request', ({ socket }) => unused.delete(socket))
   const closeIdle = (): void => {
+    port.closeArrivals()
     server.closeIdleConnections()
     for (const socket of unused) socket.destroy()
   }
@@ -231,10 +229,7 @@ function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode): void {
     node.streams.end()
     // The timer runs even if the server has closed, because connections of the operator's socket can still be open.
     setTimeout(() => server.closeAllConnections(), node.limits.deadlineMs).unref()
-    const closed = new Promise((resolve) => server.once('close', resolve))
-    // Stops listening. The HTTP server's own `close` would also close the idle connections at once.
-    NetServer.prototype.close.call(server)
-    await Promise.race([closed, sleep(lingerMs)])
+    await Promise.race([port.close(), sleep(lingerMs)])
     // If this process was paused, requests have arrived meanwhile. Let Node.js read them.
     await turn()
     hasLingered = true

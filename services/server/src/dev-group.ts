@@ -12,7 +12,8 @@ export interface DevOptions
   readonly group?: string
   /** False: requests need a token, as they do outside of development. Default: true. */
   readonly insecure?: boolean | undefined
-  readonly host?: string
+  /** Address to listen on. Default: 127.0.0.1. */
+  readonly host?: string | undefined
   /** Port of the first node. The other nodes use the next two ports. 0 gives each node any free port. Default: 0. */
   readonly port?: number
 }
@@ -96,7 +97,14 @@ export class DevGroup<M extends Machine> {
    * @param service another version of the service, to play an upgrade. `node` keeps the types of the first version
    */
   async restart<Other extends Machine = M>(nodeid: number, service?: Service<Other>): Promise<void> {
-    const { port: first = 0, host, group = 'dev', insecure = true, log, ...options } = this.#options
+    const {
+      port: first = 0,
+      host = '127.0.0.1',
+      group = 'dev',
+      insecure = true,
+      log,
+      ...options
+    } = this.#options
     const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
       ...options,
       group,

@@ -31,4 +31,4 @@ export {
   strict,
 } from './schemas.ts'
 export { ServiceNode, type SharedConfig } from './service-node.ts'
-export { Tls, type TlsPaths } from './tls.ts'
+export { Tls, type TlsPaths } from './tls/files.ts'

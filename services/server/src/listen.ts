@@ -1,17 +1,22 @@
 // Lets servers listen at ports and at private socket files.
 
+import { once } from 'node:events'
 import { rmSync, statSync } from 'node:fs'
-import { type AddressInfo, connect, isIPv6, type Server } from 'node:net'
+import { type AddressInfo, connect, isIP, isIPv6, type Server } from 'node:net'
 
 /**
  * Listens at a port, and returns it. Port 0 stands for any free one.
  *
+ * @param host `null` stands for all addresses of IPv4, and of IPv6 if this host has it
  * @throws {Error} the port is in use, or `host` is not a local address
  */
-export async function listen(server: Server, port: number, host = '127.0.0.1'): Promise<number> {
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (error: NodeJS.ErrnoException) => reject(explain(error, port)))
-    server.listen(port, host, resolve)
+export async function listen(
+  server: Server,
+  port: number,
+  host: string | null = '127.0.0.1',
+): Promise<number> {
+  await once(server.listen(port, host ?? undefined), 'listening').catch((error) => {
+    throw explain(error, port)
   })
   return (server.address() as AddressInfo).port
 }
@@ -22,6 +27,10 @@ export const urlOf = (scheme: 'http' | 'https', host: string, port: number): str
 
 /** Whether a server with this `host` accepts connections to all local addresses. */
 export const isWildcard = (host: string): boolean => ['0.0.0.0', '::'].includes(host)
+
+/** Whether only this host can use a name or an address. A port for IPv6 reports IPv4 addresses as `::ffff:127.0.0.1`. */
+export const isLoopback = (host: string): boolean =>
+  host === 'localhost' || host === '::1' || (isIP(host) !== 0 && /^(::ffff:)?127\./.test(host))
 
 /**
  * Listens at a socket file that only its owner and root can use. Replaces the socket of a process that was killed.

@@ -30,7 +30,7 @@ import {
 import { DevGroup, type DevOptions } from './dev-group.ts'
 import { openNode } from './node.ts'
 import type { Routes } from './schemas.ts'
-import { Tls } from './tls.ts'
+import { Tls } from './tls/files.ts'
 
 interface Context {
   folder: string
@@ -200,7 +200,7 @@ test('a second call of close also waits until the node is closed', async (contex
 })
 
 test('a node without a URL (its IPv6 address has a zone) still shows its status, and refuses unknown host names', async (context) => {
-  const group = await context.open({ host: '0.0.0.0', address: 'fe80::1%eth0' })
+  const group = await context.open({ host: '0.0.0.0', addresses: ['fe80::1%eth0'] })
   const { app } = group.node(1)
   const { statusCode, payload } = await app.inject('/status')
   equal([statusCode, JSON.parse(payload).nodes[0].url], [200, null])
@@ -268,7 +268,7 @@ test('a certificate can be renewed while the node runs', async (context) => {
   copyFileSync(second.key, paths.key)
   tls.reload()
   equal(await askTls(url), [200, 'second'])
-  is(await fetch(url.replace('https', 'http')).then(Boolean, () => false), false)
+  is((await fetch(`${url.replace('https', 'http')}/healthz`)).status, 200)
 })
 
 test('over TLS, a long answer is sent in short parts, so that the node does not disconnect a slow client', async (context) => {

@@ -1,6 +1,5 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
-import { hostname } from 'node:os'
 import { type ConfigMap, liveConfig, tuneReplica } from '@quorate/cmap-config'
 import {
   type DrainEnd,
@@ -20,11 +19,11 @@ import { type AccessOptions, openApp, type ServiceRoutes } from './app.ts'
 import { Turns } from './bounds/turns.ts'
 import { EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits, httpLimits } from './limits.ts'
-import { isWildcard, listen, urlOf } from './listen.ts'
 import { logQuorum } from './operator-messages.ts'
 import { Polls } from './polls.ts'
 import { type Closable, Majority, ServiceNode } from './service-node.ts'
 import { GroupStatus } from './status/group-status.ts'
+import type { Endpoint } from './tls/endpoint.ts'
 
 /** A replicated machine, and the routes through which clients use it. */
 export interface Service<M extends Machine> {
@@ -51,12 +50,6 @@ export interface NodeOptions extends AccessOptions {
   readonly map?: Pick<ConfigMap, 'track'>
   /** Prefix of the service's keys in the map. Default: `quorate.GROUP.` */
   readonly prefix?: string
-  /**
-   * URL of this node for clients on other hosts; `null` if they cannot reach it. Default: the URL at which it listens.
-   */
-  readonly advertise?: string | null | undefined
-  /** Address in the URL of a node that listens on all addresses. Default: the host name. */
-  readonly address?: string | undefined
   /** HTTP limits. Ignored if there is a `map`, which then sets them. */
   readonly limits?: Partial<HttpLimits>
   /**
@@ -75,6 +68,8 @@ export interface OpenNode<M extends Machine> {
   /**
    * Starts to answer clients. Returns the URL.
    *
+   * @param host address to listen on. Default: 127.0.0.1, and all addresses while the group has TLS enabled, unless the
+   *   node is `insecure`
    * @throws {Error} the port is in use, or `host` is not a local address
    */
   listen(port: number, host?: string): Promise<string>
@@ -130,7 +125,7 @@ async function open<M extends Machine>(
     log = pino({ level: 'warn' }),
     signal,
   } = options
-  const { prefix = `quorate.${group}.`, address = hostname() } = options
+  const { prefix = `quorate.${group}.` } = options
   const keep = <T extends Closable>(each: T): T => {
     opened.push(each)
     return each
@@ -153,10 +148,10 @@ async function open<M extends Machine>(
   const status = keep(new GroupStatus(replica, machine, version ?? null))
   await status.open(transport)
   const { load } = status
-  let listeningUrl: string | null = null
+  let endpoint: Endpoint | undefined
   const host = {
     limits,
-    pageUrl: () => status.urls[0] ?? listeningUrl,
+    pageUrl: () => status.urls[0] ?? endpoint?.url ?? null,
     identities: new Identities(replica, () => limits().deadlineMs),
     log,
     majority,
@@ -169,27 +164,20 @@ async function open<M extends Machine>(
     keep,
   }
   const service = new ServiceNode(replica, host, prefix)
-  const app = keep(
-    await openApp(service, { ...options, routes, prefixKinds, status, turns, title: machine.name, log }),
-  )
+  const served = await openApp(service, {
+    ...options,
+    routes,
+    prefixKinds,
+    status,
+    turns,
+    title: machine.name,
+    log,
+  })
+  const app = keep(served.app)
+  endpoint = served.endpoint
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
   if (endReport) keep({ close: endReport })
-  return {
-    replica,
-    service,
-    app,
-    // Fastify's own `listen` would open another server for each address of localhost. Such a server gets no renewed
-    // certificate, and its connections are not closed at the end.
-    async listen(port, host = '127.0.0.1') {
-      const scheme = options.tls ? 'https' : 'http'
-      const bound = await listen(app.server, port, host)
-      const { advertise = urlOf(scheme, isWildcard(host) ? address : host, bound) } = options
-      // An address with a zone, such as fe80::1%eth0, has no URL.
-      status.url = advertise !== null && URL.canParse(advertise) ? advertise : null
-      listeningUrl = urlOf(scheme, host, bound)
-      return listeningUrl
-    },
-  }
+  return { replica, service, app, listen: (port, host) => served.endpoint.listen(port, host) }
 }
 
 /** Logs the warnings and drains of a replica. Until the returned function is called, also logs whether the replica can commit. */

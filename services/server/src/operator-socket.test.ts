@@ -14,7 +14,7 @@ import { equal, is, match } from 'uvu/assert'
 import { type CounterGroup, counter, counterRoutes, openCounters } from './counter.test-support.ts'
 import { openNode } from './node.ts'
 import { openOperatorSocket } from './operator-socket.ts'
-import { Tls } from './tls.ts'
+import { Tls } from './tls/files.ts'
 
 interface Context {
   path: string

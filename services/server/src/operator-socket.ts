@@ -2,7 +2,6 @@
 // counts as an operator. It answers the same requests as the port, and also POST /force, which lets a group continue
 // without nodes that are lost for good. Other clients must not be able to do that.
 
-import { Server as TlsServer } from 'node:https'
 import { createServer } from 'node:net'
 import { type ForceOrder, type Obstacle, QuorateError, type Replica, type ReplicaStatus } from '@quorate/core'
 import type { FastifyInstance } from 'fastify'
@@ -25,11 +24,9 @@ export async function openOperatorSocket(
   { server }: FastifyInstance,
   path: string,
 ): Promise<AsyncDisposable> {
-  // The HTTP server treats this connection like those that it has accepted itself, but without TLS.
-  const event = server instanceof TlsServer ? 'secureConnection' : 'connection'
   const socket = createServer((connection) => {
     trust(connection)
-    server.emit(event, connection)
+    server.emit('connection', connection)
   })
   await listenPrivately(socket, path)
   return {

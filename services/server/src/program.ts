@@ -2,7 +2,6 @@
 
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
-import { isIP } from 'node:net'
 import { dirname, resolve } from 'node:path'
 import { Cmap, liveConfig, nodeList } from '@quorate/cmap-config'
 import {
@@ -27,9 +26,10 @@ import type { DefinedService } from './derived/define-service.ts'
 import { addVerbs } from './derived/verbs.ts'
 import { DevGroup } from './dev-group.ts'
 import { drainBeforeStop } from './drains.ts'
+import { isLoopback } from './listen.ts'
 import { openNode, type Service } from './node.ts'
 import { openOperatorSocket } from './operator-socket.ts'
-import { Tls } from './tls.ts'
+import { Tls } from './tls/files.ts'
 
 /** `Own` is the type of the options that only this service has. */
 export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {
@@ -63,7 +63,7 @@ interface DevOption {
 
 interface Options extends DevOption {
   readonly group: string
-  readonly host: string
+  readonly host?: string | undefined
   readonly port: number
   readonly storage?: string | undefined
   readonly insecure?: true | undefined
@@ -110,7 +110,10 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
   service.addOptions?.(program)
   return program
     .option('--group <name>', 'name of the group of replicas', service.group ?? service.name)
-    .option('--host <address>', 'address to listen on', '127.0.0.1')
+    .option(
+      '--host <address>',
+      'address to listen on (default: 127.0.0.1, and all addresses after "tls enable")',
+    )
     .option(
       '--port <n>',
       'port to listen on; 0 stands for any free one',
@@ -119,7 +122,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
     )
     .option(
       '--advertise <url>',
-      'where clients and web pages on other hosts reach this node (default: the address that it listens on; with --host 0.0.0.0, the address of this node in corosync.conf)',
+      'where clients and web pages on other hosts reach this node (default: the address that it listens on; if it listens on all, the address of this node in corosync.conf)',
     )
     .option('--storage <dir>', 'keep the state in this folder, so that it survives a restart of all nodes')
     .option('--insecure', 'let everybody who reaches the port act as an operator, without a token')
@@ -129,7 +132,10 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       // An environment variable may contain several names, separated by spaces.
       (added, hosts: string[] = []) => [...hosts, ...added.toLowerCase().split(/\s+/)],
     )
-    .option('--tls-cert <file>', 'certificate in PEM; read again at SIGHUP')
+    .option(
+      '--tls-cert <file>',
+      'certificate from your own authority in PEM, instead of one from "tls enable"; read again at SIGHUP',
+    )
     .option('--tls-key <file>', 'key of the certificate')
     .option(
       '--operator <path>',
@@ -166,7 +172,7 @@ async function run<M extends Machine, Own>(
   const log = await openLog(options)
   // Read the files first: errors in them must be reported before anything is opened.
   const files = openFiles(options)
-  const { group, host, dev, allowHost: allowedHosts = [] } = options
+  const { group, host = '127.0.0.1', dev, allowHost: allowedHosts = [] } = options
   const insecure = options.insecure === true || (dev === true && isLoopback(host))
   const access = { group, allowedHosts, tls: files.tls, insecure }
   const routes: ServiceRoutes<M> = (app, node) => service.routes(app, node, options)
@@ -200,8 +206,8 @@ async function runOne<M extends Machine>(
     log,
     signal: interrupted,
     transport: cpgTransport(),
-    advertise: advertise ?? (isLoopback(host) ? null : undefined),
-    address: await addressOf(map),
+    advertise: advertise ?? (host !== undefined && isLoopback(host) ? null : undefined),
+    addresses: await readAddresses(map),
     ...(path !== undefined && { storage: await openStorage({ path: resolve(path) }) }),
     ...(prefix !== undefined && { prefix: prefix.endsWith('.') ? prefix : `${prefix}.` }),
   }).catch((error) => {
@@ -238,11 +244,11 @@ function prepareSocket(group: string): string {
   }
 }
 
-/** Returns the first address of this node in corosync.conf; `undefined` if the file has no node list. */
-async function addressOf(map: Cmap): Promise<string | undefined> {
+/** Returns the addresses of this node in corosync.conf, in the order of their links. */
+async function readAddresses(map: Cmap): Promise<string[]> {
   const config = await liveConfig({ map, ...nodeList })
   config.close()
-  return config.value.local?.addresses[0]
+  return Object.values(config.value.local?.addresses ?? {})
 }
 
 async function runThree<M extends Machine>(
@@ -285,9 +291,6 @@ function openFiles({ advertise, tlsCert: cert, tlsKey: key }: Options): Files {
     tls: cert === undefined || key === undefined ? null : new Tls({ cert, key }),
   }
 }
-
-const isLoopback = (host: string): boolean =>
-  host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
 
 function reload({ tls }: Files, log: Logger): void {
   try {

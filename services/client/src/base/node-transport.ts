@@ -3,9 +3,10 @@
 
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
+import { createSecureContext, type SecureContext } from 'node:tls'
 import { urlToHttpOptions } from 'node:url'
 import { reasonOf } from './errors.ts'
-import { systemTrust } from './system-trust.ts'
+import { readSystemTrust, systemTrust } from './system-trust.ts'
 import { NoAnswer, type Reply, type Transport, type TransportOptions } from './transport.ts'
 
 /**
@@ -15,8 +16,8 @@ import { NoAnswer, type Reply, type Transport, type TransportOptions } from './t
  */
 const idleMs = 60_000
 
-/** @throws {TypeError} `url` is not a URL */
-export function openTransport(url: string, { ca }: TransportOptions): Transport {
+/** @throws {TypeError} `url` is not a URL, or `cert` and `key` do not belong together */
+export function openTransport(url: string, tls: TransportOptions): Transport {
   const { protocol, hostname, port, path: root } = urlToHttpOptions(new URL(url))
   const isSecure = protocol === 'https:'
   const isFile = protocol === 'unix:'
@@ -24,7 +25,7 @@ export function openTransport(url: string, { ca }: TransportOptions): Transport 
   const prefix = isFile ? '' : `${root}`.replace(/\/$/, '')
   const options = { keepAlive: true, scheduling: 'lifo', timeout: idleMs } as const
   const agent = isSecure
-    ? new TlsAgent({ ...options, ...(ca ? { ca: Buffer.from(ca) } : { secureContext: systemTrust() }) })
+    ? new TlsAgent({ ...options, secureContext: createContext(tls) })
     : new Agent(options)
   return {
     send({ method, path, headers, body }) {
@@ -40,6 +41,21 @@ export function openTransport(url: string, { ca }: TransportOptions): Transport 
       return { reply, abort: (reason) => void sent.destroy(reason) }
     },
     close: () => agent.destroy(),
+  }
+}
+
+function createContext({ ca, cert, key }: TransportOptions): SecureContext {
+  if (cert === undefined && key === undefined)
+    return ca ? createSecureContext({ ca: Buffer.from(ca) }) : systemTrust()
+  if (!cert || !key) throw new TypeError('A client certificate needs both `cert` and `key`')
+  const trust = ca ? { ca: Buffer.from(ca) } : readSystemTrust()
+  try {
+    return createSecureContext({ ...trust, cert: Buffer.from(cert), key: Buffer.from(key) })
+  } catch (cause) {
+    throw new TypeError(
+      `\`cert\` and \`key\` must be a certificate and its key, in PEM: ${reasonOf(cause as Error)}`,
+      { cause },
+    )
   }
 }
 

@@ -63,13 +63,13 @@ export class Node {
 
   /**
    * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
-   * @throws {TypeError} `url` is not a URL
+   * @throws {TypeError} `url` is not a URL, or `cert` and `key` do not belong together
    * @throws {ServiceError} `bad-request`: `silenceMs` is out of range
    */
-  constructor(url: string, { token, ca, silenceMs = 15_000 }: NodeOptions = {}) {
+  constructor(url: string, { token, ca, cert, key, silenceMs = 15_000 }: NodeOptions = {}) {
     checkDuration('silenceMs', silenceMs, 1, dayMs)
     this.url = url
-    this.#transport = openTransport(url, { ca })
+    this.#transport = openTransport(url, { ca, cert, key })
     this.#silenceMs = silenceMs
     this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
   }

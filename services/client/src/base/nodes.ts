@@ -11,7 +11,7 @@ import { NoAnswer } from './transport.ts'
 export interface Request extends Pick<Attempt, 'method' | 'path' | 'headers' | 'body' | 'stays'> {
   /** How long the service may delay the answer while there is no news. Default: not at all. */
   readonly holdMs?: number
-  /** How long `attempt` waits for an answer, in milliseconds. `ask` ignores it. Default: `Nodes.answerMs`. */
+  /** How long to wait for the answer of a node, in milliseconds. Default: `Nodes.answerMs`. */
   readonly answerMs?: number
   /** Called after an attempt without an answer, if the node may have applied the request or may still apply it. */
   unanswered?(): void
@@ -99,7 +99,8 @@ export class Nodes {
       const node = this.current
       // If all nodes are slow, each gets more time when it is asked again.
       const patience = Math.min(Math.ceil(failures / this.#nodes.length), patienceMax)
-      const answer = await this.attempt(node, { ...request, answerMs: this.answerMs * patience }, signal)
+      const answerMs = (request.answerMs ?? this.answerMs) * patience
+      const answer = await this.attempt(node, { ...request, answerMs }, signal)
       if (!(answer instanceof NoAnswer)) return answer
       if (answer.mayBeDone) request.unanswered?.()
       // An attempt that this client has aborted says nothing about the node.

@@ -3,7 +3,12 @@
 
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls'
+import {
+  createSecureContext,
+  rootCertificates,
+  type SecureContext,
+  type SecureContextOptions,
+} from 'node:tls'
 
 /** Where Debian, Red Hat, SUSE and Alpine keep their certificates. */
 const usualFiles = [
@@ -19,7 +24,8 @@ const hashedName = /^[0-9a-f]{8}\.\d+$/
 const certificate = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[^-]+-----END \1-----/g
 
 /** Parsing the certificates blocks the process for many milliseconds, so it happens only after a change. */
-let last: { readonly version: string; readonly context: SecureContext } | undefined
+let last: { readonly version: string; readonly options: SecureContextOptions } | undefined
+const contexts = new WeakMap<SecureContextOptions, SecureContext>()
 
 /**
  * Returns a TLS context that trusts the same authorities as `curl`: those in the system's file and folder of
@@ -30,6 +36,14 @@ let last: { readonly version: string; readonly context: SecureContext } | undefi
  * @throws {Error} `SSL_CERT_FILE` names a file that does not exist, or a file cannot be read
  */
 export function systemTrust(): SecureContext {
+  const options = readSystemTrust()
+  const context = contexts.get(options) ?? createSecureContext(options)
+  contexts.set(options, context)
+  return context
+}
+
+/** Like `systemTrust`, but returns the options of the context, to which a client can add its own certificate. */
+export function readSystemTrust(): SecureContextOptions {
   const { SSL_CERT_FILE: named, SSL_CERT_DIR: namedFolders, NODE_EXTRA_CA_CERTS: extra } = process.env
   if (named && !existsSync(named))
     throw new Error(`SSL_CERT_FILE must name a file of certificates (got '${named}', which does not exist)`)
@@ -43,9 +57,9 @@ export function systemTrust(): SecureContext {
     const system = certificatesIn([...files, ...folders.flatMap(hashedFiles)])
     const hasOwn = system.length > 0 || named || namedFolders
     const ca = [...new Set([...(hasOwn ? system : rootCertificates), ...certificatesIn(extras)])]
-    last = { version, context: createSecureContext({ ca, allowPartialTrustChain: true }) }
+    last = { version, options: { ca, allowPartialTrustChain: true } }
   }
-  return last.context
+  return last.options
 }
 
 const existing = (paths: readonly string[]): string[] => paths.filter((path) => existsSync(path))

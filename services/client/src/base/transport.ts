@@ -4,6 +4,10 @@
 export interface TransportOptions {
   /** Certificates of the CAs of the nodes, in PEM. Default: those that the system trusts. Browsers ignore it. */
   readonly ca?: string | Uint8Array | undefined
+  /** Client certificate in PEM, which proves who the client is. It needs `key`. Browsers ignore both. */
+  readonly cert?: string | Uint8Array | undefined
+  /** Private key of `cert`, in PEM. */
+  readonly key?: string | Uint8Array | undefined
 }
 
 /** The connections to one node. */

@@ -66,7 +66,7 @@ const connect = ({ options, number }: Tools) => ({
     answerMs: number('answerMs', 60_000),
     deadlineMs: number('deadlineMs', 60_000),
     silenceMs: number('silenceMs', 60_000),
-  } satisfies All<Omit<NodesOptions, 'token' | 'ca'>>),
+  } satisfies All<Omit<NodesOptions, 'token' | 'ca' | 'cert' | 'key'>>),
 })
 
 const storeCalls: Calls<StoreClient> = {

@@ -2,6 +2,7 @@
 
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
 import type { Identity } from '@quorate/client'
 import { QuorateError } from '@quorate/core'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
@@ -10,7 +11,7 @@ import { type OwnNames, refusalOfForeignPage } from '../foreign-page.ts'
 import type { ServiceNode } from '../service-node.ts'
 import { allPermissions, type Credential, hasExpired } from './identities.ts'
 import { checkRole } from './rules.ts'
-import { hashToken } from './tokens.ts'
+import { hashCertificate, hashToken } from './tokens.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -74,17 +75,36 @@ export function authenticate(
         'This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN',
       )
     identity ??= anybody
-    // A request with a proven identity cannot come from a foreign web page.
-    const refusal = identity.isProven ? null : refusalOfForeignPage(request.raw, names)
+    // A foreign web page has neither a token nor the socket. But a browser sends its client certificate by itself.
+    const isDeliberate = identity.isProven && presented?.kind !== 'certificate'
+    const refusal = isDeliberate ? null : refusalOfForeignPage(request.raw, names)
     if (refusal !== null) throw new RequestError(403, 'forbidden', refusal)
     request.identity = identity
     checkRole(identity, role)
   })
 }
 
-function readCredential({ headers }: FastifyRequest): Presented | null {
+function readCredential({ headers, socket }: FastifyRequest): Presented | null {
   const [, token] = /^Bearer (\S+)$/i.exec(headers.authorization ?? '') ?? []
-  return token === undefined ? null : { kind: 'token', sha256: hashToken(token) }
+  return token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
+}
+
+const certificates = new WeakMap<Socket, Presented | null>()
+
+/**
+ * The handshake has proven that the client has the key of its certificate. The signature of the authority does not
+ * matter, because the group knows each certificate that it has issued.
+ */
+function readCertificate(socket: Socket): Presented | null {
+  if (!(socket instanceof TLSSocket)) return null
+  if (!certificates.has(socket)) {
+    const certificate = socket.getPeerX509Certificate()
+    certificates.set(
+      socket,
+      certificate ? { kind: 'certificate', sha256: hashCertificate(certificate) } : null,
+    )
+  }
+  return certificates.get(socket) ?? null
 }
 
 /** Returns `undefined` unless the credential is valid, as far as this replica knows. */

@@ -1,5 +1,4 @@
-// The commands `token` and `page`, for `quorate` and for the program of every other service. This file is an entry
-// point of its own, because loading the rest of the server would make each command of the shell slow.
+// The commands `token` and `page`, for `quorate` and for the program of every other service.
 
 import type { IdentityInfo, PageAccess, Prefixes } from '@quorate/client'
 import { failureOf, type Nodes, resultOf } from '@quorate/client/base'
@@ -28,7 +27,7 @@ const prefixNotes = `
 
 Without prefixes, the identity may use all names. With prefixes, it gets nothing of a kind that has none.`
 
-export function accessCommands(program: Command, shell: Shell): void {
+export function tokenCommands(program: Command, shell: Shell): void {
   const group = program.command('token').description('create, list and revoke access tokens')
 
   const create = group

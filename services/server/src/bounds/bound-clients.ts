@@ -4,7 +4,6 @@
 //
 // All hooks are synchronous, so that they add almost nothing to a request while the node is not busy.
 
-import { Server as TlsServer } from 'node:https'
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
@@ -33,7 +32,7 @@ export function boundClients(app: FastifyInstance, turns: Turns, metrics: Regist
   addGauges(metrics, 'quorate_', {
     backlog_bytes: ['Unread requests and answers that this node keeps', () => backlog.bytes],
   })
-  server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', (socket: Socket) => {
+  server.on('connection', (socket: Socket) => {
     connections.set(socket, new Connection(socket, turns, backlog))
   })
   server.prependListener('request', (request, response) =>

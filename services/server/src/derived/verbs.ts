@@ -12,7 +12,7 @@ import {
   findOwnNode,
   readNodeOptions,
 } from '@quorate/command-line/nodes'
-import { accessCommands } from '../access/commands.ts'
+import { accessCommands } from '../commands.ts'
 import type { DefinedService } from './define-service.ts'
 import type { Interface } from './routes.ts'
 

@@ -1,12 +1,12 @@
-// Certificate and key for HTTPS. They can be renewed while the service runs.
+// A certificate and a key from an authority of the operator. They can be renewed while the service runs.
 
 import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createSecureContext } from 'node:tls'
 
-interface TlsPair {
-  readonly cert: Buffer
-  readonly key: Buffer
+export interface TlsPair {
+  readonly cert: Buffer | string
+  readonly key: Buffer | string
 }
 
 export interface TlsPaths {

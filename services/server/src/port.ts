@@ -1,0 +1,169 @@
+// The TCP port of a node. It accepts connections, takes off their TLS, and hands them to the server of their protocol.
+// That server does not listen itself. So the port can begin to use TLS, or move to other addresses, while it is in use.
+
+import { constants } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import type { Server as HttpServer } from 'node:http'
+import { createServer, type Socket } from 'node:net'
+import { createServer as createTlsServer, type Server as TlsServer } from 'node:tls'
+import { isLoopback, listen } from './listen.ts'
+import type { TlsPair } from './tls/files.ts'
+
+export interface PortLimits {
+  /** Further connections are closed at once. */
+  readonly connectionsMax: number
+  /** Highest number of connections whose protocol is not known yet, because they are silent or in their handshake. */
+  readonly arrivalsMax: number
+  /** Time after which such a connection is closed, in milliseconds. */
+  readonly arrivalMs: number
+}
+
+/** If clients could use up all open files, the process would crash. With `--dev`, three nodes share the limit. */
+export function readPortLimits(): PortLimits {
+  const [, files = 1_024] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? []
+  const connectionsMax = Math.floor(Number(files) / 4)
+  return { connectionsMax, arrivalsMax: Math.min(1_024, connectionsMax / 2), arrivalMs: 10_000 }
+}
+
+/** First byte of a TLS connection. No request in plain text begins with it. */
+const handshakeByte = 0x16
+
+interface Arrival {
+  readonly socket: Socket
+  readonly address: string
+  readonly timer: NodeJS.Timeout
+}
+
+const exposed = new WeakSet<Socket>()
+
+/** Returns whether a connection comes from the network without TLS. */
+export const isExposed = (socket: Socket): boolean => exposed.has(socket)
+
+export class Port {
+  readonly #listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.#accept(socket))
+  readonly #http: HttpServer
+  readonly #limits: PortLimits
+  /** Connections whose protocol is not known yet, by their ends. The oldest comes first. */
+  readonly #arrivals = new Map<string, Arrival>()
+  #tls: TlsServer | null = null
+  #closed: Promise<void> | undefined
+
+  /** @param failed receives the errors that make the port lose a new connection */
+  constructor(http: HttpServer, failed: (error: Error) => void, limits: PortLimits = readPortLimits()) {
+    this.#http = http
+    this.#limits = limits
+    this.#listener.maxConnections = limits.connectionsMax
+    this.#listener.on('error', (error: NodeJS.ErrnoException) => {
+      // `listen` throws the others.
+      if (error.syscall === 'accept') failed(error)
+    })
+    // Only after this event does an HTTP server keep a list of its connections, and limit the time of their requests.
+    http.emit('listening')
+  }
+
+  /**
+   * Listens at this address instead of the former one. Open connections continue. Returns the port's number.
+   *
+   * @param host `null` stands for all addresses
+   * @throws {Error} as `listen`. The port then listens nowhere
+   */
+  listen(port: number, host: string | null): Promise<number> {
+    if (this.#closed !== undefined) throw new Error('This node is closed, and cannot listen again')
+    if (this.#listener.listening) this.#listener.close()
+    return listen(this.#listener, port, host)
+  }
+
+  /**
+   * Sets the certificate for new connections. `null` switches TLS off.
+   *
+   * @param clientsCa the authority whose client certificates the port asks for. Clients need not send one, and browsers
+   *   ask their user only if they have one of this authority
+   */
+  secure(pair: TlsPair | null, clientsCa?: string): void {
+    this.#tls =
+      pair &&
+      createTlsServer(
+        {
+          ...pair,
+          ...(clientsCa !== undefined && { ca: clientsCa, requestCert: true, rejectUnauthorized: false }),
+          ALPNProtocols: ['http/1.1'],
+          // A connection keeps the client certificate with which it began.
+          secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+        },
+        (socket) => this.#serve(socket),
+      )
+  }
+
+  /** Closes the connections whose protocol is not known yet. */
+  closeArrivals(): void {
+    for (const { socket } of this.#arrivals.values()) socket.destroy()
+  }
+
+  /** Stops listening at once. Resolves when all connections have closed. */
+  close(): Promise<void> {
+    this.#closed ??= new Promise((resolve) => this.#listener.close(() => resolve()))
+    return this.#closed
+  }
+
+  #accept(socket: Socket): void {
+    const address = socket.remoteAddress
+    // The client has already reset the connection.
+    if (address === undefined) return void socket.destroy()
+    if (!isLoopback(address)) exposed.add(socket)
+    if (this.#tls === null) this.#serve(socket)
+    else this.#recognize(socket, address)
+  }
+
+  /** Reads the first bytes of a connection, which tell its protocol, and puts them back. */
+  #recognize(socket: Socket, address: string): void {
+    this.#watch(socket, address)
+    socket.once('data', (bytes: Buffer) => {
+      socket.pause().unshift(bytes)
+      if (bytes[0] === handshakeByte && this.#tls !== null) this.#tls.emit('connection', socket)
+      else this.#serve(socket.resume())
+    })
+  }
+
+  /** Hands a connection to the server of its protocol. */
+  #serve(socket: Socket): void {
+    this.#forget(describeEnds(socket))
+    socket.allowHalfOpen = true
+    this.#http.emit('connection', socket)
+  }
+
+  /** Limits the time and the memory that a connection takes until a server is responsible for it. */
+  #watch(socket: Socket, address: string): void {
+    const ends = describeEnds(socket)
+    const timer = setTimeout(() => socket.destroy(), this.#limits.arrivalMs)
+    this.#forget(ends)
+    this.#arrivals.set(ends, { socket, address, timer })
+    socket.allowHalfOpen = false
+    // An error closes the socket, and concerns only its client.
+    socket.on('error', () => {})
+    socket.once('close', () => {
+      if (this.#arrivals.get(ends)?.socket === socket) this.#forget(ends)
+    })
+    if (this.#arrivals.size > this.#limits.arrivalsMax) this.#makeRoom()
+  }
+
+  #forget(ends: string): void {
+    clearTimeout(this.#arrivals.get(ends)?.timer)
+    this.#arrivals.delete(ends)
+  }
+
+  /** Closes the oldest arrival of the address that has the most, so that one host cannot keep the others out. */
+  #makeRoom(): void {
+    const counts = new Map<string, number>()
+    for (const { address } of this.#arrivals.values()) counts.set(address, (counts.get(address) ?? 0) + 1)
+    const most = Math.max(...counts.values())
+    for (const [ends, { socket, address }] of this.#arrivals) {
+      if (counts.get(address) !== most) continue
+      this.#forget(ends)
+      return void socket.destroy()
+    }
+  }
+}
+
+/** Names a connection. A TLS socket has the same name as the socket below it, to which it has no public reference. */
+const describeEnds = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
+  `${remoteAddress} ${remotePort} ${localAddress}`

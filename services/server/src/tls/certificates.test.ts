@@ -1,0 +1,67 @@
+// Checks the certificates with OpenSSL, which did not make them.
+
+import { spawnSync } from 'node:child_process'
+import { generateKeyPairSync, X509Certificate } from 'node:crypto'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { hostname, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { certifyClient, certifyNode, createAuthority } from './certificates.ts'
+import { listNames } from './names.ts'
+
+const authority = await createAuthority()
+const names = listNames([
+  'Node1.Example.',
+  'bücher.example',
+  '[FD00:0::1]',
+  '::ffff:10.0.0.1',
+  'a b',
+  '*',
+  '::',
+  '',
+])
+const node = (await certifyNode(authority, 1, names)).cert
+const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+const client = await certifyClient(authority, 'ann_b@example', publicKey, null)
+
+const folder = mkdtempSync(join(tmpdir(), 'quorate-certificates-'))
+const ca = join(folder, 'ca.pem')
+writeFileSync(ca, authority.cert)
+test.after(() => rmSync(folder, { recursive: true }))
+
+function isValid(cert: string, ...options: string[]): boolean {
+  const strict = ['-x509_strict', '-check_ss_sig', '-auth_level', '3', '-CAfile', ca]
+  const { status, error } = spawnSync('openssl', ['verify', ...strict, ...options], { input: cert })
+  if (error) throw error
+  return status === 0
+}
+
+test("a node's certificate is valid only for a server, and a client's only for a client", () => {
+  const purposes = (cert: string): string[] =>
+    ['sslserver', 'sslclient'].filter((purpose) => isValid(cert, '-purpose', purpose))
+  equal([purposes(node), purposes(client)], [['sslserver'], ['sslclient']])
+  is(new X509Certificate(client).subject, 'CN=ann_b@example')
+})
+
+test("a node's certificate has the names of its host in the form that clients compare, and no invalid one", () => {
+  const certificate = new X509Certificate(node)
+  for (const name of ['node1.example', 'xn--bcher-kva.example', 'localhost', hostname().toLowerCase()])
+    is(certificate.checkHost(name), name)
+  for (const address of ['127.0.0.1', '::1', 'fd00::1', '::ffff:10.0.0.1'])
+    is(certificate.checkIP(address), address)
+  equal(
+    names.filter((name) => /^(|::|fe80:.*)$|[ *]/.test(name)),
+    [],
+  )
+})
+
+test('certificates are valid for clients whose clock is wrong', async () => {
+  const at = (days: number): string[] => ['-attime', `${Math.round(Date.now() / 1_000 + days * 86_400)}`]
+  const days = [-2, -0.9, 89, 91, 36_500]
+  const validDays = (cert: string): number[] => days.filter((day) => isValid(cert, ...at(day)))
+  const expiring = await certifyClient(authority, 'ann', publicKey, Date.now() + 86_400_000)
+  equal([validDays(node), validDays(client), validDays(expiring)], [[-0.9, 89], days, [-2, -0.9]])
+})
+
+test.run()

@@ -1,0 +1,148 @@
+// The routes for the authority and for client certificates, and the refusal of requests that should have used TLS.
+
+import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
+import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import { checkProven } from '../access/authenticate.ts'
+import { credentialFields, identityInfo, identityName, readPermissions } from '../access/routes.ts'
+import { allow } from '../access/rules.ts'
+import { hashCertificate } from '../access/tokens.ts'
+import { RequestError } from '../failures.ts'
+import { isExposed } from '../port.ts'
+import { failures, nothing, type Routes, strict } from '../schemas.ts'
+import type { ServiceNode } from '../service-node.ts'
+import { deleteAuthority, ensureAuthority, findAuthority, loadCertificates } from './authority.ts'
+import type { Certified } from './certificates.ts'
+import type { Endpoint } from './endpoint.ts'
+
+const enabled = z.object({
+  ca: z.string().describe("The authority's certificate in PEM"),
+  url: z.string().nullable().describe('URL of this node for other hosts; null if they cannot reach it'),
+  hasOwnCertificate: z.boolean().describe('Whether this node uses the certificate of --tls-cert instead'),
+})
+
+const issued = identityInfo.extend({ cert: z.string().describe('The certificate in PEM') })
+
+export type Enabled = z.infer<typeof enabled>
+export type Issued = z.infer<typeof issued>
+
+export function tlsRoutes(app: Routes, node: ServiceNode, endpoint: Endpoint): void {
+  const { replica } = node
+  app.put(
+    '/tls',
+    {
+      schema: {
+        summary:
+          'Creates a certificate authority unless the group has one. All nodes then offer TLS to the network',
+        response: { 200: enabled, ...failures },
+      },
+      ...allow('operator'),
+    },
+    async ({ identity }) => {
+      checkProven(identity, 'enable TLS')
+      await node.barrier()
+      const { cert } = await ensureAuthority(replica, node.limits.deadlineMs)
+      await endpoint.update()
+      if (endpoint.problem !== null)
+        throw new RequestError(409, 'port-closed', `TLS is enabled. ${endpoint.problem}`)
+      return { ca: cert, url: endpoint.advertisedUrl, hasOwnCertificate: endpoint.hasOwnCertificate }
+    },
+  )
+  app.delete(
+    '/tls',
+    {
+      schema: {
+        summary: 'Deletes the certificate authority. All nodes then listen as they did before it was created',
+        response: { 204: nothing, ...failures },
+      },
+      ...allow('operator'),
+    },
+    async ({ identity }, reply) => {
+      checkProven(identity, 'disable TLS')
+      await node.barrier()
+      await deleteAuthority(replica, node.limits.deadlineMs)
+      await endpoint.update()
+      return reply.code(204).send()
+    },
+  )
+  app.get(
+    '/tls/ca',
+    {
+      schema: {
+        summary: "Returns the certificate of the group's authority in PEM, as this node knows it",
+        response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
+      },
+      ...allow(null),
+    },
+    () => needAuthority(node).cert,
+  )
+}
+
+/** @param prefixKinds kinds of names to which an identity can be restricted */
+export function certificateRoute(app: Routes, node: ServiceNode, prefixKinds: readonly string[]): void {
+  const publicKey = z.string().max(1_024).describe('Public key of ECDSA P-256, in PEM')
+  app.post(
+    '/identities/:identity/certificates',
+    {
+      schema: {
+        summary:
+          'Issues a client certificate, and creates its identity if it is new. Needs a proven identity',
+        params: strict({ identity: identityName }),
+        body: strict({ publicKey, ...credentialFields(prefixKinds) }),
+        response: { 201: issued, ...failures },
+      },
+      ...allow('operator'),
+      audit: ['role', 'prefixes', 'lifetimeMs'],
+    },
+    async ({ identity, params: { identity: name }, body }, reply) => {
+      checkProven(identity, 'issue certificates')
+      const [key, permissions] = [parsePublicKey(body.publicKey), readPermissions(name, body)]
+      await node.barrier()
+      const authority = needAuthority(node)
+      const expiresAtMs = body.lifetimeMs === undefined ? null : Date.now() + body.lifetimeMs
+      const cert = await (await loadCertificates()).certifyClient(authority, name, key, expiresAtMs)
+      const sha256 = hashCertificate(new X509Certificate(cert))
+      const credential = { kind: 'certificate', sha256, expiresAtMs } as const
+      const added = await node.identities.add(name, permissions, credential, identity.name)
+      return reply.code(201).send({ ...added, cert })
+    },
+  )
+}
+
+/** @throws {RequestError} `bad-request`. Its message does not show the value, which could be a private key */
+function parsePublicKey(pem: string): KeyObject {
+  const refuse = (why: string): RequestError =>
+    new RequestError(400, 'bad-request', `publicKey must be a public key of ECDSA P-256 in PEM, but ${why}`)
+  // Node.js would also accept a private key, and derive the public one.
+  if (!pem.startsWith('-----BEGIN PUBLIC KEY-----'))
+    throw refuse('it does not begin with -----BEGIN PUBLIC KEY-----')
+  let key: KeyObject
+  try {
+    key = createPublicKey(pem)
+  } catch (error) {
+    throw refuse(`it cannot be read: ${(error as Error).message}`)
+  }
+  if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1') throw refuse('it is another kind of key')
+  return key
+}
+
+/** @throws {RequestError} `no-authority` */
+function needAuthority({ replica }: ServiceNode): Certified {
+  const authority = findAuthority(replica)
+  if (authority !== undefined) return authority
+  throw new RequestError(
+    404,
+    'no-authority',
+    'This node knows no certificate authority. Create one with the command "tls enable"',
+  )
+}
+
+/** Once a node has TLS, refuses plain requests from other hosts. Call this before all other checks. */
+export function refusePlainText(app: FastifyInstance, endpoint: Endpoint): void {
+  app.addHook('onRequest', ({ raw }, _, done) => {
+    if (!isExposed(raw.socket) || !endpoint.isSecure) return done()
+    const message =
+      'This node answers other hosts only over TLS. Use https:// instead of http://. If this request had a token, others may have read it'
+    done(new RequestError(400, 'tls-needed', message, { headers: { connection: 'close' } }))
+  })
+}
