@@ -5,9 +5,10 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
-import { equal, is, match, ok, throws } from 'uvu/assert'
+import { equal, is, match, not, ok, throws } from 'uvu/assert'
 import { buildDeb } from '../scripts/build-deb.ts'
 import { buildTools, hostTools, missingPackages } from '../scripts/install-packages.ts'
+import { root } from '../scripts/root.ts'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { run } from '../scripts/tools.ts'
 import { clusterTest } from './support/cluster-test.ts'
@@ -93,9 +94,10 @@ async function untilPrinted(commands: Block | undefined, { text, like }: Block):
   })
 }
 
-/** Replaces everything that is different at each run: numbers, the width of columns, and which node leads. */
+/** Replaces everything that is different at each run: hashes, numbers, the width of columns, and which node leads. */
 const shapeOf = (output: string): string =>
   output
+    .replaceAll(/[0-9a-f]{64}/g, '0')
     .replaceAll(/\d+\.\d+ ms|leader/g, (value) => (value === 'leader' ? 'voter' : '-'))
     .replaceAll(/\d+/g, '0')
     .replaceAll(/ +/g, ' ')
@@ -117,23 +119,51 @@ const pidOf = async (id: number): Promise<string> =>
 
 /** Returns `ok`, the error code of `/healthz`, or `unreachable`. */
 async function healthOf(id: number): Promise<string> {
-  const { stdout } = await host(id).exec(
-    'curl -s --cacert /etc/quorate/cert.pem https://127.0.0.1:8090/healthz',
-  )
+  const { stdout } = await host(id).exec('curl -s http://127.0.0.1:8090/healthz')
   return stdout === '' ? 'unreachable' : (JSON.parse(stdout).error?.code ?? 'ok')
 }
+
+/** Waits until this node knows the client of section 2, which asks it from host 1 over TLS. */
+const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app.token)"'): Promise<void> =>
+  until(`TLS at node ${id}`, async () => {
+    const { code } = await host(1).exec(
+      `curl -f --cacert ca.pem ${credential} https://10.0.0.${id}:8090/identity`,
+    )
+    return code === 0
+  })
 
 test('a code block without a mark, or with an unknown mark, is refused', () => {
   throws(() => readBlocks('```sh\nls\n```\n'), /no test runs it/)
   throws(() => readBlocks('```sh nodes=1\nls\n```\n'), /no test runs it/)
 })
 
-test('deploy.md sets up three hosts, and upgrades them', async () => {
+/** Place of the first block of section 2. */
+const opening = deployPage.findIndex(({ text }) => text === 'quorate tls enable\n')
+
+test('deploy.md sets up three hosts', async () => {
   const [deb] = await Promise.all([buildDeb(temporaryFolder('package')), installDebian(system)])
   packages = [deb, await nextVersion(deb)]
   cluster = await CorosyncCluster.start({ nodes: 4, daemons: [] })
   await Promise.all([1, 2, 3].map(boot))
-  await runPage(deployPage)
+  await runPage(deployPage.slice(0, opening))
+  is(await greeting(3), 'hello')
+})
+
+test('as installed, other hosts cannot connect, and a default job and `nobody` get nothing', async () => {
+  is((await host(2).exec('curl http://10.0.0.1:8090/healthz')).code, 7)
+  await attackService('http://127.0.0.1:8090')
+  match((await host(1).exec('quorate tls ca')).stderr, /no certificate authority/)
+})
+
+test('section 2 has at most five commands', () => {
+  const page = readFileSync(join(root, 'docs/deploy.md'), 'utf8')
+  const blocks = readBlocks(page.slice(page.indexOf('\n## 2.'), page.indexOf('\n## 3.')))
+  const commands = blocks.flatMap(({ node, text }) => (node ? text.trim().split(/(?<!\\)\n/) : []))
+  ok(commands.length > 0 && commands.length <= 5, commands.join('\n'))
+})
+
+test('deploy.md opens the hosts to the network, and upgrades them', async () => {
+  await runPage(deployPage.slice(opening))
   is(await greeting(3), 'hello')
   match(await host(1).run('quorate members'), /^3 .* ready .* 0\.2\.0 /m)
 })
@@ -198,12 +228,12 @@ async function countProcesses(...words: string[]): Promise<number> {
   return found.join('').split('\n').length - 1
 }
 
+const asNobody = 'setpriv --reuid=nobody --regid=nogroup --clear-groups'
+
 const servicePid = '$(systemctl show --property=MainPID --value quorate)'
 
 /** Commands that succeed for root, and do no harm then. */
 const attacks = {
-  'tls-key': 'cat /etc/quorate/key.pem',
-  tokens: 'cat /etc/quorate/tokens.json',
   'corosync-key': 'cat /etc/corosync/authkey',
   'read-storage': 'ls /var/lib/quorate',
   'write-storage': 'ln -s /etc /var/lib/quorate/link && rm /var/lib/quorate/link',
@@ -223,10 +253,83 @@ test('a default job and `nobody` reach neither Corosync nor the keys, storage an
     .join('\n')
   host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
   is(await host(1).run('sh /usr/local/bin/attack; true'), `${Object.keys(attacks).join('\n')}\nroot\n`)
-  const asNobody = 'setpriv --reuid=nobody --regid=nogroup --clear-groups sh /usr/local/bin/attack; true'
-  is(await host(1).run(asNobody), 'nobody\n')
+  await runAsAttackers(script)
+})
+
+/** Runs a script as `nobody` on host 1, and as a default job on all hosts. It must print no name of an attack. */
+async function runAsAttackers(script: string): Promise<void> {
+  host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
+  is(await host(1).run(`${asNobody} sh /usr/local/bin/attack; true`), 'nobody\n')
   const [code, output] = await runJob(`${script}\nid -un`, { nodes: 'every' })
   equal([code, output.match(/^[a-z-]+$/gm)], [0, ['quorate-job', 'quorate-job', 'quorate-job']])
+}
+
+/** Requests that the service must refuse for lack of a token. */
+const requests = {
+  'read-job': 'quorate job show victim',
+  'list-jobs': 'curl $QUORATE_URL/jobs',
+  'replace-job': 'quorate job add victim --replace -- id',
+  'delete-job': 'quorate job rm victim',
+  'read-key': 'quorate kv get victim',
+  'delete-key': 'quorate kv delete victim',
+  'take-lock': 'quorate lock run victim -- true',
+  log: 'curl $QUORATE_URL/log',
+  backup: 'curl $QUORATE_URL/backup',
+  'create-token': 'quorate token create attacker --role operator',
+  'link-to-page': 'quorate page',
+  'enable-tls': 'quorate tls enable',
+  'disable-tls': 'quorate tls disable',
+  'create-certificate': 'quorate tls client attacker --role operator',
+}
+
+/** Opens 80 connections that each send 64 kB of requests and read nothing, and 200 that stay silent. */
+const flood = `perl -MIO::Socket::INET -e '
+  @all = map { IO::Socket::INET->new("127.0.0.1:8090") or die } 1..280;
+  $_->send("GET /openapi.json HTTP/1.1\\r\\nhost: localhost\\r\\n\\r\\n" x 1400) for @all[0..79];
+  system "curl -sf -o /dev/null http://127.0.0.1:8090/healthz" and die'`
+
+/** Tries to read and change what root has made, and to exhaust the nodes. */
+async function attackService(url: string): Promise<void> {
+  await putJob('victim', { command: 'true', env: { PASSWORD: 'hunter2' } })
+  await host(1).run('quorate kv put victim hunter2')
+  const readAll = (): Promise<string[]> =>
+    Promise.all([
+      host(1).run('quorate job show victim --json; quorate kv get victim; quorate token ls --json'),
+      ...[1, 2, 3].map(pidOf),
+    ])
+  const before = await readAll()
+  const script = [
+    `cd "$(mktemp -d)"; export QUORATE_URL=${url}`,
+    'if quorate tls ca --url http://127.0.0.1:8090 >ca.pem 2>&1; then export QUORATE_CA=ca.pem CURL_CA_BUNDLE=ca.pem; fi',
+    ...Object.entries(requests).map(
+      ([name, command]) => `${command} 2>&1 | grep -q 'needs an access token' || echo ${name}`,
+    ),
+    'curl -sf $QUORATE_URL/metrics >metrics && ! grep -q victim metrics || echo metrics',
+    `${flood} || echo flood`,
+    'rm -r "$PWD"; cd /',
+  ]
+  await runAsAttackers(script.join('\n'))
+  equal(await readAll(), before)
+  await host(1).run('quorate job rm victim; quorate kv delete victim')
+}
+
+test('with TLS, a default job and `nobody` get nothing either', async () => {
+  await attackService('https://10.0.0.2:8090')
+  match(await host(1).run('curl -s http://10.0.0.2:8090/healthz'), /"tls-needed".*https:/)
+})
+
+test('a client checks the authority as `tls enable` says, and uses a certificate until it is revoked', async () => {
+  const advice = (await host(1).run('quorate tls enable')).split('\n').filter((line) => line.startsWith('  '))
+  is(await host(2).run(advice.join('\n')), 'ca.pem: OK\n')
+  await host(1).run('quorate tls client shop --role reader')
+  for (const id of [1, 2, 3]) await untilSecure(id, '--cert shop.crt --key shop.key')
+  const ask =
+    'quorate kv get app/greeting --url https://10.0.0.2:8090 --ca ca.pem --cert shop.crt --key shop.key'
+  is(await host(1).run(ask), 'hello')
+  await host(1).run('quorate token revoke shop')
+  match((await host(1).exec(ask)).stderr, /revoked/)
+  match(await host(1).run('quorate members'), /(^\d .* https:\/\/10\.0\.0\.\d:8090\n){3}/m)
+  for (const each of hosts) not.match(await each.run('journalctl --unit=quorate'), /PRIVATE KEY/)
 })
 
 test('the privileged process refuses users that are not listed, even if the service asks for them', async () => {
@@ -241,6 +344,7 @@ test('the privileged process refuses users that are not listed, even if the serv
 
 test('a job takes secrets only from files that its user may read', async () => {
   const key = '/etc/quorate/key.pem'
+  for (const each of hosts) await each.run(`echo key | install -m 640 -g quorate /dev/stdin ${key}`)
   const request = { url: 'http://127.0.0.1:1', headerFiles: { key } }
   for (const fields of [{ envFiles: { KEY: key } }, { command: undefined, request }])
     match((await runJob('echo "$KEY"', fields))[1], /the user quorate-job may not read it/)
@@ -324,6 +428,14 @@ test('a backup can be restored', async () => {
   await host(1).run('quorate kv delete app/greeting')
   await runCase('restore')
   is(await greeting(3), 'hello')
+  await untilSecure(3)
+})
+
+test('after the authority is replaced, tokens still work, and the old authority does not', async () => {
+  await host(1).run('cp ca.pem old.pem')
+  await runCase('leak')
+  for (const id of [1, 2, 3]) await untilSecure(id)
+  is((await host(1).exec('curl --cacert old.pem https://10.0.0.2:8090/healthz')).code, 60)
 })
 
 test('cluster.md changes keys, ciphers and links of the running cluster', async () => {
@@ -372,9 +484,10 @@ test('/healthz fails with `no-answer` until corosync has excluded a dead host', 
   if (seen[0] !== 'ok') is(seen[0], 'no-answer')
 })
 
-test('a host that replaces the dead one receives the data', async () => {
+test('a host that replaces the dead one receives the data, and answers other hosts', async () => {
   await replace(3)
   is(await greeting(3), 'hello')
+  await untilSecure(3)
 })
 
 /** Runs the commands that set up a host in the place of a dead one. The same commands set up an additional host. */
@@ -383,8 +496,15 @@ async function replace(id: number): Promise<void> {
   for (const { text } of caseOf('replace')) await host(id).run(text)
 }
 
-test('after two hosts are lost for good, the operator forces the third one to continue', async () => {
+test('a node that restarts without a majority offers TLS again', async () => {
   await Promise.all([host(2).powerOff(), host(3).powerOff()])
+  const before = await pidOf(1)
+  await host(1).run(`kill -KILL ${before}`)
+  await until('another process', async () => !['0', before].includes(await pidOf(1)))
+  await untilSecure(1)
+})
+
+test('after two hosts are lost for good, the operator forces the third one to continue', async () => {
   await until('host 1 reports that it has no quorum', async () => (await healthOf(1)) === 'no-quorum')
   await runCase('force')
   await until('healthy', async () => (await healthOf(1)) === 'ok')
@@ -402,7 +522,7 @@ test('hosts that replace the lost ones become voters', async () => {
   await Promise.all([2, 3].map(replace))
   await runCase('voters')
   await until('three voters', async () => (await roles()) === 'voter voter voter')
-  is(await greeting(3), 'hello')
+  await until('the data', async () => (await host(3).exec('quorate kv get app/greeting')).stdout === 'hello')
 })
 
 /** Returns the roles of all nodes, in order. */
@@ -421,12 +541,12 @@ test('an additional host is a learner, and becomes a voter after `quorate force`
   await until('four voters', async () => (await roles()) === 'voter voter voter voter')
 })
 
-test('removing the package keeps the data, and purging it leaves only a file that deploy.md creates', async () => {
+test('removing the package keeps the data, and purging it leaves nothing', async () => {
   await host(3).run('apt remove quorate')
   match(await host(3).run('ls /var/lib/quorate'), /^storage$/m)
   await host(3).run('apt purge quorate')
   const left = 'find / -xdev -name "*quorate*" -not -path "$HOME/*"'
-  is(await host(3).run(left), '/etc/profile.d/quorate.sh\n')
+  is(await host(3).run(left), '')
 })
 
 test('a host with a running cluster needs nothing but the package', async () => {
