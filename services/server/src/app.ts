@@ -159,7 +159,7 @@ function serverOf(nodeid: number, log: FastifyBaseLogger | null): FastifyInstanc
 /** Lets pages of other nodes read the answers. Call it before all checks, so that pages can read refusals, too. */
 async function allowOwnPages(app: FastifyInstance, names: OwnNames): Promise<void> {
   await app.register(cors, {
-    origin: async (origin: string | undefined) => isOwnPage(origin, names),
+    origin: (origin, answer) => answer(null, isOwnPage(origin, names)),
     methods: ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'],
     // Browsers repeat the preflight request after this time, in seconds.
     maxAge: 600,
@@ -168,8 +168,9 @@ async function allowOwnPages(app: FastifyInstance, names: OwnNames): Promise<voi
 
 /** Marks answers that may be out of date. */
 function markStale(app: FastifyInstance): void {
-  app.addHook<{ Querystring: { stale?: boolean } }>('preHandler', async ({ query }, reply) => {
+  app.addHook<{ Querystring: { stale?: boolean } }>('preHandler', ({ query }, reply, done) => {
     if (query.stale === true) reply.header('quorate-stale', 'true')
+    done()
   })
 }
 
@@ -240,8 +241,9 @@ function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode, port: Po
     done(null, payload)
   })
   // Event streams sent their headers before the shutdown began, so the hook above did not close their connections.
-  app.addHook('onResponse', async () => {
+  app.addHook('onResponse', (_request, _reply, done) => {
     if (hasLingered) setImmediate(closeIdle)
+    done()
   })
 }
 

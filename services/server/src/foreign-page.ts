@@ -41,7 +41,7 @@ export function refusalOfForeignPage(
 
 /** Whether a page of this origin may use the service, although it comes from another host or port. */
 export function isOwnPage(origin: string | undefined, { hosts, urls }: OwnNames): boolean {
-  const page = parse(origin ?? '')
+  const page = origin === undefined ? null : parse(origin)
   if (page === null) return false
   return hosts.includes(page.hostname) || urls().some((url) => originOf(url) === originOf(page.href))
 }
@@ -51,7 +51,8 @@ const originOf = (url: string): string => new URL(url).origin.replace('//localho
 
 function isOurs(name: string, { hosts, urls }: OwnNames): boolean {
   const isAddress = isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0
-  if (isAddress || ['localhost', hostname().toLowerCase(), ...hosts].includes(name)) return true
+  if (isAddress || name === 'localhost' || hosts.includes(name) || name === hostname().toLowerCase())
+    return true
   return urls().some((url) => new URL(url).hostname === name)
 }
 

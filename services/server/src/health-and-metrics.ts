@@ -118,7 +118,8 @@ export function measure(app: FastifyInstance, { replica, metrics, polls }: Servi
     buckets,
     registers: [metrics],
   })
-  app.addHook('onResponse', async ({ method, routeOptions }, { statusCode, elapsedTime }) => {
+  app.addHook('onResponse', ({ method, routeOptions }, { statusCode, elapsedTime }, done) => {
     requests.observe({ method, route: routeOptions.url ?? 'none', status: statusCode }, elapsedTime / 1000)
+    done()
   })
 }

@@ -17,10 +17,11 @@ export function readRequests(app: FastifyInstance): void {
     if (schema !== undefined && config?.role !== null) schema.querystring ??= strict({})
   })
   // Names are filled in only after the route was chosen. Otherwise, they could bypass a proxy's rules for paths.
-  app.addHook('preValidation', async (request) => {
-    if (request.routeOptions.config.role === null) return
+  app.addHook('preValidation', (request, _, done) => {
+    if (request.routeOptions.config.role === null) return done()
     checkEncoding(request.url)
     fillInNames(request)
+    done()
   })
 }
 
