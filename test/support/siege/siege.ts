@@ -47,6 +47,7 @@ const strays: readonly Target[] = [
   { title: 'an unknown path', head: 'GET /nothing HTTP/1.1\r\n', body: '' },
   { title: 'a wrong method', head: 'DELETE /status HTTP/1.1\r\n', body: '' },
   { title: 'a malformed path', head: 'GET /%ff HTTP/1.1\r\n', body: '' },
+  { title: 'an unknown token', head: 'GET /status HTTP/1.1\r\nauthorization: Bearer eve\r\n', body: '' },
   { title: 'no HTTP', head: 'nonsense\r\n', body: '' },
   { title: 'an unknown expectation', head: 'GET /status HTTP/1.1\r\nexpect: more\r\n', body: '' },
   {

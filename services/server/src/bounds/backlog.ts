@@ -4,6 +4,7 @@
 /** Bytes that a node keeps for all connections together. */
 export const backlogBytesMax = 32 * 1024 * 1024
 
+/** Fewer bytes than this take less memory than the connection itself, so they do not count. */
 const shortBytes = 4 * 1024
 
 /** A connection, as the backlog sees it. */
@@ -40,7 +41,7 @@ export class Backlog {
    */
   set(holder: Holder, bytes: number, answer: Buffer | null = null): void {
     this.delete(holder)
-    if (bytes === 0 && answer === null) return
+    if (bytes < shortBytes && answer === null) return
     const held = { bytes: this.#capped(bytes), answer }
     this.#held.set(holder, held)
     this.#count(held, 1)
@@ -78,7 +79,7 @@ export class Backlog {
       client.holders.push([holder, bytes + share])
       clients.set(holder.client, client)
     }
-    // Short requests come last: they free nothing, and may be those of others with the same address.
+    // Connections that share an answer with many others come last: they free almost nothing.
     for (const { holders } of clients.values())
       holders.sort(([, a], [, b]) => Number(a < shortBytes) - Number(b < shortBytes))
     while (this.#bytes > (this.#bytesMax * 7) / 8) {

@@ -1,6 +1,7 @@
 // Clients that send many requests at once, or read nothing. The sweep in services/quorate tries all routes.
 
 import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
@@ -22,6 +23,7 @@ let port: number
 /** Requests that are between their handler's beginning and its end. */
 let running = 0
 let eventLoopTurns = 0
+let costlyReads = 0
 /** Longer than the buffers of a connection. */
 const longBytes = backlogBytesMax / 4
 
@@ -37,6 +39,7 @@ const routes: ServiceRoutes<typeof counter> = (app, node) => {
   })
   app.get('/costly', allow(null), () =>
     node.read(() => {
+      costlyReads += 1
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, turnMs + 1)
       return `${eventLoopTurns}`
     }),
@@ -109,6 +112,26 @@ test('costly reads that the group confirms together are made in different turns 
   isOver = true
   await counting
   is(new Set(answers.map(({ payload }) => payload)).size, 10)
+})
+
+test('the node does not make the reads of a client that has left', async () => {
+  const before = costlyReads
+  const leave = ({ socket }: IncomingMessage): void => void socket.destroy()
+  node.app.server.once('request', leave)
+  await once(send(get('/costly')).resume(), 'close')
+  await text(send(get('/costly', last)))
+  is(costlyReads, before + 1)
+})
+
+test('a plugin can take over a connection', async () => {
+  node.app.server.once('upgrade', (_, socket) => {
+    socket.write('ready ')
+    socket.once('data', (bytes) => socket.end(bytes))
+  })
+  const client = send(get('/echo', 'connection: upgrade\r\nupgrade: echo\r\n'))
+  await once(client, 'readable')
+  client.write(get('/no-http'))
+  is(await text(client), `ready ${get('/no-http')}`)
 })
 
 test('a client with too many unread answers loses connections, and another client does not', async () => {

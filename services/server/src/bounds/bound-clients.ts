@@ -12,8 +12,8 @@ import type { Registry } from 'prom-client'
 import { addGauges } from '../health-and-metrics.ts'
 import { Backlog } from './backlog.ts'
 import { Connection } from './connection.ts'
-import { Parts, partLength } from './parts.ts'
-import { nobody, type Turns } from './turns.ts'
+import { measureBytes, Parts, partLength } from './parts.ts'
+import { nobody, type Stage, type Turns } from './turns.ts'
 
 /** Requests from `app.inject` have no connection. */
 const connections = new WeakMap<Socket, Connection>()
@@ -35,6 +35,7 @@ export function boundClients(app: FastifyInstance, turns: Turns, metrics: Regist
   server.on('connection', (socket: Socket) => {
     connections.set(socket, new Connection(socket, turns, backlog))
   })
+  server.on('connection', () => turns.noteConnection())
   server.prependListener('request', (request, response) =>
     connections.get(request.socket)?.begin(request, response),
   )
@@ -44,18 +45,25 @@ export function boundClients(app: FastifyInstance, turns: Turns, metrics: Regist
     if (connections.get(socket)?.isWaiting !== true) socket.destroy()
   })
 
+  /** Skips the steps of a read whose client has left. Otherwise, closed connections could pile up any amount of work. */
+  const runUnlessLeft = (request: FastifyRequest, stage: Stage, step: () => void): void =>
+    turns.run(findClient(request), stage, () => {
+      const isRead = request.method === 'GET' || request.method === 'HEAD'
+      if (!(isRead && request.raw.socket.destroyed)) step()
+    })
+
   app.addHook('preHandler', (request, { raw: response }, done) => {
     const connection = connections.get(request.raw.socket)
     // Public routes have no identity.
     const identity = request.identity as Identity | undefined
     if (connection !== undefined && identity?.isProven) connection.client = `identity ${identity.name}`
-    const handle = (): void => turns.run(connection?.client ?? nobody, 'handle', done)
+    const handle = (): void => runUnlessLeft(request, 'handle', done)
     // A response gets the socket when the one before it has been sent, and that one closes in the next tick.
     if (response.socket === null) response.once('socket', () => process.nextTick(handle))
     else handle()
   })
   app.addHook('preSerialization', (request, _, payload, done) =>
-    turns.run(findClient(request), 'answer', () => done(null, payload)),
+    runUnlessLeft(request, 'encode', () => done(null, payload)),
   )
   app.addHook('onSend', ({ raw, method }, reply, payload, done) => {
     const connection = connections.get(raw.socket)
@@ -64,7 +72,7 @@ export function boundClients(app: FastifyInstance, turns: Turns, metrics: Regist
     if (payload instanceof Readable) return done(null, new Parts(payload, connection, turns))
     if (typeof payload !== 'string' && !Buffer.isBuffer(payload)) return done(null, payload)
     if (payload.length <= partLength) {
-      connection.keep(payload.length)
+      connection.keep(measureBytes(payload))
       return done(null, payload)
     }
     reply.header('content-length', Buffer.byteLength(payload))

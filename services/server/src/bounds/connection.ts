@@ -7,7 +7,10 @@ import type { Socket } from 'node:net'
 import type { Backlog, Holder } from './backlog.ts'
 import type { Turns } from './turns.ts'
 
-/** The fields that Node.js adds to the socket of an HTTP connection. */
+/**
+ * Fields that Node.js adds to the socket of an HTTP connection, and does not document. No public interface tells these
+ * things. bound-clients.test.ts fails if Node.js changes them, or the way in which its parser listens to the socket.
+ */
 interface HttpSocket extends Socket {
   /** True while Node.js waits for the client to read. It then accepts no bytes, and later resumes the socket. */
   readonly _paused?: boolean
@@ -17,16 +20,32 @@ interface HttpSocket extends Socket {
 
 const endOfHead = Buffer.from('\r\n\r\n')
 
+/**
+ * On a busy node, a connection gives way to the next one after this many bytes. Otherwise, a few costly connections
+ * would delay all new ones from the same address.
+ */
+const shareBytes = 1024
+
 /** Memory of one chunk of a body, apart from its content. Each chunk becomes a `Buffer`, even if it has one byte. */
 const chunkBytes = 400
 
+const awaitsChunks = (request: IncomingMessage | null): boolean =>
+  request?.complete === false && request.headers['transfer-encoding'] !== undefined
+
 /** Returns the memory that a piece of an incomplete request takes once it is parsed. */
 function estimateBytes(piece: Buffer, request: IncomingMessage | null): number {
-  if (request?.headers['transfer-encoding'] === undefined) return piece.length
   let lines = 0
-  for (const byte of piece) if (byte === 0x0a) lines += 1
-  // A chunk has two lines.
-  return piece.length + (lines / 2) * chunkBytes
+  if (awaitsChunks(request)) for (const byte of piece) if (byte === 0x0a) lines += 1
+  // Each piece begins a chunk, and so does every second line of a chunked body.
+  return piece.length + (1 + lines / 2) * chunkBytes
+}
+
+/** Returns the bytes from `start` to the end of the next head. A chunked body is cut shorter, because it is slow to parse. */
+function cutPiece(bytes: Buffer, start: number, request: IncomingMessage | null): Buffer {
+  const within = awaitsChunks(request) ? bytes.subarray(0, start + shareBytes) : bytes
+  const found = within.indexOf(endOfHead, start)
+  const end = found === -1 ? within.length : found + endOfHead.length
+  return end - start === bytes.length ? bytes : bytes.subarray(start, end)
 }
 
 export class Connection implements Holder {
@@ -40,7 +59,9 @@ export class Connection implements Holder {
   #request: IncomingMessage | null = null
   /** At most 2: the bytes that complete a body can include the head of the next request. */
   #unanswered = 0
-  #turn: 'none' | 'awaited' | 'now' = 'none'
+  #awaitsTurn = false
+  /** Bytes that the parser may receive even though other work waits. Positive only in this connection's turn. */
+  #creditBytes = 0
   /** Bytes that the parser has received of a request that is not complete yet. */
   #partialBytes = 0
   #unreadBytes = 0
@@ -76,7 +97,7 @@ export class Connection implements Holder {
 
   /** True if the client waits for an answer or for its turn, and has read all that there is. */
   get isWaiting(): boolean {
-    return (this.#unanswered > 0 || this.#turn === 'awaited') && this.#socket.writableLength === 0
+    return (this.#unanswered > 0 || this.#awaitsTurn) && this.#socket.writableLength === 0
   }
 
   disconnect(): void {
@@ -95,11 +116,11 @@ export class Connection implements Holder {
     // A plugin has taken over the connection, for example for a WebSocket.
     if (socket.parser === null) return
     let start = 0
-    while (start < bytes.length && this.#wantsBytes && this.#mayWork()) {
-      const found = bytes.indexOf(endOfHead, start)
-      const end = found === -1 ? bytes.length : found + endOfHead.length
-      this.#feed(bytes.subarray(start, end))
-      start = end
+    // Node.js also resumes the socket by itself. This must not let the connection overtake waiting work.
+    while (start < bytes.length && this.#wantsBytes && (this.#creditBytes > 0 || this.#turns.isFree())) {
+      const piece = cutPiece(bytes, start, this.#request)
+      this.#feed(piece)
+      start += piece.length
     }
     if (start < bytes.length) {
       socket.pause().unshift(bytes.subarray(start))
@@ -108,13 +129,9 @@ export class Connection implements Holder {
     this.#account()
   }
 
-  /** Node.js also resumes the socket by itself. This must not let the connection overtake waiting work. */
-  #mayWork(): boolean {
-    return this.#turn === 'now' ? this.#turns.hasTime() : this.#turns.isFree()
-  }
-
   #feed(piece: Buffer): void {
     const [before, wasOpen] = [this.#request, this.#request?.complete === false]
+    this.#creditBytes -= piece.length
     this.#parse(piece)
     const ended = wasOpen ? before?.complete : this.#request !== before && this.#request?.complete
     this.#partialBytes = ended ? 0 : this.#partialBytes + estimateBytes(piece, this.#request)
@@ -128,13 +145,14 @@ export class Connection implements Holder {
 
   /** Reads on in the client's next turn, unless the connection waits for something else. */
   #continue(): void {
-    if (this.#turn === 'awaited' || !this.#wantsBytes) return
-    this.#turn = 'awaited'
+    if (this.#awaitsTurn || !this.#wantsBytes) return
+    this.#awaitsTurn = true
     this.#turns.run(this.client, 'begin', () => {
-      this.#turn = 'now'
+      this.#awaitsTurn = false
+      this.#creditBytes = shareBytes
       // `read` calls `#receive` at once, which pauses the socket again if it leaves bytes.
       this.#socket.resume().read()
-      if (this.#turn === 'now') this.#turn = 'none'
+      this.#creditBytes = 0
     })
   }
 

@@ -5,13 +5,17 @@ import type { Connection } from './connection.ts'
 import type { Turns } from './turns.ts'
 
 /**
- * Length of a part, in bytes or characters. Over TLS, the node notices that a client reads only when it has read a whole part. With
- * longer parts, slow clients would be disconnected as if they read nothing.
+ * Length of a part, in bytes or characters. Over TLS, the node notices that a client reads only when it has read a
+ * whole part. With longer parts, slow clients would be disconnected as if they read nothing.
  */
 export const partLength = 64 * 1024
 
 /** A text is encoded part by part. A copy of all its bytes would stay in memory long after its client has gone. */
 type Piece = Buffer | string
+
+/** Returns the memory that a piece takes. One character beyond ASCII can make V8 store two bytes for each. */
+export const measureBytes = (piece: Piece): number =>
+  Buffer.byteLength(piece) === piece.length ? piece.length : 2 * piece.length
 
 function cutPart(piece: Piece, start: number): Piece {
   const end = start + partLength
@@ -25,7 +29,8 @@ export class Parts extends Readable {
   readonly #connection: Connection
   readonly #turns: Turns
   /** The answer, or the last piece of the stream. */
-  #piece: Piece
+  #piece: Piece = ''
+  #pieceBytes = 0
   #sentLength = 0
   #isSourceOver = false
   /** True while the client has read everything, and the source has nothing new. */
@@ -37,7 +42,7 @@ export class Parts extends Readable {
     this.#connection = connection
     this.#turns = turns
     this.#source = answer instanceof Readable ? answer : null
-    this.#piece = answer instanceof Readable ? '' : answer
+    if (!(answer instanceof Readable)) this.#take(answer)
     if (this.#source === null) this.#isSourceOver = true
     else this.#follow(this.#source)
     this.#account()
@@ -46,12 +51,20 @@ export class Parts extends Readable {
   override _read(): void {
     // A stream can be endless, so each of its pieces counts as new work.
     const isNew = !this.#isSourceOver && this.#sentLength === this.#piece.length
-    this.#turns.run(this.#connection.client, isNew ? 'begin' : 'answer', this.#send)
+    this.#turns.run(this.#connection.client, isNew ? 'begin' : 'send', this.#send)
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    // A task of this stream may still wait for its turn. It must not keep the answer in memory.
+    this.#take('')
     this.#source?.destroy()
     done(error)
+  }
+
+  #take(piece: Piece): void {
+    this.#piece = piece
+    this.#pieceBytes = measureBytes(piece)
+    this.#sentLength = 0
   }
 
   #follow(source: Readable): void {
@@ -73,8 +86,7 @@ export class Parts extends Readable {
     if (this.destroyed) return
     if (this.#sentLength === this.#piece.length) {
       const piece: Uint8Array | string = this.#source?.read() ?? ''
-      this.#piece = typeof piece === 'string' || Buffer.isBuffer(piece) ? piece : Buffer.from(piece)
-      this.#sentLength = 0
+      this.#take(typeof piece === 'string' || Buffer.isBuffer(piece) ? piece : Buffer.from(piece))
     }
     const part = cutPart(this.#piece, this.#sentLength)
     this.#sentLength += part.length
@@ -87,7 +99,7 @@ export class Parts extends Readable {
   #account(): void {
     if (this.destroyed) return
     const [piece, ahead] = [this.#piece, this.#source?.readableLength ?? 0]
-    if (typeof piece === 'string') this.#connection.keep(ahead + piece.length)
+    if (typeof piece === 'string') this.#connection.keep(ahead + this.#pieceBytes)
     else this.#connection.keep(ahead, piece)
   }
 }

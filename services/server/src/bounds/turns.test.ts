@@ -32,7 +32,25 @@ test('work beyond the time of a turn waits, and clients take turns', async () =>
 })
 
 test('a client ends its requests before it begins new ones', async () => {
-  equal(await play(turnMs, [['a1'], ['a2'], ['a3', 'handle'], ['a4', 'answer']]), ['a1', 'a4', 'a3', 'a2'])
+  const done = await play(turnMs, [['a1'], ['a2'], ['a3', 'handle'], ['a4', 'encode'], ['a5', 'send']])
+  equal(done, ['a1', 'a5', 'a4', 'a3', 'a2'])
+})
+
+test('waiting work gives way to new connections, but only for the time of a turn', async () => {
+  const turns = new Turns()
+  turns.hasTime()
+  nowMs += turnMs
+  let isDone = false
+  turns.run('ann', 'begin', () => {
+    isDone = true
+  })
+  let accepted = 0
+  for (; !isDone && accepted < 100; accepted++) {
+    turns.noteConnection()
+    nowMs += turnMs / 5
+    await turn()
+  }
+  is(accepted, 6)
 })
 
 test('a task that has waited knows its client, and its error reaches the caller', async () => {

@@ -9,7 +9,7 @@ export const turnMs = 10
  * Kinds of work, in the order in which one client's waiting work is done. A node ends requests before it begins new
  * ones. Otherwise, half-made answers would fill its memory.
  */
-const stages = ['answer', 'handle', 'begin'] as const
+const stages = ['send', 'encode', 'handle', 'begin'] as const
 export type Stage = (typeof stages)[number]
 
 type Task = () => void
@@ -24,6 +24,10 @@ export class Turns {
   /** End of this turn; `null` until work is done in it. */
   #endMs: number | null = null
   #client = nobody
+  /** True if the node has accepted a connection in this turn of the event loop. */
+  #hasAccepted = false
+  /** Waiting work gives way to new connections until this time; `null` if it does not give way now. */
+  #acceptUntilMs: number | null = null
 
   /** The client whose task runs now. After the task's first `await`, this is `nobody`. */
   get client(): string {
@@ -49,6 +53,23 @@ export class Turns {
     return new Promise((resolve) => this.#enqueue(client, stage, () => resolve((async () => task())())))
   }
 
+  /**
+   * Call this for each new connection. Node.js accepts only one in each turn of the event loop. So while they keep
+   * coming, waiting work pauses for up to `turnMs`. Otherwise, a busy node would accept only a hundred in a second.
+   */
+  noteConnection(): void {
+    this.#hasAccepted = true
+  }
+
+  #givesWayToConnections(): boolean {
+    const mayBeMore = this.#hasAccepted && this.#waiting.size > 0
+    this.#hasAccepted = false
+    this.#acceptUntilMs ??= performance.now() + turnMs
+    if (mayBeMore && performance.now() < this.#acceptUntilMs) return true
+    this.#acceptUntilMs = null
+    return false
+  }
+
   #startTurn(): void {
     this.#endMs = performance.now() + turnMs
     setImmediate(this.#nextTurn)
@@ -70,13 +91,14 @@ export class Turns {
   }
 
   #enqueue(client: string, stage: Stage, task: Task): void {
-    const queues = this.#waiting.get(client) ?? { answer: [], handle: [], begin: [] }
+    const queues = this.#waiting.get(client) ?? { send: [], encode: [], handle: [], begin: [] }
     queues[stage].push(task)
     this.#waiting.set(client, queues)
   }
 
   /** Gives the turn to the next client, and what it leaves to those after it. So clients get equal time, not equal tasks. */
   readonly #nextTurn = async (): Promise<void> => {
+    if (this.#givesWayToConnections()) return void setImmediate(this.#nextTurn)
     this.#endMs = null
     if (this.#waiting.size > 0) this.#startTurn()
     for (const [client, queues] of this.#waiting) {
@@ -94,5 +116,5 @@ export class Turns {
   }
 }
 
-const takeTask = ({ answer, handle, begin }: Queues): Task | undefined =>
-  answer.shift() ?? handle.shift() ?? begin.shift()
+const takeTask = ({ send, encode, handle, begin }: Queues): Task | undefined =>
+  send.shift() ?? encode.shift() ?? handle.shift() ?? begin.shift()
