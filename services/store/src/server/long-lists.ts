@@ -15,7 +15,8 @@ const longListParts = 16
 const longListsMax = 8
 
 export class LongLists {
-  #sending = 0
+  /** The client of each list that is being sent. The oldest list comes first. */
+  readonly #sending = new Map<FastifyReply, string>()
 
   /**
    * @param pieces the JSON of the list
@@ -34,19 +35,29 @@ export class LongLists {
     // GET sends a long list without `content-length`, because the length is not known before the whole list is encoded.
     // HEAD sends none either: it answers with an empty stream.
     if (reply.request.method === 'HEAD') return reply.send(Readable.from([]))
-    if (this.#sending >= longListsMax)
+    const client = reply.request.identity.name
+    if (this.#sending.size >= longListsMax && !this.#makeRoom(client))
       throw new RequestError(
         429,
         'too-many-lists',
         `This node sends at most ${longListsMax} long lists at a time: ask again later, or ask another node`,
       )
-    this.#sending += 1
+    this.#sending.set(reply, client)
     const list = Readable.from(complete(first.join(''), parts), { objectMode: false })
     // `close` is emitted even if the client has already disconnected: Fastify then closes the stream at once.
-    list.once('close', () => {
-      this.#sending -= 1
-    })
+    list.once('close', () => this.#sending.delete(reply))
     return reply.send(list)
+  }
+
+  /** Ends the oldest list of the client with the most lists, if it has at least two more than `client`. */
+  #makeRoom(client: string): boolean {
+    const clients = [...this.#sending.values()]
+    const count = (name: string): number => clients.filter((each) => each === name).length
+    const [reply, greediest] = [...this.#sending].reduce((a, b) => (count(b[1]) > count(a[1]) ? b : a))
+    if (count(greediest) < count(client) + 2) return false
+    this.#sending.delete(reply)
+    reply.raw.destroy()
+    return true
   }
 }
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { MemoryNetwork } from '@quorate/core'
-import { type NodeOptions, type OpenNode, openNode } from '@quorate/server'
+import { type OpenNode, openNode } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import type { StoreReplica, store } from '../machine.ts'
@@ -24,7 +24,7 @@ const put = ({ submit }: StoreReplica, key: string, value: string): Promise<unkn
   submit.put({ key, value, condition: 'any', ttlMs: null })
 
 /** Opens a node that holds more data than the buffers of a connection can take. */
-async function open(options: Partial<NodeOptions> = {}): Promise<Context> {
+async function open(): Promise<Context> {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const history = { entriesMax: 1 }
   const node = await openNode(service, {
@@ -34,7 +34,6 @@ async function open(options: Partial<NodeOptions> = {}): Promise<Context> {
     voters: [1],
     history,
     insecure: true,
-    ...options,
   })
   const keys = Array.from({ length: 300 }, (_, place) => `key/${place}`)
   for (const key of keys) await put(node.replica, key, key.padEnd(60_000, '.'))
@@ -63,10 +62,13 @@ class Requests {
   }
 
   /** Sends a request and does not read the answer. */
-  async ask(path: string): Promise<{ readonly client: Socket; readonly response: ServerResponse }> {
+  async ask(
+    path: string,
+    headers = '',
+  ): Promise<{ readonly client: Socket; readonly response: ServerResponse }> {
     const client = connect(this.#port, '127.0.0.1').on('error', () => {})
     const asked = once(this.#server, 'request')
-    client.write(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`)
+    client.write(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n${headers}\r\n`)
     const [, response] = await asked
     return { client, response }
   }
@@ -82,14 +84,20 @@ async function untilStuck({ response }: { readonly response: ServerResponse }): 
   while (!response.writableNeedDrain) await sleep(5)
 }
 
-test('a client that does not read its answer is disconnected, but a client that waits for events is not', async () => {
-  const context = await open({ unreadMs: 100 })
-  const { requests } = context
-  const waits = await requests.ask('/watch?prefix=none')
-  const answers = [await requests.ask('/watch'), await requests.ask('/keys')]
-  await Promise.all(answers.map(({ response }) => response.closed || once(response, 'close')))
-  is(waits.response.closed, false)
-  await close(context)
+test('a client that does not read its answer is disconnected, but a client that waits for events is not', async ({
+  requests,
+}) => {
+  // With a short `unreadMs` from the start, a slow host would close a connection before it has read the request.
+  const ask = async (path: string): Promise<Socket> => {
+    const socket = (await requests.ask(path)).response.socket as Socket
+    is(socket.timeout, patient.unreadMs)
+    return socket.setTimeout(100)
+  }
+  const waits = await ask('/watch?prefix=none')
+  await once(waits, 'timeout')
+  for (const path of ['/watch', '/keys']) await once(await ask(path), 'close')
+  is(waits.destroyed, false)
+  waits.destroy()
 })
 
 test('a long list is sent in short parts', async ({ requests }) => {
@@ -152,6 +160,27 @@ test('the numbers of long lists and of streams are limited', async () => {
     for (const client of clients) client.destroy()
     while ((await requests.status(another)) !== 200) await sleep(5)
   }
+  await close(context)
+})
+
+test('a client that has all long lists loses its oldest to another client, until both have half', async () => {
+  const context = await open()
+  const { node, requests } = context
+  const ask = async (name: string): Promise<ServerResponse> => {
+    const { response } = await requests.ask('/keys', `authorization: Bearer ${name}\r\n`)
+    while (!response.headersSent) await sleep(5)
+    return response
+  }
+  const lists: ServerResponse[] = []
+  for (const [name, count] of Object.entries({ ann: 8, bob: 4 })) {
+    await node.service.identities.addToken(name, name, { role: 'reader' })
+    for (let place = 0; place < count; place++) lists.push(await ask(name))
+  }
+  equal([(await ask('ann')).statusCode, (await ask('bob')).statusCode], [429, 429])
+  equal(
+    lists.map(({ destroyed, statusCode }) => (destroyed ? 'ended' : statusCode)),
+    [...Array(4).fill('ended'), ...Array(8).fill(200)],
+  )
   await close(context)
 })
 
