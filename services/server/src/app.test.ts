@@ -17,7 +17,7 @@ const test = suite<Context>('application')
 
 test.before(async (context) => {
   const limits = { ...patientLimits, pollsPerClientMax: 2, streamsPerClientMax: 2 }
-  context.group = await openCounters({ limits, unreadMs: 200 })
+  context.group = await openCounters({ limits })
 })
 test.after(({ group }) => group.close())
 
@@ -131,13 +131,16 @@ test('data that is not HTTP is answered with JSON', async ({ group }) => {
   }
 })
 
-test('a client that does not read its answers is disconnected', async ({ group }) => {
+test('a client that does not read its answers is disconnected', async () => {
+  // On a slow host, this short time could also end the connections of other tests.
+  const group = await openCounters({ limits: patientLimits, unreadMs: 200 })
   const { port } = new URL(group.url(1))
   const client = connect(Number(port), '127.0.0.1').on('error', () => {})
   const [socket] = (await once(group.node(1).app.server, 'connection')) as [Socket]
   // These answers are longer than the buffers of a connection.
   client.write('GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(30_000))
   await once(socket, 'close')
+  await group.close()
 })
 
 test('the answer to a rejected command has the data and HTTP status of the rejection', async ({ group }) => {

@@ -123,15 +123,11 @@ test('the node does not make the reads of a client that has left', async () => {
   is(costlyReads, before + 1)
 })
 
-test('a plugin can take over a connection', async () => {
-  node.app.server.once('upgrade', (_, socket) => {
-    socket.write('ready ')
-    socket.once('data', (bytes) => socket.end(bytes))
-  })
-  const client = send(get('/echo', 'connection: upgrade\r\nupgrade: echo\r\n'))
+test('a plugin can take over a connection, and receives each further byte once', async () => {
+  node.app.server.once('upgrade', (_, socket) => socket.pipe(socket))
+  const client = send(`${get('/echo', 'connection: upgrade\r\nupgrade: echo\r\n')}early `)
   await once(client, 'readable')
-  client.write(get('/no-http'))
-  is(await text(client), `ready ${get('/no-http')}`)
+  is(await text(client.end(get('/late'))), `early ${get('/late')}`)
 })
 
 test('a client with too many unread answers loses connections, and another client does not', async () => {

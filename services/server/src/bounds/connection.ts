@@ -123,7 +123,8 @@ export class Connection implements Holder {
       start += piece.length
     }
     if (start < bytes.length) {
-      socket.pause().unshift(bytes.subarray(start))
+      if (socket.parser !== null) socket.pause()
+      socket.unshift(bytes.subarray(start))
       this.#continue()
     }
     this.#account()
