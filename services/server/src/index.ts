@@ -1,3 +1,7 @@
+// These modules add fields to the types of Fastify. Without the imports, the published declarations would lack them.
+import './access/audit.ts'
+import './access/authenticate.ts'
+
 export type { Identity } from '@quorate/client'
 export { main } from '@quorate/command-line'
 export type { Identities, TokenOptions } from './access/identities.ts'
