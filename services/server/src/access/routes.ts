@@ -12,7 +12,10 @@ import { allow, roles } from './rules.ts'
 // A colon is not allowed, because it ends the client's name in session ids such as `ann:backup`.
 export const identityName = z
   .string()
-  .regex(/^\w[\w.@-]{0,59}$/, 'must have 1 to 60 letters, digits and _ . @ -, and begin with none of . @ -')
+  .regex(
+    /^\w[\w.@-]{0,59}$/,
+    'must be a name of 1 to 60 letters, digits and _ . @ -, and begin with none of . @ -',
+  )
   .describe('Name of the identity')
 
 const prefixes = z
