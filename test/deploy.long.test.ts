@@ -261,7 +261,7 @@ async function runAsAttackers(script: string): Promise<void> {
   host(1).write('/usr/local/bin/attack', `${script}\nid -un`)
   is(await host(1).run(`${asNobody} sh /usr/local/bin/attack; true`), 'nobody\n')
   const [code, output] = await runJob(`${script}\nid -un`, { nodes: 'every' })
-  equal([code, output.match(/^[a-z-]+$/gm)], [0, ['quorate-job', 'quorate-job', 'quorate-job']])
+  equal([code, output.match(/^[a-z-]+$/gm)], [0, ['quorate-job', 'quorate-job', 'quorate-job']], output)
 }
 
 /** Requests that the service must refuse for lack of a token. */
@@ -302,13 +302,14 @@ async function attackService(url: string): Promise<void> {
     `cd "$(mktemp -d)"; export QUORATE_URL=${url}`,
     'if quorate tls ca --url http://127.0.0.1:8090 >ca.pem 2>&1; then export QUORATE_CA=ca.pem CURL_CA_BUNDLE=ca.pem; fi',
     ...Object.entries(requests).map(
-      ([name, command]) => `${command} 2>&1 | grep -q 'needs an access token' || echo ${name}`,
+      ([name, command]) =>
+        `${command} >answer 2>&1; grep -q 'needs an access token' answer || { echo ${name}; cat answer; }`,
     ),
     'curl -sf $QUORATE_URL/metrics >metrics && ! grep -q victim metrics || echo metrics',
-    `${flood} || echo flood`,
     'rm -r "$PWD"; cd /',
   ]
   await runAsAttackers(script.join('\n'))
+  await runAsAttackers(`${flood} || echo flood`)
   equal(await readAll(), before)
   await host(1).run('quorate job rm victim; quorate kv delete victim')
 }

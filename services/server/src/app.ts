@@ -83,7 +83,10 @@ export async function openApp<M extends Machine>(
     unreadMs = 60_000,
   } = options
   const app = serverOf(node.nodeid, log).withTypeProvider<ZodTypeProvider>()
-  const port = new Port(app.server, (err) => app.log.error({ err }, 'This node cannot accept a connection'))
+  const port = new Port(app.server, {
+    arrived: () => turns.noteConnection(),
+    failed: (err) => app.log.error({ err }, 'This node cannot accept a connection'),
+  })
   const endpoint = new Endpoint(node.replica, port, {
     ...options,
     allowedHosts,

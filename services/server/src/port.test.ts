@@ -7,19 +7,19 @@ import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { connect as connectTls } from 'node:tls'
 import { test } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { equal, is, unreachable } from 'uvu/assert'
 import { Port, type PortLimits, readPortLimits } from './port.ts'
 import { certifyNode, createAuthority } from './tls/certificates.ts'
 
 const authority = await createAuthority()
 const pair = await certifyNode(authority, 1, ['127.0.0.1', '127.0.0.2'])
 
-async function openPort(limits: Partial<PortLimits> = {}) {
+async function openPort(limits: Partial<PortLimits> = {}, arrived = (): void => {}) {
   const http = createServer(({ socket }, response) =>
     response.end('encrypted' in socket ? 'secure' : 'plain'),
   )
   const patient = { ...readPortLimits(), arrivalMs: 600_000, ...limits }
-  const port = new Port(http, (error) => void process.emit('uncaughtException', error), patient)
+  const port = new Port(http, { arrived, failed: (error) => unreachable(error.message) }, patient)
   port.secure(pair)
   const number = await port.listen(0, '127.0.0.1')
   return {
@@ -83,7 +83,8 @@ test('silent connections and endless handshakes are closed after a time, but no 
 })
 
 test('a host with many unfinished connections loses its own oldest, and not those of other hosts', async () => {
-  await using open = await openPort({ arrivalsMax: 4 })
+  let arrivals = 0
+  await using open = await openPort({ arrivalsMax: 4 }, () => void arrivals++)
   const patient = await open.connect()
   const flood: Socket[] = []
   const closed: Promise<unknown>[] = []
@@ -95,7 +96,7 @@ test('a host with many unfinished connections loses its own oldest, and not thos
   }
   await Promise.all(closed.slice(0, 7))
   is(await ask(await shakeHands(patient)), 'secure')
-  is(flood.filter(({ destroyed }) => !destroyed).length, 3)
+  equal([arrivals, flood.filter(({ destroyed }) => !destroyed).length], [11, 3])
 })
 
 test('connections cannot use up the open files of the process', async () => {

@@ -28,6 +28,13 @@ export function readPortLimits(): PortLimits {
 /** First byte of a TLS connection. No request in plain text begins with it. */
 const handshakeByte = 0x16
 
+export interface PortListener {
+  /** Called for each new connection that the HTTP server will see only later, or never. */
+  arrived(): void
+  /** Receives the errors that make the port lose a new connection. */
+  failed(error: Error): void
+}
+
 interface Arrival {
   readonly socket: Socket
   readonly address: string
@@ -40,22 +47,23 @@ const exposed = new WeakSet<Socket>()
 export const isExposed = (socket: Socket): boolean => exposed.has(socket)
 
 export class Port {
-  readonly #listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.#accept(socket))
+  readonly #server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.#accept(socket))
   readonly #http: HttpServer
+  readonly #listener: PortListener
   readonly #limits: PortLimits
   /** Connections whose protocol is not known yet, by their ends. The oldest comes first. */
   readonly #arrivals = new Map<string, Arrival>()
   #tls: TlsServer | null = null
   #closed: Promise<void> | undefined
 
-  /** @param failed receives the errors that make the port lose a new connection */
-  constructor(http: HttpServer, failed: (error: Error) => void, limits: PortLimits = readPortLimits()) {
+  constructor(http: HttpServer, listener: PortListener, limits: PortLimits = readPortLimits()) {
+    this.#listener = listener
     this.#http = http
     this.#limits = limits
-    this.#listener.maxConnections = limits.connectionsMax
-    this.#listener.on('error', (error: NodeJS.ErrnoException) => {
+    this.#server.maxConnections = limits.connectionsMax
+    this.#server.on('error', (error: NodeJS.ErrnoException) => {
       // `listen` throws the others.
-      if (error.syscall === 'accept') failed(error)
+      if (error.syscall === 'accept') listener.failed(error)
     })
     // Only after this event does an HTTP server keep a list of its connections, and limit the time of their requests.
     http.emit('listening')
@@ -69,8 +77,8 @@ export class Port {
    */
   listen(port: number, host: string | null): Promise<number> {
     if (this.#closed !== undefined) throw new Error('This node is closed, and cannot listen again')
-    if (this.#listener.listening) this.#listener.close()
-    return listen(this.#listener, port, host)
+    if (this.#server.listening) this.#server.close()
+    return listen(this.#server, port, host)
   }
 
   /**
@@ -101,7 +109,7 @@ export class Port {
 
   /** Stops listening at once. Resolves when all connections have closed. */
   close(): Promise<void> {
-    this.#closed ??= new Promise((resolve) => this.#listener.close(() => resolve()))
+    this.#closed ??= new Promise((resolve) => this.#server.close(() => resolve()))
     return this.#closed
   }
 
@@ -116,6 +124,7 @@ export class Port {
 
   /** Reads the first bytes of a connection, which tell its protocol, and puts them back. */
   #recognize(socket: Socket, address: string): void {
+    this.#listener.arrived()
     this.#watch(socket, address)
     socket.once('data', (bytes: Buffer) => {
       socket.pause().unshift(bytes)

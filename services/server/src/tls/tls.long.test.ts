@@ -282,11 +282,12 @@ alone('an insecure node lets nobody enable TLS without a token', async () => {
 alone(
   'if another program is in the way, the node says so, still answers its host, and opens later',
   async () => {
-    const { enable, outer, port } = await open()
+    const { enable, own, outer, port, node } = await open()
     const other = createServer()
     await listen(other, port, second)
     const { error } = await enable().finally(() => other.close())
     match(`${error?.message}`, /already in use/)
+    is(typeof (await lookAt(own, `${findAuthority(node.replica)?.cert}`)), 'object')
     is((await enable()).url, outer)
   },
 )
