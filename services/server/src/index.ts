@@ -1,9 +1,8 @@
-// These modules add fields to the types of Fastify. Without the imports, the published declarations would lack them.
-import './access/audit.ts'
-import './access/authenticate.ts'
-
 export type { Identity } from '@quorate/client'
 export { main } from '@quorate/command-line'
+// These two modules add fields to the types of Fastify, which the published declarations would otherwise lack.
+export type {} from './access/audit.ts'
+export type {} from './access/authenticate.ts'
 export type { Identities, TokenOptions } from './access/identities.ts'
 export { allow, type Role } from './access/rules.ts'
 export type { AccessOptions, ServiceRoutes } from './app.ts'
