@@ -62,7 +62,7 @@ export interface Standing {
 export interface Drain {
   /** `resume`: an operator has drained the node. `restart`: it is stopping, or has stopped. */
   readonly until: 'resume' | 'restart'
-  /** Keys of the effects that the node still performs, such as runs of jobs. */
+  /** Keys of the effects that the node still performs, such as runs of jobs. Empty for an identity with prefixes. */
   readonly effects: string[]
   /** Whether the node has not handed its leadership over yet. */
   readonly isLeading: boolean

@@ -17,8 +17,9 @@ import Fastify, {
 import { jsonSchemaTransform, serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
 import { auditRoutes } from './access/audit.ts'
 import { authenticate } from './access/authenticate.ts'
+import { enforcePrefixes } from './access/prefixes.ts'
 import { identityRoutes } from './access/routes.ts'
-import { allow } from './access/rules.ts'
+import { allow, describeRule } from './access/rules.ts'
 import { backupRoute } from './backup.ts'
 import { boundClients } from './bounds/bound-clients.ts'
 import type { Turns } from './bounds/turns.ts'
@@ -107,6 +108,7 @@ export async function openApp<M extends Machine>(
   const names = { hosts: allowedHosts, urls: () => status.urls }
   await allowOwnPages(app, names)
   authenticate(app, node, names, insecure)
+  enforcePrefixes(app)
   auditRoutes(app)
   markStale(app)
   readRequests(app)
@@ -260,9 +262,9 @@ async function describeRoutes(app: FastifyInstance, title: string): Promise<void
       components: { securitySchemes: { bearer: { type: 'http', scheme: 'bearer' } } },
     },
     transform: (document) => {
-      const { schema, url } = jsonSchemaTransform(document)
-      if (isPublic(document.route)) return { schema: { ...schema, security: [] }, url }
-      if (schema?.params === undefined) return { schema, url }
+      const { schema: own, url } = jsonSchemaTransform(document)
+      const schema = { ...own, ...describeRule(document.route.config) }
+      if (isPublic(document.route) || schema.params === undefined) return { schema, url }
       const { properties, ...query } = schema.querystring as { readonly properties?: object }
       const querystring = { ...query, properties: { name: namesParameter, ...properties } }
       return { schema: { ...schema, querystring }, url }

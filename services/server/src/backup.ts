@@ -31,7 +31,7 @@ export function backupRoute(app: Routes, node: ServiceNode): void {
           'Returns a backup with everything that was confirmed before this request. Needs a proven identity',
         response: { 200: { content: { [backupType]: { schema: z.any() } } }, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
       audit: [],
       // For HEAD, fastify would encode the whole state and discard it.
       exposeHeadRoute: false,

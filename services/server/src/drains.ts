@@ -42,7 +42,7 @@ export function drainRoutes(app: Routes, node: ServiceNode): void {
     '/drains/:nodeid',
     {
       schema: { ...schema, summary: 'Shows whether a node is draining, and what it still does' },
-      ...allow('reader'),
+      ...allow('reader', 'unrestricted'),
     },
     ({ params }) => readKnown(params.nodeid),
   )
@@ -54,7 +54,7 @@ export function drainRoutes(app: Routes, node: ServiceNode): void {
         ...schema,
         summary: 'Drains a node until it is resumed: it takes no new work, and finishes what it does',
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     async ({ params: { nodeid } }) => {
       await readKnown(nodeid)
@@ -65,7 +65,10 @@ export function drainRoutes(app: Routes, node: ServiceNode): void {
 
   app.delete(
     '/drains/:nodeid',
-    { schema: { ...schema, summary: 'Resumes a node, so that it takes work again' }, ...allow('operator') },
+    {
+      schema: { ...schema, summary: 'Resumes a node, so that it takes work again' },
+      ...allow('operator', 'unrestricted'),
+    },
     async ({ params: { nodeid } }) => {
       await readKnown(nodeid)
       await replica.resume({ nodeid, deadlineMs: node.limits.deadlineMs })

@@ -55,7 +55,7 @@ export function timeRoute(app: Routes, node: ServiceNode): void {
         summary: "Returns the cluster time, the group's monotonic clock, for the header Quorate-Deadline",
         response: { 200: time, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'nameless'),
     },
     async () => {
       // The estimate of a replica without a majority may be far from the group's time.

@@ -1,5 +1,6 @@
 // Limits of one node's HTTP interface. Those in `httpLimits` can change while the node runs.
 
+import type { Identity } from '@quorate/client'
 import { z } from 'zod'
 import type { RequestError } from './failures.ts'
 
@@ -52,3 +53,9 @@ export class Quota {
     else this.#used.delete(client)
   }
 }
+
+/**
+ * Returns whether an identity may use only a share of what all clients use together, such as the room for keys. This
+ * holds for all but operators without restrictions, who could delete the data of others anyway.
+ */
+export const hasShare = ({ role, prefixes }: Identity): boolean => role !== 'operator' || prefixes !== null

@@ -51,7 +51,7 @@ export function forceRoute(app: Routes, replica: Replica): void {
         }),
         response: { 200: z.looseObject({}), ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
       audit: ['missing', 'voters', 'logOf'],
       onRequest: async (request) => {
         if (!usesOperatorSocket(request)) throw new RequestError(403, 'forbidden', onlySocket)

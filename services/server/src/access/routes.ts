@@ -110,7 +110,7 @@ export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: read
         summary: 'Returns the name and the permissions of the client',
         response: { 200: own, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'nameless'),
     },
     ({ identity }) => identity,
   )
@@ -123,7 +123,7 @@ export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: read
         querystring: stale,
         response: { 200: z.array(identityInfo), ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     async ({ identity, query }) => {
       checkProven(identity, 'list identities')
@@ -142,7 +142,7 @@ export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: read
         body: strict({ sha256, ...credentialFields(prefixKinds) }),
         response: { 201: identityInfo, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
       audit: ['role', 'prefixes', 'lifetimeMs'],
     },
     async ({ identity, params: { identity: name }, body }, reply) => {
@@ -165,7 +165,7 @@ export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: read
         querystring: strict({ id: z.string().max(64).optional().describe('Revokes only this credential') }),
         response: { 200: identityInfo, ...failures },
       },
-      config: { ...allow('operator').config, outlastsCredential: true },
+      config: { ...allow('operator', 'unrestricted').config, outlastsCredential: true },
     },
     ({ identity, params, query }) => {
       checkProven(identity, 'revoke tokens')
@@ -181,7 +181,7 @@ export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: read
         body: strict({ sha256 }),
         response: { 201: pageAccess, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     async (request, reply) => {
       checkProven(request.identity, 'create tokens')

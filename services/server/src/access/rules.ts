@@ -2,6 +2,7 @@
 
 import type { Identity } from '@quorate/client'
 import { RequestError } from '../failures.ts'
+import type { PrefixRule } from './prefixes.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -14,10 +15,24 @@ declare module 'fastify' {
 export const roles = ['reader', 'client', 'operator'] as const satisfies Role[]
 export type Role = Identity['role']
 
-/** Configures a route: the role that it needs, or `null` if it needs no token. */
-export const allow = (role: Role | null): { readonly config: { readonly role: Role | null } } => ({
-  config: { role },
+interface Rule {
+  readonly role: Role | null
+  readonly prefixes: PrefixRule | undefined
+}
+
+/**
+ * Says who may use a route, as in `allow('client', { keys: 'key' })`.
+ *
+ * @param role the role that the route needs, or `null` if it needs no token
+ * @param prefixes how it treats identities that have prefixes. Default: it refuses them
+ */
+export const allow = (role: Role | null, prefixes?: PrefixRule): { readonly config: Rule } => ({
+  config: { role, prefixes },
 })
+
+/** Returns the rule of a route as fields of the OpenAPI document. */
+export const describeRule = ({ role = 'operator', prefixes }: Partial<Rule> = {}): object =>
+  role === null ? { security: [] } : { 'x-role': role, 'x-prefixes': prefixes }
 
 /** @throws {RequestError} the client's role is lower than `role` */
 export function checkRole(identity: Identity, role: Role): void {

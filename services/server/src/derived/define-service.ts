@@ -17,7 +17,7 @@ import type {
 import { type Role, roles } from '../access/rules.ts'
 import type { ServiceRoutes } from '../app.ts'
 import type { Service } from '../node.ts'
-import { derivedRoutes, type Interface, type Selection } from './routes.ts'
+import { type Callable, derivedRoutes, type FindNames, type Interface, type Selection } from './routes.ts'
 
 type InputOf<S extends Schema> = NonNullable<S['~standard']['types']>['input']
 type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['output']
@@ -26,6 +26,7 @@ type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['output']
 export interface Query<State, S extends Schema, Result> {
   (state: State, input: OutputOf<S>): Result
   readonly schema: S
+  readonly names: FindNames<OutputOf<S>> | null
 }
 
 /**
@@ -34,19 +35,28 @@ export interface Query<State, S extends Schema, Result> {
  * ```ts
  * queries: { leasesOf: query(z.string(), (state, owner) => [...state.leases.where('owner', owner)]) }
  * ```
+ *
+ * @param names lets identities with prefixes call it. Default: only identities without restrictions may
  */
 export function query<State, S extends Schema, Result>(
   schema: S,
   select: (state: State, input: OutputOf<S>) => Result,
+  names: FindNames<OutputOf<S>> | null = null,
 ): Query<State, S, Result> {
   if (typeof schema?.['~standard']?.validate !== 'function' || typeof select !== 'function')
     throw new TypeError(
       'query needs a Standard Schema and a function, as in query(z.string(), (state, name) => …)',
     )
-  return Object.assign((state: State, input: OutputOf<S>) => select(state, input), { schema })
+  return Object.assign((state: State, input: OutputOf<S>) => select(state, input), { schema, names })
 }
 
 type Selections<M> = Readonly<Record<string, (state: StateOf<M>, input: never) => unknown>>
+
+/** A command that identities with prefixes may submit, too. */
+interface ScopedCommand<Command> {
+  readonly role: Role
+  readonly names: FindNames<Command extends (input: infer Input) => unknown ? Input : never>
+}
 
 /** The argument of `defineService`. */
 export interface ServiceDefinition<
@@ -57,8 +67,11 @@ export interface ServiceDefinition<
   Events,
 > {
   readonly machine: M
-  /** The commands that callers may submit, each with the role that it needs. Each must have a schema in `inputs`. */
-  readonly commands?: { readonly [Name in Exposed]: Role }
+  /**
+   * The commands that callers may submit, each with the role that it needs. Each must have a schema in `inputs`. Write
+   * `{ role, names }` to admit identities with prefixes.
+   */
+  readonly commands?: { readonly [Name in Exposed]: Role | ScopedCommand<Commands<M>[Name]> }
   /** Functions of the state, which every role may call. To give one an input, use `query`. */
   readonly queries?: Queries & Selections<M>
   /**
@@ -68,6 +81,8 @@ export interface ServiceDefinition<
   readonly watches?: Watches & Selections<M>
   /** The role that may follow the machine's events. Default: none may. */
   readonly events?: Events & Role
+  /** Kinds of names, such as `pools`, to whose prefixes an identity can be restricted. Default: none. */
+  readonly prefixKinds?: readonly string[]
   /** Handlers of the machine's effects, as for `replica.perform`. A node runs up to 16 of each at a time. */
   readonly perform?: EffectHandlers<M>
   /** Hand-written routes, beside the derived ones. */
@@ -147,19 +162,20 @@ export function defineService<
     queries = {},
     watches = {},
     events = null,
+    prefixKinds = [],
     perform = {},
     ...unknown
   } = definition
   for (const name of Object.keys(unknown))
     refuse(
-      `there is no option '${name}'. Use machine, commands, queries, watches, events, perform, routes, previous or version`,
+      `there is no option '${name}'. Use machine, commands, queries, watches, events, prefixKinds, perform, routes, previous or version`,
     )
   if (machine?.inputs === undefined) refuse('machine must be a result of defineMachine')
   if (previous !== undefined && previous?.interfaces?.[0]?.machine !== machine.previous)
     refuse(`previous must be the service of the machine that is the 'previous' of version ${machine.version}`)
   const own: Interface = {
     machine,
-    commands: checkAll('commands', commands, (role, name) => checkCommand(machine, name, role)),
+    commands: checkAll('commands', commands, (rule, name) => checkCommand(machine, name, rule)),
     queries: checkAll('queries', queries, checkSelection),
     watches: checkAll('watches', watches, checkSelection),
     events: events === null ? null : checkRole('events', events),
@@ -172,6 +188,7 @@ export function defineService<
   return {
     machine,
     interfaces,
+    prefixKinds,
     ...(version !== undefined && { version }),
     async routes(app, node) {
       await app.register(derivedRoutes(interfaces), node)
@@ -213,14 +230,22 @@ function checkAll<T>(
   )
 }
 
-function checkCommand({ inputs }: Machine, name: string, role: unknown): { role: Role; schema: Schema } {
+function checkCommand({ inputs }: Machine, name: string, rule: unknown): Callable {
   const schema =
     inputs.get(name) ??
     refuse(
       `the machine has no schema for a command '${name}', so callers could send anything. Add one to its inputs. ` +
         'For a command without input, use z.void()',
     )
-  return { schema, role: checkRole(`commands.${name}`, role) }
+  const { role, names = null } = (
+    typeof rule === 'object' && rule !== null ? rule : { role: rule }
+  ) as Partial<Callable>
+  return { schema, role: checkRole(`commands.${name}`, role), names: checkNames(`commands.${name}`, names) }
+}
+
+function checkNames(path: string, names: Callable['names']): Callable['names'] {
+  if (names === null || typeof names === 'function') return names
+  return refuse(`the names of ${path} must be a function of the input (got ${inspect(names)})`)
 }
 
 function checkRole(path: string, given: unknown): Role {
@@ -232,10 +257,10 @@ function checkRole(path: string, given: unknown): Role {
 
 function checkSelection(select: unknown, _: string, path: string): Selection {
   if (typeof select !== 'function') refuse(`${path} must be a function of the state (got ${inspect(select)})`)
-  const { schema = null } = select as Partial<Selection>
+  const { schema = null, names = null } = select as Partial<Selection>
   if (schema === null && select.length > 1)
     refuse(`${path} takes an input, so it needs a schema: query(schema, function)`)
-  return { schema, role: 'reader', select: select as Selection['select'] }
+  return { schema, role: 'reader', names: checkNames(path, names), select: select as Selection['select'] }
 }
 
 function refuse(problem: string): never {

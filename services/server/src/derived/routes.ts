@@ -3,12 +3,14 @@
 // During an upgrade, a program has the interfaces of several versions. Each request goes to the one that the group runs.
 
 import { types } from 'node:util'
+import type { Identity } from '@quorate/client'
 import { type Codec, typedJson } from '@quorate/client/base'
 import { type Machine, parseInput, Rejection, type Schema } from '@quorate/core'
 import type { FastifyReply, FastifyRequest, FastifySchema } from 'fastify'
 import { jsonSchemaTransform } from 'fastify-type-provider-zod'
 import { z } from 'zod'
-import { checkRole, type Role, roles } from '../access/rules.ts'
+import { checkUnrestricted, Scope } from '../access/prefixes.ts'
+import { checkRole, describeRule, type Role, roles } from '../access/rules.ts'
 import type { ServiceRoutes } from '../app.ts'
 import { RequestError } from '../failures.ts'
 import { idempotencyHeaders } from '../idempotency.ts'
@@ -17,11 +19,21 @@ import type { ServiceNode } from '../service-node.ts'
 import { HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
 import { chooseCodec, describeInput, readInput } from './inputs.ts'
 
+/**
+ * Returns the names that a parsed input concerns, by their kind, as in `({ pool }) => ({ pools: pool })`. An identity with
+ * prefixes needs one for each of these names. `undefined` stands for all names of its kind.
+ */
+export type FindNames<Input> = (
+  input: Input,
+) => Readonly<Record<string, string | readonly string[] | undefined>>
+
 /** Anything that a client can call. */
-interface Callable {
+export interface Callable {
   readonly role: Role
   /** `null` if it takes no input. */
   readonly schema: Schema | null
+  /** `null` if identities with prefixes may not call it. */
+  readonly names: FindNames<unknown> | null
 }
 
 /** A query or a watch. */
@@ -132,7 +144,8 @@ const watches: Kind<Selection> = {
 }
 
 const machineEvents: Kind<Callable> = {
-  targets: ({ events: role }) => new Map(role === null ? [] : [['events', { role, schema: null }]]),
+  targets: ({ events: role }) =>
+    new Map(role === null ? [] : [['events', { role, schema: null, names: null }]]),
   url: () => '/events',
   isSafe: true,
   describe: () => ({ summary: "Reports the machine's events", ...resumable }),
@@ -165,12 +178,14 @@ function addRoutes<Target extends Callable>(
     const newest = targets.findIndex((target) => target !== undefined)
     const { schema } = targets[newest] as Target
     const role = roles.find((role) => targets.some((target) => target?.role === role)) as Role
+    const prefixes = targets.some((target) => target?.names) ? 'scoped' : 'unrestricted'
     const handler = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
       const running = findRunning(node, interfaces)
       const target =
         targets[running.place] ?? refuseMissing(kind.url(name), running.place > newest, running.node)
       checkRole(request.identity, target.role)
       const [input, codec] = [readInput(request, target.schema), chooseCodec(request)]
+      checkNames(request.identity, name, target, input)
       const { machine } = interfaces[running.place] as Interface
       return kind.answer({ node: running.node, machine, name, target, input, codec, request, reply })
     }
@@ -178,14 +193,26 @@ function addRoutes<Target extends Callable>(
     const describe = (): FastifySchema => kind.describe(name, (interfaces[newest] as Interface).machine)
     const swaggerTransform: typeof jsonSchemaTransform = (document) => {
       const described = jsonSchemaTransform(document)
-      return schema === null
-        ? described
-        : { ...described, schema: { ...described.schema, body: describeInput(schema) } }
+      const body = schema && { body: describeInput(schema) }
+      return { ...described, schema: { ...described.schema, ...describeRule({ role, prefixes }), ...body } }
     }
-    app.route({ ...route, method: 'POST', schema: describe(), config: { role, swaggerTransform } })
+    app.route({ ...route, method: 'POST', schema: describe(), config: { role, prefixes, swaggerTransform } })
     if (kind.isSafe && schema === null)
-      app.route({ ...route, method: 'GET', schema: describe(), config: { role } })
+      app.route({ ...route, method: 'GET', schema: describe(), config: { role, prefixes } })
   }
+}
+
+/**
+ * Checks the names in an input as the machine will see it: a schema may change them.
+ *
+ * @throws {RequestError} `forbidden`
+ */
+function checkNames(identity: Identity, name: string, { schema, names }: Callable, input: unknown): void {
+  if (identity.prefixes === null) return
+  if (names === null) checkUnrestricted(identity, 'This request')
+  else
+    for (const [kind, found] of Object.entries(names(schema && parseInput(schema, name, input))))
+      for (const each of [found].flat()) new Scope(identity, kind).check(each ?? '')
 }
 
 /** Returns the place of the interface for the version that the group runs, and the node as that version sees it. */

@@ -61,7 +61,7 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
         }),
         response: { 200: logPage, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     ({ query, identity }) => search(identity.name, () => findRecords(node, query)),
   )
@@ -73,7 +73,7 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
         summary: 'Sends the records of new entries, as events named `records`',
         response: { 200: events, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     (request, reply) =>
       node.streams.send(request, reply, (wake) => feed.follow(wake), { needsMajority: false }),
@@ -92,7 +92,7 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
         }),
         response: { 200: statePart, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     ({ params, query }) => {
       const state = history().at(params.index)
@@ -113,7 +113,7 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
         querystring: strict({ path, before, limit: limit(100, 20) }),
         response: { 200: changePage, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     ({ query, identity }) => search(identity.name, () => findChanges(history(), query)),
   )

@@ -1,7 +1,7 @@
 // The status of a group, as one of its nodes sees it.
 
 import { hostname } from 'node:os'
-import type { Status } from '@quorate/client'
+import type { Identity, Status } from '@quorate/client'
 import { describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
 import { findDrain } from '../drains.ts'
 import { type EventFeed, eventText } from '../event-streams.ts'
@@ -26,8 +26,8 @@ export class GroupStatus {
   readonly #applied: number[] = []
   /** Functions that notify the event streams of a new status. */
   readonly #subscribers = new Set<() => void>()
-  /** The present status as an event, which all streams share; `null` until one needs it. */
-  #text: string | null = null
+  /** The present status as an event, which streams share. The key is true for identities without restrictions. */
+  readonly #texts = new Map<boolean, string>()
   #ends: readonly (() => void)[] = []
 
   /** @param version version of the program; `null` if it is unknown */
@@ -56,7 +56,8 @@ export class GroupStatus {
     await this.#reports.close()
   }
 
-  get current(): Status {
+  /** Returns the present status. The keys of effects may contain names, so an identity with prefixes sees none. */
+  show({ prefixes }: Identity): Status {
     const { self, group, nowMs, primary, voters, leader, leaseMs } = this.#replica.status
     const { view } = this.#reports
     const { parts } = this.#machine as { readonly parts?: object }
@@ -72,9 +73,10 @@ export class GroupStatus {
       leaseMs,
       ring: view && { id: describeRing(view.ring), nodeids: [...view.nodeids] },
       first: this.#replica.history.first,
-      nodes: this.#reports
-        .nodes(self.nodeid, voters.nodeids)
-        .map((each) => ({ ...each, drain: findDrain(this.#replica, each.node) })),
+      nodes: this.#reports.nodes(self.nodeid, voters.nodeids).map((each) => {
+        const drain = findDrain(this.#replica, each.node)
+        return { ...each, drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain }
+      }),
     }
     return { ...status, standing: standingOfGroup(status, this.#appliedBefore) }
   }
@@ -85,7 +87,7 @@ export class GroupStatus {
   }
 
   /** Returns the events of one stream: the status at once, and then each second. */
-  follow(wake: () => void): EventFeed {
+  follow(identity: Identity, wake: () => void): EventFeed {
     let isNew = true
     const notify = (): void => {
       isNew = true
@@ -96,8 +98,10 @@ export class GroupStatus {
       next: () => {
         if (!isNew) return ''
         isNew = false
-        this.#text ??= eventText('status', this.current)
-        return this.#text
+        const seesAll = identity.prefixes === null
+        const text = this.#texts.get(seesAll) ?? eventText('status', this.show(identity))
+        this.#texts.set(seesAll, text)
+        return text
       },
       close: () => void this.#subscribers.delete(notify),
     }
@@ -109,7 +113,7 @@ export class GroupStatus {
     this.#applied.push(applied)
     if (this.#applied.length > lagIntervals + 1) this.#applied.shift()
     this.#reports.send()
-    this.#text = null
+    this.#texts.clear()
     for (const notify of this.#subscribers) notify()
   }
 

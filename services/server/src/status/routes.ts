@@ -15,9 +15,9 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus)
         summary: 'Describes the group as this node sees it, even without a majority',
         response: { 200: status, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    () => group.current,
+    ({ identity }) => group.show(identity),
   )
 
   app.get(
@@ -27,10 +27,12 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus)
         summary: 'Sends the status at once and then each second, as events named `status`',
         response: { 200: events, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
     (request, reply) =>
-      node.streams.send(request, reply, (wake) => group.follow(wake), { needsMajority: false }),
+      node.streams.send(request, reply, (wake) => group.follow(request.identity, wake), {
+        needsMajority: false,
+      }),
   )
 
   app.get(
@@ -40,7 +42,7 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus)
         summary: 'Returns `replica.status`: all that the replica of this node knows about itself',
         response: { 200: z.looseObject({}), ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'unrestricted'),
     },
     () => ({ ...node.replica.status }),
   )
@@ -52,7 +54,7 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus)
         summary: 'Returns the load of this node in each second of the last ten minutes, oldest first',
         response: { 200: z.array(sample), ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'nameless'),
     },
     () => group.load.samples,
   )

@@ -53,7 +53,9 @@ export const drain = z.object({
     .describe('`resume`: an operator has drained the node. `restart`: it is stopping, or has stopped'),
   effects: z
     .array(z.string())
-    .describe('Keys of the effects that the node still performs, such as runs of jobs'),
+    .describe(
+      'Keys of the effects that the node still performs, such as runs of jobs. Empty for an identity with prefixes',
+    ),
   isLeading: z.boolean().describe('Whether the node has not handed its leadership over yet'),
 })
 

@@ -36,7 +36,7 @@ export function tlsRoutes(app: Routes, node: ServiceNode, endpoint: Endpoint): v
           'Creates a certificate authority unless the group has one. All nodes then offer TLS to the network',
         response: { 200: enabled, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     async ({ identity }) => {
       checkProven(identity, 'enable TLS')
@@ -55,7 +55,7 @@ export function tlsRoutes(app: Routes, node: ServiceNode, endpoint: Endpoint): v
         summary: 'Deletes the certificate authority. All nodes then listen as they did before it was created',
         response: { 204: nothing, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     async ({ identity }, reply) => {
       checkProven(identity, 'disable TLS')
@@ -91,7 +91,7 @@ export function certificateRoute(app: Routes, node: ServiceNode, prefixKinds: re
         body: strict({ publicKey, ...credentialFields(prefixKinds) }),
         response: { 201: issued, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
       audit: ['role', 'prefixes', 'lifetimeMs'],
     },
     async ({ identity, params: { identity: name }, body }, reply) => {

@@ -1,0 +1,108 @@
+// Permissions by prefix. Each route says how it treats identities that have prefixes. A route that says nothing refuses
+// them all.
+
+import type { Identity } from '@quorate/client'
+import type { TableRange } from '@quorate/core'
+import type { FastifyInstance } from 'fastify'
+import { RequestError } from '../failures.ts'
+
+/**
+ * How a route treats identities that have prefixes:
+ *
+ * - `{ KIND: PARAMETER }`: this parameter of the path is a name of this kind, and must begin with one of the prefixes.
+ * - `scoped`: the handler checks all names of the request, and leaves foreign ones out of its answer: see `Scope`.
+ * - `nameless`: neither the request nor the answer concerns a name.
+ * - `unrestricted`: the route refuses them.
+ */
+export type PrefixRule = Readonly<Record<string, string>> | 'scoped' | 'nameless' | 'unrestricted'
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** Default: `unrestricted`. */
+    prefixes?: PrefixRule | undefined
+  }
+}
+
+/** Applies the rule of each route. Call this after adding the hook that sets `request.identity`. */
+export function enforcePrefixes(app: FastifyInstance): void {
+  app.addHook('onRoute', ({ url, config }) => {
+    const parameters = [...url.matchAll(/(?<=:)\w+|\*$/g)].map(([name]) => name)
+    for (const [kind, parameter] of listParameters(config?.prefixes))
+      if (!parameters.includes(parameter))
+        throw new TypeError(
+          `The rule for the ${kind} of ${url} must name a parameter of this path (got '${parameter}')`,
+        )
+  })
+  app.addHook('onRequest', async ({ routeOptions, is404, identity }) => {
+    const { role, prefixes = 'unrestricted' } = routeOptions.config
+    if (role !== null && !is404 && prefixes === 'unrestricted') checkUnrestricted(identity, 'This request')
+  })
+  // Only now the parameters are what the handler receives: a name may have come in the query.
+  app.addHook('preHandler', async ({ routeOptions, identity, params }) => {
+    for (const [kind, parameter] of listParameters(routeOptions.config.prefixes))
+      new Scope(identity, kind).check(`${(params as Record<string, unknown>)[parameter]}`)
+  })
+}
+
+const listParameters = (rule: PrefixRule | undefined): [kind: string, parameter: string][] =>
+  typeof rule === 'object' ? Object.entries(rule) : []
+
+/**
+ * Refuses an identity that has prefixes.
+ *
+ * @param subject begins the message, such as `A job with a command`
+ * @throws {RequestError} `forbidden`
+ */
+export function checkUnrestricted({ name, prefixes }: Identity, subject: string): void {
+  if (prefixes === null) return
+  throw new RequestError(
+    403,
+    'forbidden',
+    `${subject} needs an identity without restrictions, but '${name}' may use only names with certain prefixes`,
+  )
+}
+
+/** The names of one kind, such as `keys`, that an identity may use. */
+export class Scope {
+  /** Sorted, and none begins with another. `['']` if the identity may use all names. */
+  readonly prefixes: readonly string[]
+  readonly #client: string
+  readonly #kind: string
+
+  constructor({ name, prefixes }: Identity, kind: string) {
+    const given = prefixes === null ? [''] : Object.hasOwn(prefixes, kind) ? (prefixes[kind] ?? []) : []
+    this.prefixes = [...new Set(given)]
+      .filter((prefix) => !given.some((other) => other !== prefix && prefix.startsWith(other)))
+      .sort()
+    this.#client = name
+    this.#kind = kind
+  }
+
+  has(name: string): boolean {
+    return this.prefixes.some((prefix) => name.startsWith(prefix))
+  }
+
+  /** @throws {RequestError} `forbidden`: the identity may not use this name, whether it exists or not */
+  check(name: string): void {
+    if (this.has(name)) return
+    const prefixes = this.prefixes.map((prefix) => `'${prefix}'`).join(' or ')
+    const permitted = prefixes === '' ? `no ${this.#kind}` : `only ${this.#kind} that begin with ${prefixes}`
+    throw new RequestError(403, 'forbidden', `'${this.#client}' may use ${permitted} (got '${name}')`)
+  }
+
+  /**
+   * Yields the entries of a table whose keys the identity may use, in order. Other entries cost no time.
+   *
+   * @param part only keys that begin with `prefix`, and come after the key `after`
+   */
+  *list<Entry extends readonly [key: string, value: unknown]>(
+    table: { range(range: TableRange): Iterable<Entry> },
+    { prefix = '', after }: { readonly prefix?: string; readonly after?: string | undefined } = {},
+  ): Generator<Entry, void> {
+    for (const own of this.has(prefix) ? [prefix] : this.prefixes.filter((each) => each.startsWith(prefix)))
+      for (const entry of table.range({ from: after !== undefined && after >= own ? `${after}\0` : own })) {
+        if (!entry[0].startsWith(own)) break
+        yield entry
+      }
+  }
+}
