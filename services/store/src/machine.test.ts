@@ -4,7 +4,7 @@ import { MemoryNetwork, openReplica, Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import { bytesMax, keysMax, type StoreReplica, store } from './machine.ts'
+import { bytesMax, keysMax, type StoreReplica, share, store } from './machine.ts'
 
 const test = suite<{ replica: StoreReplica }>('store')
 
@@ -47,6 +47,26 @@ test('the error for an existing key says how long the key will exist, but not ho
     says(`'leased' exists until ${end} unless it is renewed: wait until it is gone`),
   )
   throws(put('kept', 'absent', null), says("'kept' exists until it is deleted: wait until it is gone"))
+})
+
+test('a client can store only its share, and a key counts to the client that has put it last', () => {
+  const stage = new MachineStage(store)
+  const put =
+    (account: string, key: string, value = '', ttlMs: number | null = null) =>
+    () =>
+      stage.submit.put({ key, value, condition: 'any', ttlMs, account })
+  const isFull = (error: unknown): boolean => (error as Rejection).code === 'full'
+  for (let count = 0; count < share.keys; count++) put('ann', `${count}`)()
+  throws(put('ann', 'more'), isFull)
+  put('ann', '0', 'changed')()
+  put('bob', '1', 'x'.repeat(share.bytes - 1), 1_000)()
+  put('ann', 'more')()
+  throws(put('bob', 'b'), isFull)
+  stage.advance(2_000)
+  equal(
+    [...stage.state.accounts].map(([account, { keys }]) => [account, keys]),
+    [['ann', share.keys]],
+  )
 })
 
 test('each command of a batch gets its own version', async ({ replica }) => {

@@ -23,6 +23,14 @@ export interface Entry {
   readonly version: number
   /** Cluster time at which the key expires, in milliseconds since 1970; `null` if it does not. */
   readonly expiresAtMs: number | null
+  /** Client to whose share the key counts: the one that put it last. Missing if that client has no share. */
+  readonly account?: string
+}
+
+/** The keys that count to a client's share, and their size in bytes. */
+interface Usage {
+  readonly keys: number
+  readonly bytes: number
 }
 
 export interface Store {
@@ -31,9 +39,10 @@ export interface Store {
   readonly entries: Table<Entry>
   /** Size of all keys and values in UTF-8, in bytes. */
   readonly bytes: number
+  readonly accounts: Table<Usage>
 }
 
-export interface PutInput {
+export interface PutInput extends Pick<Entry, 'account'> {
   readonly key: string
   readonly value: string
   readonly condition: Condition
@@ -63,6 +72,9 @@ const timersPerEntryMax = 1_000
 /** Limits the memory of the state, together with `keysMax`. */
 export const bytesMax = 64 * 1024 * 1024
 
+/** Limits of one client, which leave room for others. */
+export const share: Usage = { keys: keysMax / 4, bytes: bytesMax / 4 }
+
 const rejections = ['bad-request', 'version-mismatch', 'not-found', 'no-lease', 'full'] as const
 
 export type RejectionCode = (typeof rejections)[number]
@@ -73,7 +85,12 @@ type StoreContext = Context<AnyTimers, AnyEffects, never, RejectionCode>
 export const store = defineMachine({
   name: 'config-store',
   version: 1,
-  initial: (): Store => ({ revision: 0, entries: new Table<Entry>(), bytes: 0 }),
+  initial: (): Store => ({
+    revision: 0,
+    entries: new Table<Entry>(),
+    bytes: 0,
+    accounts: new Table<Usage>(),
+  }),
   events: declareEvents<{ expired: string }>(),
   rejections,
   limits: { timersMax: keysMax, timersPerEntryMax },
@@ -84,7 +101,7 @@ export const store = defineMachine({
     },
   },
   reducers: {
-    put(state, { key, value, condition, ttlMs }: PutInput, ctx) {
+    put(state, { key, value, condition, ttlMs, account }: PutInput, ctx) {
       if (typeof value !== 'string') throw ctx.rejection('bad-request', 'A value must be text')
       const before = check(state, ctx, key, condition)
       if (before === undefined && state.entries.size >= keysMax)
@@ -97,7 +114,11 @@ export const store = defineMachine({
         )
       state.bytes = bytes
       const version = ++state.revision
-      state.entries.set(key, { value, version, expiresAtMs: lease(ctx, key, ttlMs) })
+      const entry = { value, version, expiresAtMs: lease(ctx, key, ttlMs), ...(account && { account }) }
+      state.entries.set(key, entry)
+      charge(state, key, before, -1)
+      charge(state, key, entry, 1)
+      if (account) checkShare(state, ctx, account)
       return { version, created: before === undefined }
     },
 
@@ -135,7 +156,25 @@ function lease(ctx: Context, key: string, ttlMs: number | null): number | null {
 function remove(state: Draft, key: string): void {
   state.revision++
   state.bytes -= sizeOf(key, state.entries.get(key))
+  charge(state, key, state.entries.get(key), -1)
   state.entries.delete(key)
+}
+
+/** Adds an entry to the usage of its client, or subtracts it. */
+function charge({ accounts }: Draft, key: string, entry: Entry | undefined, sign: 1 | -1): void {
+  if (entry?.account === undefined) return
+  const { keys = 0, bytes = 0 } = accounts.get(entry.account) ?? {}
+  if (keys + sign === 0) accounts.delete(entry.account)
+  else accounts.set(entry.account, { keys: keys + sign, bytes: bytes + sign * sizeOf(key, entry) })
+}
+
+function checkShare({ accounts }: Draft, ctx: StoreContext, account: string): void {
+  for (const unit of ['keys', 'bytes'] as const)
+    if ((accounts.get(account) as Usage)[unit] > share[unit])
+      throw ctx.rejection(
+        'full',
+        `'${account}' may store at most ${share[unit]} ${unit}: delete some of its keys first`,
+      )
 }
 
 /** Returns the size in bytes; 0 if there is no entry. */

@@ -1,15 +1,16 @@
 // The HTTP interface of the configuration store, on one node.
 
-import type { TableEntries } from '@quorate/core'
 import {
   allow,
   answerRejections,
   conditionOf,
   events,
   failures,
+  hasShare,
   idempotencyHeaders,
   RequestError,
   type Routes,
+  Scope,
   type ServiceNode,
   stale,
   tagOf,
@@ -75,7 +76,7 @@ function readRoutes(app: Routes, node: StoreNode): void {
         querystring: stale,
         response: { 200: entry, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', { keys: '*' }),
     },
     async ({ params: { '*': key }, query }, reply) => {
       const found = await node.look(query.stale, ({ entries }) => entries.get(key))
@@ -93,21 +94,21 @@ function readRoutes(app: Routes, node: StoreNode): void {
         querystring: listQuery,
         response: { 200: list, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    async ({ query: { prefix, stale } }, reply) =>
+    async ({ query: { prefix, stale }, identity }, reply) =>
       node.look(stale, ({ revision, entries }) =>
-        lists.send(reply, listed(revision, entries.prefix(prefix))),
+        lists.send(reply, listed(revision, new Scope(identity, 'keys').list(entries, { prefix }))),
       ),
   )
 }
 
 /** Yields the JSON of a list in pieces, so that a long one is encoded while the client reads it. */
-function* listed(revision: number, entries: TableEntries<Entry>): Iterable<string> {
+function* listed(revision: number, entries: Iterable<readonly [string, Entry]>): Iterable<string> {
   yield `{"revision":${revision},"keys":[`
   let comma = ''
-  for (const [key, entry] of entries) {
-    yield `${comma}${JSON.stringify({ key, ...entry })}`
+  for (const [key, { value, version, expiresAtMs }] of entries) {
+    yield `${comma}${JSON.stringify({ key, value, version, expiresAtMs })}`
     comma = ','
   }
   yield ']}'
@@ -126,14 +127,16 @@ function changeRoutes(app: Routes, node: StoreNode): void {
         headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { keys: '*' }),
     },
     async (request, reply) => {
       const { params, query, headers, body, identity } = request
       const key = params['*']
       const condition = conditionOf(headers)
       const put = { key, value: body, condition, ttlMs: query.ttlMs ?? null, by: identity.name }
-      const { version, created } = await node.submitFor(request).put(put)
+      const { version, created } = await node
+        .submitFor(request)
+        .put({ ...put, ...(hasShare(identity) && { account: identity.name }) })
       return reply
         .code(created ? 201 : 200)
         .header('etag', tagOf(version))
@@ -151,7 +154,7 @@ function changeRoutes(app: Routes, node: StoreNode): void {
         headers: idempotencyHeaders,
         response: { 200: renewed, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { keys: '*' }),
     },
     async (request, reply) => {
       const { params, query, headers } = request
@@ -172,7 +175,7 @@ function changeRoutes(app: Routes, node: StoreNode): void {
         headers: idempotencyHeaders,
         response: { 200: changed, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { keys: '*' }),
     },
     async (request) => {
       const { params, headers, identity } = request
@@ -194,12 +197,14 @@ function watchRoute(app: Routes, node: StoreNode): void {
         querystring: watchQuery,
         response: { 200: events, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
     async (request, reply) => {
       // Without this read, a client that comes from another node could receive older values than it has already seen.
       await node.read(() => undefined)
-      return node.streams.send(request, reply, (wake) => watchers.open(request.query.prefix, wake))
+      return node.streams.send(request, reply, (wake) =>
+        watchers.open(request.identity, request.query.prefix, wake),
+      )
     },
   )
 }

@@ -5,15 +5,18 @@
 // replaced, but never the last value of a key. The same holds if the replica was disconnected for a while.
 
 import type { TableChange } from '@quorate/core'
-import { type EventFeed, eventText, RequestError } from '@quorate/server'
+import { type EventFeed, eventText, hasShare, type Identity, RequestError, Scope } from '@quorate/server'
 import type { Entry, StoreReplica } from '../machine.ts'
 
 /** Highest number of watching clients. Each takes up to 1 MB of memory if it reads slowly. */
 const watchersMax = 250
+/** The same for one identity that has a share. */
+const watchersShare = Math.ceil(watchersMax / 4)
 
 /** The clients that watch keys on a node. They were notified of all changes up to `state`. */
 export class Watchers {
-  readonly #all = new Set<Watcher>()
+  /** Each watcher, with the name of its client. */
+  readonly #all = new Map<Watcher, string>()
   readonly #ends: readonly (() => void)[]
   #state: StoreReplica['state']
 
@@ -34,15 +37,13 @@ export class Watchers {
   }
 
   /** @throws {RequestError} `too-many-streams` */
-  open(prefix: string, wake: () => void): EventFeed {
-    if (this.#all.size >= watchersMax)
-      throw new RequestError(
-        429,
-        'too-many-streams',
-        `This node already serves ${watchersMax} streams of changes: close one, or ask another node`,
-      )
-    const watcher = new Watcher(this, prefix, wake)
-    this.#all.add(watcher)
+  open(identity: Identity, prefix: string, wake: () => void): EventFeed {
+    const { name } = identity
+    if (this.#all.size >= watchersMax) refuse(`${watchersMax} streams of changes`)
+    if (hasShare(identity) && [...this.#all.values()].filter((each) => each === name).length >= watchersShare)
+      refuse(`${watchersShare} streams of changes to '${name}'`)
+    const watcher = new Watcher(this, new Scope(identity, 'keys'), prefix, wake)
+    this.#all.set(watcher, name)
     return { next: () => watcher.next(), close: () => void this.#all.delete(watcher) }
   }
 
@@ -57,8 +58,13 @@ export class Watchers {
   }
 
   #notify(changes: readonly Change[]): void {
-    for (const watcher of this.#all) watcher.update(changes)
+    for (const watcher of this.#all.keys()) watcher.update(changes)
   }
+}
+
+function refuse(served: string): never {
+  const message = `This node already serves ${served}: close one, or ask another node`
+  throw new RequestError(429, 'too-many-streams', message)
 }
 
 type Change = TableChange<Entry>
@@ -72,19 +78,20 @@ const partLength = 65_536
 
 class Watcher {
   readonly #watchers: Watchers
+  readonly #scope: Scope
   readonly #prefix: string
   readonly #wake: () => void
-  /** First key that the client has not received yet; `null` once it has received all keys. */
-  #next: string | null
+  /** Last key that the client has received, which is at first empty; `null` once it has received all keys. */
+  #last: string | null = ''
   /** Changed keys to report. The map's value is true if the client has an old value of the key. */
   readonly #changed = new Map<string, boolean>()
   #isUpToDate = false
 
-  constructor(watchers: Watchers, prefix: string, wake: () => void) {
+  constructor(watchers: Watchers, scope: Scope, prefix: string, wake: () => void) {
     this.#watchers = watchers
+    this.#scope = scope
     this.#prefix = prefix
     this.#wake = wake
-    this.#next = prefix
   }
 
   update(changes: readonly Change[]): void {
@@ -103,7 +110,8 @@ class Watcher {
   }
 
   #note({ key, before, after }: Change): void {
-    if (!key.startsWith(this.#prefix) || (this.#next !== null && key >= this.#next)) return
+    if (!key.startsWith(this.#prefix) || !this.#scope.has(key)) return
+    if (this.#last !== null && key > this.#last) return
     const hasOldValue = this.#changed.get(key) ?? before !== undefined
     if (after !== undefined || hasOldValue) this.#changed.set(key, hasOldValue)
     else this.#changed.delete(key)
@@ -112,13 +120,12 @@ class Watcher {
   /** Yields the events that the client has not received. An event counts as sent when the caller has taken it. */
   *#missing(): Iterable<string> {
     const { revision, entries } = this.#watchers.state
-    if (this.#next !== null) {
-      for (const [key, entry] of entries.range({ from: this.#next })) {
-        if (!key.startsWith(this.#prefix)) break
-        this.#next = `${key}\0`
+    if (this.#last !== null) {
+      for (const [key, entry] of this.#scope.list(entries, { prefix: this.#prefix, after: this.#last })) {
+        this.#last = key
         yield put(key, entry)
       }
-      this.#next = null
+      this.#last = null
     }
     for (const key of this.#changed.keys()) {
       this.#changed.delete(key)
