@@ -6,12 +6,18 @@ import { type Identity, RequestError, type Routes } from '@quorate/server'
 /** Returns a session's full name. Two clients that choose the same `id` get different sessions. */
 export const sessionName = ({ name }: Identity, id: string): string => `${name}:${id}`
 
-/** Refuses requests of clients that name a session of another client. */
+/** The fields of a request that can name a session. */
+interface Naming {
+  readonly session?: unknown
+  readonly losses?: unknown
+}
+
+/** Refuses requests that name a session of another client. An identity without restrictions may still read it. */
 export function checkSessions(app: Routes): void {
-  app.addHook('preHandler', async ({ routeOptions, identity, params, body }) => {
-    if (routeOptions.config.role !== 'client') return
-    for (const given of [params, body] as readonly ({ readonly session?: unknown } | undefined)[])
-      checkSession(identity, given?.session)
+  app.addHook('preHandler', async ({ routeOptions, identity, params, query, body }) => {
+    if (routeOptions.config.role !== 'client' && identity.prefixes === null) return
+    for (const given of [params, query, body] as readonly (Naming | undefined)[])
+      for (const session of [given?.session, given?.losses]) checkSession(identity, session)
   })
 }
 

@@ -1,6 +1,6 @@
 // Routes by which sessions acquire and release locks.
 
-import { allow, failures, nothing, type Routes } from '@quorate/server'
+import { allow, failures, nothing, type Routes, Scope } from '@quorate/server'
 import type { RequestName } from '../../machine/acquire.ts'
 import { refuseDeadlock } from '../../machine/deadlock.ts'
 import { requestKey } from '../../machine/state.ts'
@@ -40,14 +40,19 @@ function acquireRoute(app: Routes, node: LockNode, waits: Waits): void {
         body: requestBody,
         response: { 200: grantedStatus, 202: waitingStatus, 409: noneOrFailure, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
     async (request, reply) => {
+      const scope = new Scope(request.identity, 'locks')
+      for (const { lock } of request.body.wants) scope.check(lock)
       const name = { session: request.params.session, id: request.body.id }
       const status = await node.polls.hold(request, reply, request.query.holdMs, async (signal) => {
         const { generation } = request.query
         const asked = await node.submit.acquire({ ...name, ...request.body, generation })
-        if (asked.status === 'deadlock') refuseDeadlock(asked.cycle)
+        if (asked.status === 'deadlock') {
+          const { steps, length } = asked.cycle
+          refuseDeadlock({ steps: steps.filter(({ lock }) => scope.has(lock)), length })
+        }
         return asked.status === 'none' ? asked : statusOnce(node, waits, name, isDecided, signal)
       })
       if (status.status === 'granted') return reply.code(200).send(status)
@@ -68,7 +73,7 @@ function statusRoute(app: Routes, node: LockNode, waits: Waits): void {
         querystring: requestQuery,
         response: { 200: requestStatus, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
     async (request, reply) => {
       const { holdMs, until } = request.query
@@ -91,7 +96,7 @@ function releaseRoute(app: Routes, node: LockNode): void {
         querystring: commandQuery,
         response: { 200: released, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
     ({ params, query }) => node.submit.release({ ...params, ...query }),
   )
@@ -108,7 +113,7 @@ function valueRoute(app: Routes, node: LockNode): void {
         body: valueBody,
         response: { 204: nothing, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
     async ({ params, query, body }, reply) => {
       await node.submit.proclaim({ ...params, ...query, ...body })

@@ -1,6 +1,6 @@
 // Routes of barriers and countdowns, at which clients wait for each other.
 
-import { allow, failures, idempotencyHeaders, nothing, type Routes } from '@quorate/server'
+import { allow, failures, idempotencyHeaders, nothing, type Routes, Scope } from '@quorate/server'
 import { hasOpened } from '../../machine/barriers.ts'
 import { reject } from '../../machine/rejections.ts'
 import {
@@ -33,7 +33,7 @@ export function barrierRoutes(app: Routes, node: LockNode, waits: Waits): void {
         body: arrivalBody,
         response: { 200: arrivalStatus, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { locks: 'barrier' }),
     },
     async (request, reply) => {
       const { params, body, query } = request
@@ -55,7 +55,7 @@ export function barrierRoutes(app: Routes, node: LockNode, waits: Waits): void {
         querystring: commandQuery,
         response: { 204: nothing, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { locks: 'barrier' }),
     },
     async ({ params: { session, id }, query }, reply) => {
       await node.submit.leave({ session, id, ...query })
@@ -89,11 +89,11 @@ function listRoute(app: Routes, node: LockNode): void {
         querystring: pageQuery,
         response: { 200: countdownList, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    ({ query }) =>
+    ({ query, identity }) =>
       node.look(query.stale, (state) => {
-        const { entries, after } = pageOf(state.countdowns, query)
+        const { entries, after } = pageOf(new Scope(identity, 'locks'), state.countdowns, query)
         const countdowns = entries.map(([countdown, { left, parties }]) => ({
           countdown,
           left,
@@ -115,7 +115,7 @@ function changeRoutes(app: Routes, node: LockNode): void {
         headers: idempotencyHeaders,
         response: { 200: countdownLeft, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { locks: 'countdown' }),
     },
     (request) => {
       const { identity, params, body } = request
@@ -133,7 +133,7 @@ function changeRoutes(app: Routes, node: LockNode): void {
         headers: idempotencyHeaders,
         response: { 200: countdownLeft, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { locks: 'countdown' }),
     },
     (request) => node.submitFor(request).countDown({ ...request.params, ...request.body }),
   )
@@ -147,7 +147,7 @@ function changeRoutes(app: Routes, node: LockNode): void {
         headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { locks: 'countdown' }),
     },
     async (request, reply) => {
       await node.submitFor(request).openCountdown(request.params.countdown)
@@ -167,7 +167,7 @@ function waitRoute(app: Routes, node: LockNode, waits: Waits): void {
         querystring: countdownQuery,
         response: { 200: countdownStatus, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', { locks: 'countdown' }),
     },
     async (request, reply) => {
       const { countdown } = request.params

@@ -104,7 +104,12 @@ test('a client that does not read is notified that it missed events, and its que
 }) => {
   const { service } = nodes.node()
   const waits = new Waits(service.replica)
-  const events = new LockEvents(service, waits, { lock: 'many/' }, () => undefined)
+  const events = new LockEvents(
+    service,
+    waits,
+    { lock: 'many/', scope: { has: () => true } },
+    () => undefined,
+  )
   match(events.next(), /^event: current\n/)
   const session = await nodes.openSession()
   const wants = Array.from({ length: 64 }, (_, n) => ({ mode: 'exclusive', lock: `many/${n}` }))

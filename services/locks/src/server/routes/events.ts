@@ -1,6 +1,6 @@
 // GET /events: server-sent events about locks and sessions.
 
-import { allow, type EventFeed, events, eventText, failures, type Routes } from '@quorate/server'
+import { allow, type EventFeed, events, eventText, failures, type Routes, Scope } from '@quorate/server'
 import type { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
 import { eventsQuery } from '../schemas.ts'
@@ -16,12 +16,24 @@ export function eventRoutes(app: Routes, node: LockNode, waits: Waits): void {
         querystring: eventsQuery,
         response: { 200: events, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
     async (request, reply) =>
-      node.streams.send(request, reply, (wake) => new LockEvents(node, waits, request.query, wake)),
+      node.streams.send(
+        request,
+        reply,
+        (wake) =>
+          new LockEvents(
+            node,
+            waits,
+            { ...request.query, scope: new Scope(request.identity, 'locks') },
+            wake,
+          ),
+      ),
   )
 }
+
+type Wanted = z.infer<typeof eventsQuery> & { readonly scope: Pick<Scope, 'has'> }
 
 /** Events are dropped while a client has at least this many unread characters. */
 export const unreadMax = 16 * 1024
@@ -48,7 +60,7 @@ export class LockEvents implements EventFeed {
   #isCurrent = false
   #hasMissed = false
 
-  constructor(node: LockNode, waits: Waits, query: z.infer<typeof eventsQuery>, wake: () => void) {
+  constructor(node: LockNode, waits: Waits, query: Wanted, wake: () => void) {
     this.#node = node
     const isWanted = filterOf(query)
     // `Waits` passes `null` if it has missed events.
@@ -83,8 +95,9 @@ export class LockEvents implements EventFeed {
   }
 }
 
-function filterOf({ lock, session }: z.infer<typeof eventsQuery>): (event: LockEvent) => boolean {
-  if (lock !== undefined) return (event) => event.type === 'changed' && event.lock.startsWith(lock)
+function filterOf({ lock, session, scope }: Wanted): (event: LockEvent) => boolean {
+  if (lock !== undefined)
+    return (event) => event.type === 'changed' && event.lock.startsWith(lock) && scope.has(event.lock)
   if (session !== undefined) return () => true
   return (event) => event.type === 'lost' || event.type === 'session-ended'
 }

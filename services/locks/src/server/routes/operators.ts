@@ -1,6 +1,6 @@
 // Routes for operators. Each change through them leaves an audit record.
 
-import { allow, failures, idempotencyHeaders, nothing, type Routes, stale } from '@quorate/server'
+import { allow, failures, idempotencyHeaders, nothing, type Routes, Scope, stale } from '@quorate/server'
 import { ordinal } from '../../machine/state.ts'
 import { audit, forced, forceReleaseBody, groupConfig, pausedBody, sessionPath } from '../schemas.ts'
 import type { LockNode } from '../waits.ts'
@@ -22,10 +22,14 @@ function endRoutes(app: Routes, node: LockNode): void {
         headers: idempotencyHeaders,
         response: { 200: forced, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'scoped'),
       audit: ['lock'],
     },
-    (request) => node.submitFor(request).forceRelease({ ...request.body, by: request.identity.name }),
+    (request) => {
+      const { body, identity } = request
+      new Scope(identity, 'locks').check(body.lock)
+      return node.submitFor(request).forceRelease({ ...body, by: identity.name })
+    },
   )
 
   app.delete(
@@ -37,7 +41,7 @@ function endRoutes(app: Routes, node: LockNode): void {
         headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     async (request, reply) => {
       const { params, identity } = request
@@ -57,7 +61,7 @@ function pauseRoute(app: Routes, node: LockNode): void {
         headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
       audit: ['paused'],
     },
     async (request, reply) => {
@@ -77,7 +81,7 @@ function readRoutes(app: Routes, node: LockNode): void {
         querystring: auditQuery,
         response: { 200: audit, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     async ({ query: { stale: isStale, after, limit } }) => {
       const records = await node.look(isStale, (state) =>
@@ -98,7 +102,7 @@ function readRoutes(app: Routes, node: LockNode): void {
         querystring: stale,
         response: { 200: groupConfig, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
     ({ query }) => node.look(query.stale, ({ config, paused }) => ({ config, paused })),
   )

@@ -1,7 +1,7 @@
 // Pages of lists that are sorted by name.
 
 import type { TableRange } from '@quorate/core'
-import { stale } from '@quorate/server'
+import { type Scope, stale } from '@quorate/server'
 import { z } from 'zod'
 import { nameLengthMax } from '../../machine/rejections.ts'
 
@@ -31,12 +31,14 @@ export interface Page<Entry> {
   readonly after: string | null
 }
 
-/** Returns the page of a table that the query asks for. */
+/** Returns the page of a table that the query asks for, within the names that the client may use. */
 export function pageOf<Entry extends readonly [name: string, item: unknown]>(
+  scope: Scope,
   table: { range(range: TableRange): Iterable<Entry> },
-  { prefix, after, limit }: z.infer<typeof pageQuery>,
+  query: z.infer<typeof pageQuery>,
 ): Page<Entry> {
-  const from = after !== undefined && after >= prefix ? `${after}\0` : prefix
-  const entries = [...table.range({ from, limit })].filter(([name]) => name.startsWith(prefix))
-  return { entries, after: entries.length === limit ? (entries.at(-1)?.[0] ?? null) : null }
+  const entries: Entry[] = []
+  for (const entry of scope.list(table, query))
+    if (entries.push(entry) === query.limit) return { entries, after: entry[0] }
+  return { entries, after: null }
 }

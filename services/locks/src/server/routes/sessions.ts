@@ -2,7 +2,7 @@
 
 import { createHash, randomUUID } from 'node:crypto'
 import { shortSessionWarning } from '@quorate/client/base'
-import { allow, failures, idempotencyHeaders, nothing, type Routes, stale } from '@quorate/server'
+import { allow, failures, idempotencyHeaders, nothing, type Routes, Scope, stale } from '@quorate/server'
 import { Renewals } from '../renewals.ts'
 import { lease, openedSession, sessionBody, sessionDetails, sessionList, sessionPath } from '../schemas.ts'
 import { sessionName } from '../session-names.ts'
@@ -31,7 +31,7 @@ function changeRoutes(app: Routes, node: LockNode): void {
         headers: idempotencyHeaders,
         response: { 201: openedSession, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'nameless'),
     },
     async (request, reply) => {
       const { identity, headers, body } = request
@@ -54,7 +54,7 @@ function changeRoutes(app: Routes, node: LockNode): void {
         params: sessionPath,
         response: { 200: lease, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
     ({ params: { session } }, reply) => renewalsFor(session).renew(session, reply.raw),
   )
@@ -67,7 +67,7 @@ function changeRoutes(app: Routes, node: LockNode): void {
         params: sessionPath,
         response: { 204: nothing, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
     async ({ params }, reply) => {
       await node.submit.closeSession(params.session)
@@ -89,11 +89,12 @@ function readRoutes(app: Routes, node: LockNode): void {
         querystring: pageQuery,
         response: { 200: sessionList, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', 'unrestricted'),
     },
-    ({ query }) =>
+    ({ query, identity }) =>
       node.look(query.stale, (state) => {
-        const { entries, after } = pageOf(state.sessions, query)
+        // No prefix admits sessions. So this scope has all names, or none.
+        const { entries, after } = pageOf(new Scope(identity, 'sessions'), state.sessions, query)
         return { sessions: entries.map(([session, each]) => listSession(session, each)), after }
       }),
   )
@@ -107,7 +108,7 @@ function readRoutes(app: Routes, node: LockNode): void {
         querystring: stale,
         response: { 200: sessionDetails, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
     ({ params, query }) => node.look(query.stale, (state) => showSession(state, params.session)),
   )

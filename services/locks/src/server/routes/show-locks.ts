@@ -1,6 +1,6 @@
 // Routes that show and validate locks, and set their named values.
 
-import { allow, failures, nothing, type Routes, stale } from '@quorate/server'
+import { allow, failures, nothing, type Routes, Scope, stale } from '@quorate/server'
 import {
   changesQuery,
   commandQuery,
@@ -33,11 +33,11 @@ function readRoutes(app: Routes, node: LockNode): void {
         querystring: pageQuery,
         response: { 200: lockList, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    ({ query }) =>
+    ({ query, identity }) =>
       node.look(query.stale, (state) => {
-        const { entries, after } = pageOf(state.locks, query)
+        const { entries, after } = pageOf(new Scope(identity, 'locks'), state.locks, query)
         const locks = [...fitting(listLocks(state, entries))]
         return { locks, after: locks.length < entries.length ? (locks.at(-1)?.lock ?? null) : after }
       }),
@@ -52,7 +52,7 @@ function readRoutes(app: Routes, node: LockNode): void {
         querystring: stale,
         response: { 200: taggedLock, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', { locks: 'lock' }),
     },
     ({ params, query }) => node.look(query.stale, (state) => showLock(state, params.lock)),
   )
@@ -68,7 +68,7 @@ function validateRoute(app: Routes, node: LockNode): void {
         querystring: tokenQuery,
         response: { 200: validity, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', { locks: 'lock' }),
     },
     async ({ params, query }) => ({
       valid: await node.read((state) => isHeldWith(state, params.lock, query.token)),
@@ -88,7 +88,7 @@ function valueRoute(app: Routes, node: LockNode): void {
         body: namedValueBody,
         response: { 204: nothing, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { locks: 'lock' }),
     },
     async ({ params, query, body }, reply) => {
       await node.submit.setValue({ ...params, ...query, ...body })
@@ -107,7 +107,7 @@ function changesRoute(app: Routes, node: LockNode, waits: Waits): void {
         querystring: changesQuery,
         response: { 200: lockChange, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', { locks: 'lock' }),
     },
     async (request, reply) => {
       const { lock } = request.params
