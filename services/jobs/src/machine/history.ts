@@ -5,18 +5,20 @@ import type { Context } from '@quorate/core'
 import { type EndEvent, noteEvent } from './dependents.ts'
 import { dropOutput } from './output.ts'
 import { policyOf } from './policy.ts'
+import { charge, roomOf } from './shares.ts'
 import { type Draft, type Ending, isOpen, type Job, jobOf, type Run, runKey, saveRun } from './state.ts'
 
 /** Highest number of ended runs, for all jobs together. Each takes up to 3 KB of memory on every node. */
 const endedRunsMax = 500_000
 
-/** Why and when a run is due, and on which node. */
-export type Occasion = Pick<Run, 'dueMs' | 'untilMs' | 'cause' | 'target'>
+/** Why and when a run is due, on which node, and to whose share it counts. */
+export type Occasion = Pick<Run, 'dueMs' | 'untilMs' | 'cause' | 'target' | 'account'>
 
 /** Returns the record of a new run, which is not stored yet. */
 export function newRun(state: Draft, { name }: Job, occasion: Occasion): Run {
   state.lastRun += 1
   state.openRuns += 1
+  charge(state, occasion.account, 'openRuns', 1)
   return {
     id: state.lastRun,
     job: name,
@@ -70,13 +72,18 @@ function lastRun({ runs }: Draft, { name }: Job, target: number | null): Run | u
 
 /** Ends a run. If its job was deleted meanwhile, the record of the run is deleted, too. */
 export function end(state: Draft, ctx: Context, run: Run, ending: Ending): void {
+  const { account } = run
   state.openRuns -= 1
+  charge(state, account, 'openRuns', -1)
+  charge(state, account, 'endedRuns', 1)
   const job = jobOf(state, run)
   if (job === undefined || run.isJobDeleted) forget(state, run)
   else record(state, ctx, job, run, ending)
   const [queued] = state.runs.where('queued', run.job)
   // A timer starts the next run. With direct calls, a long queue of runs that end immediately would overflow the stack.
   if (queued !== undefined) ctx.schedule(`next ${run.job}`, { afterMs: 0 }, 'startNext', run.job)
+  const [waiting] = account === null ? [] : state.runs.where('queuedFor', account)
+  if (waiting !== undefined) ctx.schedule(`share ${account}`, { afterMs: 0 }, 'startNextFor', account)
 }
 
 function record(state: Draft, ctx: Context, job: Job, run: Run, ending: Ending): void {
@@ -119,12 +126,18 @@ function eventOf({ runs }: Draft, { job, status, target, dueMs }: Run): EndEvent
  * Deletes the oldest runs of a job beyond `keepRuns`, and a few runs of any job that were kept long enough. Keeps the
  * run that has just ended, even if it is the oldest, because clients may wait for its result.
  */
-function forgetOld(state: Draft, { id, job, target, endedMs }: Run, keepRuns: number): void {
+function forgetOld(state: Draft, { id, job, target, endedMs, account }: Run, keepRuns: number): void {
   let kept = 1
   for (const [, run] of state.runs.where('job', job, { reverse: true }))
     if (run.id !== id && !isOpen(run) && run.target === target && ++kept > keepRuns) forget(state, run)
   for (const [, run] of state.runs.where('keepUntilMs', { below: endedMs as number, limit: 10 }))
     forget(state, run)
+  // A client that exceeds its share loses its own oldest runs, and not those of others.
+  if (account !== null)
+    for (const [, run] of state.runs.where('endedFor', account)) {
+      if (roomOf(state, account, 'endedRuns') >= 0) break
+      if (run.id !== id) forget(state, run)
+    }
   forgetExcess(state, endedRunsMax)
 }
 
@@ -135,7 +148,9 @@ export function forgetExcess(state: Draft, max: number): void {
   for (const [, run] of state.runs.where('endedMs', { limit: Math.min(excess, 10) })) forget(state, run)
 }
 
+/** Deletes a run that has ended. */
 export function forget(state: Draft, run: Run): void {
   dropOutput(state, run)
+  charge(state, run.account, 'endedRuns', -1)
   state.runs.delete(runKey(run.id))
 }

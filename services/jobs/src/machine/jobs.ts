@@ -10,6 +10,7 @@ import { checkLabels, labelsOf } from './nodes.ts'
 import { policyOf, whenDue } from './policy.ts'
 import { reject } from './rejections.ts'
 import { isFull, startJob, startNext } from './runs.ts'
+import { charge, roomOf, share } from './shares.ts'
 import { changeJob, type Draft, isOpen, type Job, saveRun } from './state.ts'
 
 export const jobsMax = 20_000
@@ -18,22 +19,22 @@ const clockErrorMs = 3 * 3_600_000
 const specSizeMax = 100_000
 const totalSizeMax = 64 * 1024 * 1024
 
-export interface PutInput {
-  readonly name: string
+export interface PutInput extends StartInput {
   readonly spec: JobSpec
   readonly condition: Condition
-  /** Name of the client. */
-  readonly by: string
 }
 
 /** Shortens the name of a client, because commands in the log may bypass the limits of the HTTP interface. */
 export const clientName = (by: string): string => `${by}`.slice(0, 200)
 
+const accountOf = ({ by, hasShare }: StartInput): string | null => (hasShare === true ? clientName(by) : null)
+
 /** Key of the timer that fires when a job is due. */
 export const dueTimer = (name: string): string => `due ${name}`
 
 /** Creates or changes a job. Its runs continue, and their next attempts follow the new spec. */
-export function put(state: Draft, { name, spec: given, condition, by }: PutInput, ctx: Context) {
+export function put(state: Draft, input: PutInput, ctx: Context) {
+  const { name, spec: given, condition, by } = input
   if (!/^[\w.@/-]{1,100}$/.test(name)) reject('invalid', `'${name}' cannot be the name of a job`)
   const before = findJob(state, name, condition)
   if (isDeeper(given, levelsMax)) reject('invalid', `A job can have at most ${levelsMax} nested levels`)
@@ -67,8 +68,11 @@ export function put(state: Draft, { name, spec: given, condition, by }: PutInput
     spec,
     revision: state.revision,
     by: clientName(by),
+    account: accountOf(input),
     changedMs: ctx.timeOfDay,
   }
+  if (before !== undefined) chargeJob(state, before, -1)
+  chargeJob(state, job, 1)
   state.jobs.set(name, job)
   if (isRescheduled) schedule(ctx, job)
   if (before !== undefined) {
@@ -80,6 +84,17 @@ export function put(state: Draft, { name, spec: given, condition, by }: PutInput
   const hadExpired = before?.isOverdue === false && ctx.timeOfDay > policyOf(before.spec).expiresMs
   if (before?.spec.overdueAfter !== spec.overdueAfter || hadExpired) watchOverdue(state, ctx, name)
   return { revision: job.revision, created: before === undefined, changed: true }
+}
+
+/** Adds a job to its account, or subtracts it. @throws {Rejection} `full` */
+function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
+  charge(state, account, 'jobs', sign)
+  charge(state, account, 'specSize', sign * JSON.stringify(spec).length)
+  if (sign === 1 && Math.min(roomOf(state, account, 'jobs'), roomOf(state, account, 'specSize')) < 0)
+    reject(
+      'full',
+      `'${account}' may have at most ${share.jobs} jobs, with ${share.specSize} characters in total: delete some of its jobs first`,
+    )
 }
 
 /** The part of a spec that says when the job runs. */
@@ -146,7 +161,7 @@ export function due(state: Draft, name: string, ctx: Context): void {
   // A cron timer repeats by itself. Set it again only if it must skip the due times until `untilMs`.
   if (everyMs !== null || (untilMs !== null && job.spec.cron !== undefined))
     schedule(ctx, { ...job, lastDueMs })
-  const occasion = { dueMs, untilMs, cause: { type: 'schedule' } } as const
+  const occasion = { dueMs, untilMs, cause: { type: 'schedule' }, account: job.account } as const
   if (ending === null) startJob(state, ctx, job, occasion)
   else recordNotBegun(state, ctx, job, { ...occasion, target: null }, ending)
 }
@@ -159,7 +174,8 @@ export function startAfter(
 ): void {
   scheduleDependents(ctx, { jobs: others, cause })
   const job = state.jobs.get(name)
-  if (job !== undefined) startJob(state, ctx, job, { dueMs: ctx.timeOfDay, untilMs: null, cause })
+  if (job !== undefined)
+    startJob(state, ctx, job, { dueMs: ctx.timeOfDay, untilMs: null, cause, account: job.account })
 }
 
 export interface RunInput {
@@ -168,11 +184,17 @@ export interface RunInput {
   readonly by: string
 }
 
+export interface StartInput extends RunInput {
+  /** Whether the client may use only its share: see shares.ts. Default: false. */
+  readonly hasShare?: boolean
+}
+
 /** Starts a job by hand, even if it is paused. Returns the id of its run, or several if it runs on every node. */
-export function run(state: Draft, { name, by }: RunInput, ctx: Context): { runs: number[] } {
-  const job = findJob(state, name, 'present') as Job
-  const cause = { type: 'person', by: clientName(by) } as const
-  return { runs: startJob(state, ctx, job, { dueMs: ctx.timeOfDay, untilMs: null, cause }) }
+export function run(state: Draft, input: StartInput, ctx: Context): { runs: number[] } {
+  const job = findJob(state, input.name, 'present') as Job
+  const cause = { type: 'person', by: clientName(input.by) } as const
+  const account = accountOf(input) ?? job.account
+  return { runs: startJob(state, ctx, job, { dueMs: ctx.timeOfDay, untilMs: null, cause, account }) }
 }
 
 export interface PauseInput extends RunInput {
@@ -197,6 +219,7 @@ export function remove(state: Draft, { name, condition }: RemoveInput, ctx: Cont
   ctx.cancel(`overdue ${name}`)
   state.jobs.delete(name)
   state.specSize -= JSON.stringify(job.spec).length
+  chargeJob(state, job, -1)
   for (const [, run] of state.runs.where('job', name))
     if (isOpen(run)) {
       const orphan = { ...run, isJobDeleted: true }

@@ -14,7 +14,7 @@ import { clientName, due, jobsMax, put, remove, run, setPaused, startAfter } fro
 import { announce, labelsOf, noteMembers } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { reject, rejections } from './rejections.ts'
-import { startNext } from './runs.ts'
+import { startNext, startNextFor } from './runs.ts'
 import {
   type AttemptInput,
   type AttemptResult,
@@ -50,6 +50,8 @@ export interface StopInput {
   readonly run: number
   /** Name of the client. */
   readonly by: string
+  /** Runs of jobs that begin with none of these prefixes count as unknown. Default: all runs are known. */
+  readonly prefixes?: readonly string[]
 }
 
 const placement = {
@@ -64,7 +66,7 @@ export const jobs = defineMachine({
   rejections,
   // Each job has up to four timers, and each run one.
   limits: { timersMax: 4 * jobsMax + 100_000, timersPerEntryMax },
-  timers: { due, startAfter, startNext, beginAttempt, giveUp, overdue },
+  timers: { due, startAfter, startNext, startNextFor, beginAttempt, giveUp, overdue },
   effects: {
     attempt: {
       // The job's own policy decides about further attempts.
@@ -89,8 +91,10 @@ export const jobs = defineMachine({
     run,
     announce,
 
-    stopRun(state, { run: id, by }: StopInput, ctx) {
-      const run = state.runs.get(runKey(id)) ?? reject('not-found', `There is no run ${id}`)
+    stopRun(state, { run: id, by, prefixes = [''] }: StopInput, ctx) {
+      const run = state.runs.get(runKey(id))
+      if (run === undefined || !prefixes.some((prefix) => run.job.startsWith(prefix)))
+        reject('not-found', `There is no run ${id}`)
       if (isOpen(run)) stop(state, ctx, run, { status: 'stopped', message: `Stopped by ${clientName(by)}` })
     },
 

@@ -1,6 +1,7 @@
 // The output of runs. It is stored in pieces, so that adding to a long output is cheap. The key of a piece contains the
 // run and the position of the first character.
 
+import { charge, roomOf } from './shares.ts'
 import { type Draft, outputKey, type ReadonlyJobsState, type Run, runKey } from './state.ts'
 
 /** Highest number of characters in a piece, unless more are added at once. */
@@ -28,19 +29,26 @@ export function lastLinesOf(state: Pick<ReadonlyJobsState, 'outputs'>, run: Run,
 }
 
 /** Adds to the output of a run, and drops the oldest output if a limit is exceeded. */
-export function addOutput(state: Draft, { id, output }: Run, text: string): void {
+export function addOutput(state: Draft, { id, output, account }: Run, text: string): void {
   if (text === '') return
   const added = text.slice(-outputSizeMax)
   const [last] = state.outputs.prefix(runKey(id), { reverse: true, limit: 1 })
   const isExtended = last !== undefined && last[1].length + added.length <= pieceSize
   state.outputs.set(isExtended ? last[0] : outputKey(id, output.end), isExtended ? last[1] + added : added)
   state.outputSize += added.length
+  charge(state, account, 'outputSize', added.length)
   setOutput(state, id, { start: output.start, end: output.end + added.length })
   for (const [key] of state.outputs.prefix(runKey(id))) {
     const { start, end } = (state.runs.get(runKey(id)) as Run).output
     if (end - start <= outputSizeMax) break
     dropPiece(state, key, end - start - outputSizeMax)
   }
+  // A client that exceeds its share loses its own oldest output, and not that of others.
+  if (account !== null)
+    for (const [, run] of state.runs.where('outputFor', account)) {
+      if (roomOf(state, account, 'outputSize') >= 0) break
+      dropOutput(state, run)
+    }
   for (const [key] of state.outputs) {
     if (state.outputSize <= totalSizeMax) break
     dropPiece(state, key)
@@ -54,13 +62,14 @@ export function dropOutput(state: Draft, { id }: Run): void {
 /** Drops the first piece of a run's output. If the piece has more than `lengthMax` characters, the rest is kept. */
 function dropPiece(state: Draft, key: string, lengthMax = Number.POSITIVE_INFINITY): void {
   const piece = state.outputs.get(key) as string
-  const { id, output } = state.runs.get(key.slice(0, runKey(0).length)) as Run
+  const { id, output, account } = state.runs.get(key.slice(0, runKey(0).length)) as Run
   const splitsCharacter = (piece.codePointAt(lengthMax - 1) ?? 0) > 0xffff
   const length = Math.min(piece.length, lengthMax + (splitsCharacter ? 1 : 0))
   const start = output.start + length
   state.outputs.delete(key)
   if (length < piece.length) state.outputs.set(outputKey(id, start), piece.slice(length))
   state.outputSize -= length
+  charge(state, account, 'outputSize', -length)
   setOutput(state, id, { ...output, start })
 }
 

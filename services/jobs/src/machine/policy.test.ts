@@ -194,7 +194,7 @@ test('the limit of open runs is lower for a job with a large spec', () => {
 
 test('a job with many open runs leaves room for the runs of other jobs', () => {
   const state = initialState() as Draft
-  for (let id = 1; id <= 200; id++) saveRun(state, { id, job: 'many', endedMs: null } as Run)
+  for (let id = 1; id <= 200; id++) saveRun(state, { id, job: 'many', endedMs: null, account: null } as Run)
   state.openRuns = 45_000
   equal(
     ['many', 'none'].map((name) => isFull(state, { name, spec: {} } as Job)),

@@ -6,6 +6,7 @@ import { newRun, type Occasion, recordNotBegun } from './history.ts'
 import { labelsOf, targetsFor } from './nodes.ts'
 import { obstacleTo, policyOf, whenBusy } from './policy.ts'
 import { reject } from './rejections.ts'
+import { mayLaunch, roomOf } from './shares.ts'
 import {
   type Draft,
   type Ending,
@@ -73,14 +74,16 @@ function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): num
   const [first] = runsBeside(state, job, occasion, 1)
   const obstacle =
     obstacleTo(job, occasion.cause, ctx.timeOfDay) ??
-    (isFull(state, job) ? 'Too many runs have not ended. Stop some of them, or wait' : null) ??
+    (isFull(state, job) || roomOf(state, occasion.account, 'openRuns') <= 0
+      ? 'Too many runs have not ended. Stop some of them, or wait'
+      : null) ??
     (decision === 'skip'
       ? `Run ${first?.id} has not ended. Stop it, wait, or change the job's overlap`
       : null)
   if (obstacle !== null) return refuse(state, ctx, job, occasion, { status: 'skipped', message: obstacle })
   const others = decision === 'replace' ? [...runsBeside(state, job, occasion)] : []
   const run = newRun(state, job, occasion)
-  if (decision === 'start') launch(state, ctx, run)
+  if (decision === 'start' && mayLaunch(state, run.account)) launch(state, ctx, run)
   else saveRun(state, { ...run, message: 'Waits for earlier runs to end' })
   for (const each of others)
     stop(state, ctx, each, { status: 'stopped', message: `Replaced by run ${run.id}` })
@@ -108,15 +111,29 @@ function refuse(state: Draft, ctx: Context, job: Job, occasion: Occasion, ending
   return recordNotBegun(state, ctx, job, occasion, ending)
 }
 
-/** Begins the queued runs of a job, as far as its `concurrency` permits. */
+/** Begins the queued runs of a job, as far as its `concurrency` and the shares of their clients permit. */
 export function startNext(state: Draft, name: string, ctx: Context): void {
   const job = state.jobs.get(name)
   if (job === undefined) return
   const { concurrency } = policyOf(job.spec)
   const begun = [...openRuns(state, name)].filter((run) => !isQueued(run))
   for (const [, run] of state.runs.where('queued', name))
-    if (begun.filter((other) => shareNode(run, other)).length < concurrency) {
+    if (
+      begun.filter((other) => shareNode(run, other)).length < concurrency &&
+      mayLaunch(state, run.account)
+    ) {
       launch(state, ctx, run)
       begun.push(run)
     }
+}
+
+/** Begins the queued runs of an account, as far as its share permits. Jobs whose runs have waited longest come first. */
+export function startNextFor(state: Draft, account: string, ctx: Context): void {
+  const tried = new Set<string>()
+  for (const [, { job }] of state.runs.where('queuedFor', account)) {
+    if (tried.has(job)) continue
+    if (!mayLaunch(state, account)) return
+    tried.add(job)
+    startNext(state, job, ctx)
+  }
 }

@@ -9,16 +9,28 @@ export interface JobsState {
   /**
    * Runs by `runKey(id)`. The index `job` finds all runs of a job. `open` finds its runs that have not ended, and
    * `queued` those that wait for other runs. `endedMs` and `keepUntilMs` sort the ended runs of all jobs by the field
-   * of the same name.
+   * of the same name. The indexes that end with `For` find runs by their account.
    */
   readonly runs: Table<
     Run,
-    { job: string; open: string; queued: string; endedMs: number; keepUntilMs: number }
+    {
+      job: string
+      open: string
+      queued: string
+      endedMs: number
+      keepUntilMs: number
+      queuedFor: string
+      launchedFor: string
+      endedFor: string
+      outputFor: string
+    }
   >
   /** Output of runs, in pieces. A key is `outputKey(id of the run, position of the first character)`. */
   readonly outputs: Table<string>
   /** Nodes by id. */
   readonly nodes: Table<JobNode>
+  /** Usage by the name of the client: see shares.ts. */
+  readonly accounts: Table<Usage>
   /** Grows by one with each change of a spec. */
   readonly revision: number
   readonly lastRun: number
@@ -30,6 +42,14 @@ export interface JobsState {
   readonly outputSize: number
 }
 
+export interface Usage {
+  readonly jobs: number
+  readonly specSize: number
+  readonly openRuns: number
+  readonly endedRuns: number
+  readonly outputSize: number
+}
+
 export interface Job {
   readonly name: string
   readonly spec: JobSpec
@@ -37,6 +57,8 @@ export interface Job {
   readonly revision: number
   /** Name of the client that has changed the job last. */
   readonly by: string
+  /** Client to whose share the job counts; `null` if that client has no share. */
+  readonly account: string | null
   readonly changedMs: number
   readonly isPaused: boolean
   /** The latest due time so far. Before the first one, this is the time at which the schedule was set. */
@@ -58,6 +80,8 @@ export interface Run {
   /** The record stands for all due times from `dueMs` to `untilMs`; `null` if it stands only for `dueMs`. */
   readonly untilMs: number | null
   readonly cause: Cause
+  /** Client to whose share the run counts; `null` if that client has no share. */
+  readonly account: string | null
   readonly status: RunStatus
   /** Why it waits, was skipped or has failed; may be empty. */
   readonly message: string
@@ -176,6 +200,11 @@ export const saveRun = ({ runs }: Draft, run: Run): void => {
 /** Returns the job of a run. If that job was deleted, returns `undefined` or a new job with the same name. */
 export const jobOf = ({ jobs }: Draft, { job }: Pick<Run, 'job'>): Job | undefined => jobs.get(job)
 
+const byAccount =
+  (isIndexed: (run: Run) => boolean) =>
+  (run: Run): string | undefined =>
+    run.account !== null && isIndexed(run) ? run.account : undefined
+
 export const initialState = (): JobsState => ({
   jobs: new Table<Job>().indexedBy({ after: ({ spec }) => spec.after }),
   runs: new Table<Run>().indexedBy({
@@ -184,9 +213,14 @@ export const initialState = (): JobsState => ({
     queued: (run) => (isQueued(run) ? run.job : undefined),
     endedMs: ({ endedMs }) => endedMs ?? undefined,
     keepUntilMs: ({ keepUntilMs }) => keepUntilMs ?? undefined,
+    queuedFor: byAccount(isQueued),
+    launchedFor: byAccount((run) => isOpen(run) && !isQueued(run)),
+    endedFor: byAccount((run) => !isOpen(run)),
+    outputFor: byAccount(({ output }) => output.end > output.start),
   }),
   outputs: new Table<string>(),
   nodes: new Table<JobNode>(),
+  accounts: new Table<Usage>(),
   revision: 0,
   lastRun: 0,
   openRuns: 0,

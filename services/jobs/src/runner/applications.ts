@@ -6,6 +6,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandlerRun, RunLease } from '@quorate/client'
+import { hasShare, type Identity, Scope } from '@quorate/server'
+import { labelsMax } from '../machine/nodes.ts'
 import type { AttemptResult } from '../machine/state.ts'
 import { type Attempt, lost } from './attempt.ts'
 
@@ -42,7 +44,21 @@ const leaseMsMax = 5_000
  */
 const beginAnswerMs = 1_000
 
+/** Names an attempt, and the identity that claims it. */
+export interface Claim {
+  readonly run: number
+  readonly token: number
+  readonly client: string
+}
+
+/** Highest number of different handlers that one identity may offer on a node: a quarter of the node's labels. */
+export const handlersShare = labelsMax / 4
+
 interface Connected extends Application {
+  /** Name of its identity, to which its attempts belong. */
+  readonly client: string
+  /** The jobs whose runs it may receive. */
+  readonly jobs: Scope
   readonly handlers: readonly string[]
 }
 
@@ -85,17 +101,22 @@ export class Applications {
     application.reconnect()
   }
 
-  /** Returns whether an application with these handlers can connect. */
-  hasRoomFor(handlers: readonly string[]): boolean {
-    return new Set([...this.#handlers(), ...handlers]).size <= this.#handlersMax()
+  /** Returns why there is no room for an application with these handlers; `null` if it can connect. */
+  findObstacle(identity: Identity, handlers: readonly string[]): string | null {
+    const own = [...this.#connected].flatMap((each) => (each.client === identity.name ? each.handlers : []))
+    if (hasShare(identity) && new Set([...own, ...handlers]).size > handlersShare)
+      return `'${identity.name}' may offer at most ${handlersShare} different handlers on one node`
+    if (new Set([...this.#handlers(), ...handlers]).size > this.#handlersMax())
+      return 'The applications that are connected to this node have too many different handlers'
+    return null
   }
 
   /**
    * Lets an application perform jobs, until the returned function is called. After that, it gets no further
    * runs, but can complete those that it has.
    */
-  connect(handlers: readonly string[], application: Application): () => void {
-    const connected = { ...application, handlers }
+  connect(identity: Identity, handlers: readonly string[], application: Application): () => void {
+    const connected = { ...application, handlers, client: identity.name, jobs: new Scope(identity, 'jobs') }
     this.#connected.add(connected)
     this.#reportHandlers()
     return () => this.#disconnect(connected)
@@ -106,35 +127,38 @@ export class Applications {
   }
 
   /**
-   * Renews the lease on a run, and takes the next part of its output. Returns `null` if the run does not exist here, or
-   * has ended.
+   * Renews the lease on a run, and takes the next part of its output. Returns `null` if the run does not exist here, has
+   * ended, or belongs to another identity.
    */
-  async renew(run: number, token: number, output = ''): Promise<RunLease | null> {
-    const found = this.#find(run, token)
+  async renew(claim: Claim, output = ''): Promise<RunLease | null> {
+    const found = this.#find(claim)
     found?.attempt.output.add(output)
     const hasBegun = await Promise.race([found?.begin(), sleep(beginAnswerMs, 'later', { ref: false })])
     if (hasBegun === 'later') return { leaseMs: 0, isStopped: false }
     // The run may have ended meanwhile.
-    return hasBegun === true ? (this.#find(run, token)?.renew() ?? null) : null
+    return hasBegun === true ? (this.#find(claim)?.renew() ?? null) : null
   }
 
-  /** Receives the outcome of a run. Returns false if the run does not exist here, or has ended. */
-  end(run: number, token: number, outcome: HandlerOutcome): boolean {
-    const found = this.#find(run, token)
+  /** Receives the outcome of a run. Returns false in the cases in which `renew` returns `null`. */
+  end(claim: Claim, outcome: HandlerOutcome): boolean {
+    const found = this.#find(claim)
     found?.end(outcome)
     return found !== undefined
   }
 
   /** Lets an application perform an attempt. */
   async perform(attempt: Attempt): Promise<AttemptResult> {
-    const { run, spec } = attempt
+    const { run, job, spec } = attempt
     const handler = `${spec.handler}`
-    const able = [...this.#connected].filter(({ handlers }) => handlers.includes(handler))
+    const able = [...this.#connected].filter(
+      ({ handlers, jobs }) => handlers.includes(handler) && jobs.has(job),
+    )
     const load = (each: Connected): number =>
       [...this.#runs.values()].filter(({ application }) => application === each).length
     const [application] = able.sort((a, b) => load(a) - load(b))
     // The group may not know yet that the last application with this handler has left, for example after an outage.
-    if (application === undefined) return lost(`No application with the handler '${handler}' is connected`)
+    if (application === undefined)
+      return lost(`No application with the handler '${handler}' and access to this job is connected`)
     const started = new ApplicationRun(application, attempt)
     this.#runs.set(run, started)
     try {
@@ -146,9 +170,9 @@ export class Applications {
     }
   }
 
-  #find(run: number, token: number): ApplicationRun | undefined {
+  #find({ run, token, client }: Claim): ApplicationRun | undefined {
     const found = this.#runs.get(run)
-    return found?.attempt.token === token ? found : undefined
+    return found?.attempt.token === token && found.application.client === client ? found : undefined
   }
 
   #reportHandlers(): void {
@@ -163,7 +187,7 @@ export class Applications {
 
 /** A run that an application performs. */
 class ApplicationRun {
-  readonly application: Application
+  readonly application: Connected
   readonly attempt: Attempt
   readonly ended: Promise<AttemptResult>
   #resolve: (result: AttemptResult) => void = () => {}
@@ -172,7 +196,7 @@ class ApplicationRun {
   /** When the lease of the application ends, on the clock of `performance.now()`. */
   #leaseEndMs = 0
 
-  constructor(application: Application, attempt: Attempt) {
+  constructor(application: Connected, attempt: Attempt) {
     const { run, job, dueMs, attempt: number, cause, token, lockToken, spec, lease } = attempt
     this.application = application
     this.attempt = attempt

@@ -388,6 +388,9 @@ test('a job can be started by hand after the last time of its cron expression', 
   is((await runOnce(context, { cron: '0 0 0 1 1 * 2020', command: 'true' })).status, 'succeeded')
 })
 
+const ann = { name: 'ann', role: 'client', isProven: true, prefixes: null } as const
+const claim = (run: number, token: number) => ({ run, token, client: ann.name })
+
 /** Connects an application that only records its runs. The test renews and ends them. */
 function connect({ applications }: Context): {
   given: HandlerRun[]
@@ -396,7 +399,7 @@ function connect({ applications }: Context): {
 } {
   const given: HandlerRun[] = []
   const stopped: number[] = []
-  const disconnect = applications.connect(['mail'], {
+  const disconnect = applications.connect(ann, ['mail'], {
     run: (run) => given.push(run),
     stop: (run) => stopped.push(run),
     reconnect: () => {},
@@ -410,13 +413,13 @@ test('an application performs a run', async (context) => {
   const { given, disconnect } = connect(context)
   const { run, token, input } = await until(() => given[0])
   equal([run, input], [id, { to: 'ann' }])
-  is(await context.applications.renew(id, token - 1), null)
-  const lease = await context.applications.renew(id, token)
+  is(await context.applications.renew(claim(id, token - 1)), null)
+  const lease = await context.applications.renew(claim(id, token))
   ok(lease !== null && lease.leaseMs > 0 && !lease.isStopped)
-  is(context.applications.end(id, token, { ok: true, output: 'sent' }), true)
+  is(context.applications.end(claim(id, token), { ok: true, output: 'sent' }), true)
   const { status, text } = await ended(context, id)
   equal([status, text], ['succeeded', 'sent'])
-  is(context.applications.end(id, token, { ok: true }), false)
+  is(context.applications.end(claim(id, token), { ok: true }), false)
   disconnect()
 })
 
@@ -434,12 +437,12 @@ test('requests, commands and handlers receive the same alert, without control ch
     await put('by-request', { ...alert, request: { url } })
     await replica.submit.run({ name: 'a/b', by: 'ann' })
     const { token } = await until(() => given[0])
-    await context.applications.renew(run, token)
+    await context.applications.renew(claim(run, token))
     // The message is cut after 1,000 code units, within its last character.
     const message = `${'\0'.repeat(992)}"Full"!😀`
-    context.applications.end(run, token, { ok: false, message, output: '\x1b[31mred\x1b[0m\0 é\r\n' })
+    context.applications.end(claim(run, token), { ok: false, message, output: '\x1b[31mred\x1b[0m\0 é\r\n' })
     const handled = await until(() => given[1])
-    context.applications.end(handled.run, handled.token, { ok: true })
+    context.applications.end(claim(handled.run, handled.token), { ok: true })
     await until(() => replica.state.lastRun === run + 3 && replica.state.openRuns === 0)
   })
   disconnect()
@@ -465,11 +468,11 @@ test('an application is asked to stop, and its last output is kept', async (cont
   const { given, stopped, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail' })
   const { token } = await until(() => given[0])
-  await context.applications.renew(id, token)
+  await context.applications.renew(claim(id, token))
   await context.replica.submit.stopRun({ run: id, by: 'ann' })
   await until(() => stopped.includes(id))
-  is((await context.applications.renew(id, token))?.isStopped, true)
-  context.applications.end(id, token, { ok: false, output: 'cleaned up' })
+  is((await context.applications.renew(claim(id, token)))?.isStopped, true)
+  context.applications.end(claim(id, token), { ok: false, output: 'cleaned up' })
   const { status, text } = await ended(context, id)
   equal([status, text], ['stopped', 'cleaned up'])
   disconnect()
@@ -479,7 +482,7 @@ test('the run of a silent application is lost', async (context) => {
   const { given, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', whenLost: 'fail' })
   const { token } = await until(() => given[0])
-  await context.applications.renew(id, token)
+  await context.applications.renew(claim(id, token))
   const { status, message } = await ended(context, id)
   equal([status, message], ['lost', 'The application that performed the run does not answer'])
   disconnect()
@@ -491,7 +494,7 @@ test('a run that an application never began goes to another application, even wi
   const id = await start(context, { handler: 'mail', whenLost: 'fail', timeout: '1s' })
   const { token } = await until(() => other.given[0])
   equal([silent.given.length, find(context, id).attempt], [1, 2])
-  context.applications.end(id, token, { ok: true })
+  context.applications.end(claim(id, token), { ok: true })
   is((await ended(context, id)).status, 'succeeded')
   silent.disconnect()
   other.disconnect()
@@ -502,9 +505,9 @@ test('if a handler ignores the timeout, its run ends when the lease of its appli
   const id = await start(context, { handler: 'mail', timeout: '300ms' })
   const { token } = await until(() => given[0])
   const askedMs = performance.now()
-  const lease = await context.applications.renew(id, token)
+  const lease = await context.applications.renew(claim(id, token))
   const leaseEndMs = askedMs + (lease?.leaseMs as number)
-  const renewals = setInterval(() => context.applications.renew(id, token), 100)
+  const renewals = setInterval(() => context.applications.renew(claim(id, token)), 100)
   const { status, message } = await ended(context, id)
   clearInterval(renewals)
   ok(performance.now() >= leaseEndMs)
@@ -517,12 +520,12 @@ test('a run is replaced only after the lease of its silent application has ended
   const id = await start(context, { handler: 'mail', overlap: 'replace' })
   const { job, token } = await until(() => given[0])
   const askedMs = performance.now()
-  const lease = await context.applications.renew(id, token)
+  const lease = await context.applications.renew(claim(id, token))
   const leaseEndMs = askedMs + (lease?.leaseMs as number)
   await context.replica.submit.run({ name: job, by: 'ann' })
   const next = await until(() => given[1])
   const begunMs = performance.now()
-  context.applications.end(next.run, next.token, { ok: true })
+  context.applications.end(claim(next.run, next.token), { ok: true })
   await ended(context, next.run)
   disconnect()
   ok(begunMs >= leaseEndMs)
@@ -534,14 +537,14 @@ test('an application keeps its run if the group is slow to confirm the start', a
     () => 1,
     () => {},
   )
-  applications.connect(['mail'], { run: () => {}, stop: () => {}, reconnect: () => {} })
+  applications.connect(ann, ['mail'], { run: () => {}, stop: () => {}, reconnect: () => {} })
   const lease = { signal: new AbortController().signal, expiresAtNs: () => 2n ** 63n }
   // Longer than the lease of an application.
   const begin = () => sleep(5_500)
   const attempt = { run: 1, token: 1, spec: { handler: 'mail' }, lease, begin, output: { add: () => {} } }
   const result = applications.perform(attempt as unknown as Attempt)
-  ok((await applications.renew(1, 1)) !== null)
-  applications.end(1, 1, { ok: true })
+  ok((await applications.renew(claim(1, 1))) !== null)
+  applications.end(claim(1, 1), { ok: true })
   is((await result).ok, true)
 })
 
@@ -549,10 +552,10 @@ test('a run that loses its lock counts as lost, even if it ends after its timeou
   const { given, disconnect } = connect(context)
   const id = await start(context, { handler: 'mail', lock: 'disk', timeout: '1s', whenLost: 'fail' })
   const { token } = await until(() => given[0])
-  await context.applications.renew(id, token)
+  await context.applications.renew(claim(id, token))
   context.locks.get('disk')?.abort(new Error('The lock is lost'))
   await sleep(1_000)
-  context.applications.end(id, token, { ok: false })
+  context.applications.end(claim(id, token), { ok: false })
   is((await ended(context, id)).status, 'lost')
   disconnect()
 })
@@ -571,7 +574,7 @@ test('a run is not lost if its application leaves before the run begins', async 
   is(find(context, id).endedMs, null)
   const { given, disconnect: leave } = connect(context)
   const { token } = await until(() => given[0])
-  context.applications.end(id, token, { ok: true })
+  context.applications.end(claim(id, token), { ok: true })
   is((await ended(context, id)).status, 'succeeded')
   leave()
 })

@@ -1,7 +1,7 @@
 // Tells clients which jobs have changed. Many runs may begin in the same second, so one event reports all changes of a
 // quarter of a second.
 
-import { type EventFeed, eventText } from '@quorate/server'
+import { type EventFeed, eventText, type Scope } from '@quorate/server'
 import type { JobsReplica } from '../machine/machine.ts'
 
 const intervalMs = 250
@@ -14,6 +14,7 @@ const anyJob = eventText('change', { jobs: [] })
 
 interface Subscriber {
   unread: string
+  readonly scope: Scope
   readonly wake: () => void
 }
 
@@ -42,8 +43,8 @@ export class ChangeFeeds {
     ]
   }
 
-  open(wake: () => void): EventFeed {
-    const subscriber: Subscriber = { unread: anyJob, wake }
+  open(scope: Scope, wake: () => void): EventFeed {
+    const subscriber: Subscriber = { unread: anyJob, scope, wake }
     this.#subscribers.add(subscriber)
     return {
       next() {
@@ -66,15 +67,30 @@ export class ChangeFeeds {
       const jobs = [...this.#changed]
       this.#changed = new Set()
       this.#timer = undefined
-      this.#broadcast(eventText('change', { jobs }))
+      this.#report(jobs)
     }, intervalMs)
   }
 
-  #broadcast(text: string): void {
+  /** Names to each client the changed jobs that it may see. Clients with the same prefixes share the text. */
+  #report(changed: readonly string[]): void {
+    const texts = new Map<string, string>()
+    const format = (jobs: readonly string[]): string =>
+      jobs.length === 0 ? '' : eventText('change', { jobs })
     for (const subscriber of this.#subscribers) {
-      subscriber.unread =
-        subscriber.unread.length + text.length > unreadMax ? anyJob : subscriber.unread + text
-      subscriber.wake()
+      const { scope } = subscriber
+      const key = JSON.stringify(scope.prefixes)
+      const text = texts.get(key) ?? format(changed.filter((job) => scope.has(job)))
+      texts.set(key, text)
+      if (text !== '') send(subscriber, text)
     }
   }
+
+  #broadcast(text: string): void {
+    for (const subscriber of this.#subscribers) send(subscriber, text)
+  }
+}
+
+function send(subscriber: Subscriber, text: string): void {
+  subscriber.unread = subscriber.unread.length + text.length > unreadMax ? anyJob : subscriber.unread + text
+  subscriber.wake()
 }

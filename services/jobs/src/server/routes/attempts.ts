@@ -6,9 +6,11 @@ import {
   events,
   eventText,
   failures,
+  type Identity,
   nothing,
   RequestError,
   type Routes,
+  Scope,
 } from '@quorate/server'
 import type { Applications } from '../../runner/applications.ts'
 import type { JobsNode } from '../routes.ts'
@@ -24,16 +26,22 @@ export function workRoutes(app: Routes, node: JobsNode, applications: Applicatio
         querystring: workQuery,
         response: { 200: events, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
     (request, reply) => {
+      const {
+        identity,
+        query: { handler },
+      } = request
+      const scope = new Scope(identity, 'jobs')
+      for (const name of handler) scope.check(name)
       // After this status, clients ask another node.
       if (!applications.arePermitted) throw new RequestError(503, 'no-handlers', noHandlers)
       if (applications.isDraining)
         throw new RequestError(503, 'draining', 'This node is draining. Ask another node')
-      const { handler } = request.query
-      if (!applications.hasRoomFor(handler)) throw new RequestError(503, 'too-many-handlers', tooMany)
-      return node.streams.send(request, reply, (wake) => openFeed(applications, handler, wake))
+      const obstacle = applications.findObstacle(identity, handler)
+      if (obstacle !== null) throw new RequestError(503, 'too-many-handlers', `${obstacle}. Ask another node`)
+      return node.streams.send(request, reply, (wake) => openFeed(applications, identity, handler, wake))
     },
   )
 
@@ -47,10 +55,10 @@ export function workRoutes(app: Routes, node: JobsNode, applications: Applicatio
         body: renewal,
         response: { 200: runLease, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
-    async ({ params: { run }, body: { token, output } }) =>
-      (await applications.renew(run, token, output)) ?? refuse(run),
+    async ({ params: { run }, body: { token, output }, identity }) =>
+      (await applications.renew({ run, token, client: identity.name }, output)) ?? refuse(run),
   )
 
   app.post(
@@ -62,10 +70,10 @@ export function workRoutes(app: Routes, node: JobsNode, applications: Applicatio
         body: handlerOutcome,
         response: { 204: nothing, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
-    async ({ params: { run }, body: { token, ...outcome } }, reply) => {
-      if (!applications.end(run, token, outcome)) refuse(run)
+    async ({ params: { run }, body: { token, ...outcome }, identity }, reply) => {
+      if (!applications.end({ run, token, client: identity.name }, outcome)) refuse(run)
       return reply.code(204).send()
     },
   )
@@ -73,20 +81,22 @@ export function workRoutes(app: Routes, node: JobsNode, applications: Applicatio
 
 const noHandlers = 'This node runs no jobs with handlers, because of its --job-kinds. Ask another node'
 
-const tooMany =
-  'The applications that are connected to this node have too many different handlers. Ask another node'
-
 function refuse(run: number): never {
   throw new RequestError(410, 'run-ended', `Run ${run} has ended or was given up: end its handler`)
 }
 
-function openFeed(applications: Applications, handlers: readonly string[], wake: () => void): EventFeed {
+function openFeed(
+  applications: Applications,
+  identity: Identity,
+  handlers: readonly string[],
+  wake: () => void,
+): EventFeed {
   let unread = eventText('ready', {})
   const send = (name: string, data: object): void => {
     unread += eventText(name, data)
     wake()
   }
-  const disconnect = applications.connect(handlers, {
+  const disconnect = applications.connect(identity, handlers, {
     run: (run) => send('run', run),
     stop: (run) => send('stop', { run }),
     // After this event, clients connect again, if possible to another node.

@@ -1,13 +1,19 @@
 // Jobs: reading, changing, pausing and starting them.
 
+import type { JobSpec } from '@quorate/client'
+import { Rejection } from '@quorate/core'
 import {
   allow,
+  checkUnrestricted,
   conditionOf,
   failures,
+  hasShare,
+  type Identity,
   idempotencyHeaders,
   nothing,
   RequestError,
   type Routes,
+  Scope,
   stale,
   tagOf,
 } from '@quorate/server'
@@ -32,21 +38,18 @@ function readJobs(app: Routes, node: JobsNode): void {
         querystring: jobsQuery,
         response: { 200: jobPage, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    ({ query }) =>
+    ({ query, identity }) =>
       node.look(query.stale, ({ jobs }) => {
-        const { prefix, after, limit, text, state } = query
+        const { limit, text, state } = query
         const isFound = containing(text)
         const isWanted = (job: Job): boolean =>
           isFound(`${job.name}\n${job.spec.description ?? ''}\n${job.spec.command ?? ''}`) &&
           (state === undefined || isIn(state, job, node))
-        const from = after === undefined || after < prefix ? prefix : `${after}\0`
         const found: Job[] = []
-        for (const [name, job] of jobs.range({ from })) {
-          if (!name.startsWith(prefix)) break
+        for (const [, job] of new Scope(identity, 'jobs').list(jobs, query))
           if (isWanted(job) && found.push(job) > limit) break
-        }
         const page = found.slice(0, limit)
         const last = found.length > limit ? page.at(-1) : undefined
         return { jobs: page.map((job) => infoOf(node, job)), after: last?.name ?? null }
@@ -62,7 +65,7 @@ function readJobs(app: Routes, node: JobsNode): void {
         querystring: stale,
         response: { 200: jobDetails, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', { jobs: 'job' }),
     },
     async ({ params: { job: name }, query }, reply) => {
       const details = await node.look(query.stale, ({ jobs }) => {
@@ -79,6 +82,25 @@ const unproven =
   'A job with a command or request needs a valid access token, but yours is missing or unknown. Set QUORATE_TOKEN to ' +
   'the one that `npm start` or `quorate serve --dev` has printed. On a node of a cluster, run the command as root'
 
+/**
+ * Refuses a job that could reach more than its author.
+ *
+ * @throws {RequestError} `identity-needed`, `forbidden`
+ */
+function checkReach(identity: Identity, { handler, after, lock }: JobSpec): void {
+  const jobs = new Scope(identity, 'jobs')
+  if (handler !== undefined) jobs.check(handler)
+  else {
+    // No prefix confines a command or request. It can read the secrets of other jobs, and reach all that a node reaches.
+    if (!identity.isProven) throw new RequestError(403, 'identity-needed', unproven)
+    checkUnrestricted(identity, 'A job with a command or request')
+  }
+  // A run receives the name and the output of the job that has caused it.
+  if (after === '*' && !jobs.has('')) checkUnrestricted(identity, "A job with after: '*'")
+  if (after !== undefined) jobs.check(after)
+  if (lock !== undefined) new Scope(identity, 'locks').check(lock)
+}
+
 function changeJobs(app: Routes, node: JobsNode): void {
   app.put(
     '/jobs/:job',
@@ -90,19 +112,22 @@ function changeJobs(app: Routes, node: JobsNode): void {
         headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', { jobs: 'job' }),
       // The fields `env` and `request` are left out, because they often contain passwords.
       audit: ['command', 'user', 'handler', 'cron', 'every', 'at', 'after'],
     },
     async (request, reply) => {
       const { params, headers, body: spec, identity } = request
-      // The nodes run the job's command or send its request. So a job can reach services that its client may not reach.
-      if (spec.handler === undefined && !identity.isProven)
-        throw new RequestError(403, 'identity-needed', unproven)
+      checkReach(identity, spec)
       const condition = conditionOf(headers)
       const answer = await node
         .submitFor(request)
-        .put({ name: params.job, spec, condition, by: identity.name })
+        .put({ name: params.job, spec, condition, by: identity.name, hasShare: hasShare(identity) })
+        .catch((error) => {
+          // The machine's message names all jobs of the cycle, and some of them may be foreign.
+          const isCycle = error instanceof Rejection && error.code === 'cycle' && identity.prefixes !== null
+          throw isCycle ? new Rejection('cycle', `'${params.job}' would run after itself`) : error
+        })
       return reply
         .code(answer.created ? 201 : 200)
         .header('etag', tagOf(answer.revision))
@@ -119,7 +144,7 @@ function changeJobs(app: Routes, node: JobsNode): void {
         headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', { jobs: 'job' }),
     },
     async (request, reply) => {
       const { params, headers, identity } = request
@@ -140,7 +165,7 @@ function changeJobs(app: Routes, node: JobsNode): void {
         headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
-      ...allow('operator'),
+      ...allow('operator', { jobs: 'job' }),
       audit: ['paused'],
     },
     async (request, reply) => {
@@ -159,11 +184,12 @@ function changeJobs(app: Routes, node: JobsNode): void {
         headers: idempotencyHeaders,
         response: { 201: started, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', { jobs: 'job' }),
     },
     async (request, reply) => {
       const { params, identity } = request
-      return reply.code(201).send(await node.submitFor(request).run({ name: params.job, by: identity.name }))
+      const input = { name: params.job, by: identity.name, hasShare: hasShare(identity) }
+      return reply.code(201).send(await node.submitFor(request).run(input))
     },
   )
 }

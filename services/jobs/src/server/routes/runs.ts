@@ -5,10 +5,12 @@ import {
   allow,
   events,
   failures,
+  type Identity,
   idempotencyHeaders,
   nothing,
   RequestError,
   type Routes,
+  Scope,
   searchMs,
   stale,
 } from '@quorate/server'
@@ -29,9 +31,10 @@ export function runRoutes(app: Routes, node: JobsNode): void {
         querystring: runsQuery,
         response: { 200: runPage, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    async ({ query }) => node.look(query.stale, (state) => findRuns(node, state, query)),
+    async ({ query, identity }) =>
+      node.look(query.stale, (state) => findRuns(node, state, new Scope(identity, 'jobs'), query)),
   )
 
   app.get(
@@ -43,9 +46,9 @@ export function runRoutes(app: Routes, node: JobsNode): void {
         querystring: stale,
         response: { 200: runInfo, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    ({ params, query }) => node.look(query.stale, (state) => runOf(state, params.run)),
+    ({ params, query, identity }) => node.look(query.stale, (state) => runOf(state, params.run, identity)),
   )
 
   app.get(
@@ -57,10 +60,10 @@ export function runRoutes(app: Routes, node: JobsNode): void {
         querystring: outputQuery,
         response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    async ({ params, query }, reply) => {
-      const text = await node.read((state) => outputOf(state, runOf(state, params.run), query.from))
+    async ({ params, query, identity }, reply) => {
+      const text = await node.read((state) => outputOf(state, runOf(state, params.run, identity), query.from))
       return reply.type('text/plain; charset=utf-8').send(text)
     },
   )
@@ -74,10 +77,10 @@ export function runRoutes(app: Routes, node: JobsNode): void {
         querystring: outputQuery,
         response: { 200: events, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
     async (request, reply) => {
-      const run = await node.read((state) => runOf(state, request.params.run))
+      const run = await node.read((state) => runOf(state, request.params.run, request.identity))
       const open = (wake: () => void) => new OutputFeed(node.replica, run, request.query.from, wake)
       return node.streams.send(request, reply, open)
     },
@@ -92,20 +95,21 @@ export function runRoutes(app: Routes, node: JobsNode): void {
         headers: idempotencyHeaders,
         response: { 204: nothing, ...failures },
       },
-      ...allow('client'),
+      ...allow('client', 'scoped'),
     },
     async (request, reply) => {
       const { params, identity } = request
-      await node.submitFor(request).stopRun({ run: params.run, by: identity.name })
+      const { prefixes } = new Scope(identity, 'jobs')
+      await node.submitFor(request).stopRun({ run: params.run, by: identity.name, prefixes })
       return reply.code(204).send()
     },
   )
 }
 
-/** @throws {RequestError} `not-found` */
-function runOf({ runs }: ReadonlyJobsState, id: number): Run {
+/** @throws {RequestError} `not-found`, also for the run of a foreign job */
+function runOf({ runs }: ReadonlyJobsState, id: number, identity: Identity): Run {
   const run = runs.get(runKey(id))
-  if (run === undefined)
+  if (run === undefined || !new Scope(identity, 'jobs').has(run.job))
     throw new RequestError(404, 'not-found', `There is no run ${id}. Its record may have been deleted`)
   return run
 }
@@ -113,8 +117,10 @@ function runOf({ runs }: ReadonlyJobsState, id: number): Run {
 async function findRuns(
   node: JobsNode,
   state: ReadonlyJobsState,
+  scope: Scope,
   { job, status, text, before, limit }: z.output<typeof runsQuery>,
 ): Promise<RunPage> {
+  if (job !== undefined) scope.check(job)
   const isFound = containing(text)
   const runs: Run[] = []
   const endMs = performance.now() + searchMs
@@ -124,8 +130,9 @@ async function findRuns(
       : state.runs.where('job', job, { reverse: true })
   for await (const [, run] of node.givingWay(all)) {
     if (before !== undefined && run.id >= before) continue
-    if (runs.length === limit || performance.now() > endMs) return { runs, before: run.id + 1 }
-    if (status !== undefined && run.status !== status) continue
+    const isOwn = scope.has(run.job)
+    if ((isOwn && runs.length === limit) || performance.now() > endMs) return { runs, before: run.id + 1 }
+    if (!isOwn || (status !== undefined && run.status !== status)) continue
     if (text === undefined || isFound(run.message) || isFound(outputOf(state, run))) runs.push(run)
   }
   return { runs, before: null }

@@ -1,7 +1,7 @@
 // Past and future runs of all jobs, and events that report changes.
 
-import { allow, events, failures, type Routes } from '@quorate/server'
-import { isPresent } from '../../machine/nodes.ts'
+import { allow, events, failures, type Routes, Scope } from '@quorate/server'
+import { isPresent, label } from '../../machine/nodes.ts'
 import type { Run } from '../../machine/state.ts'
 import { ChangeFeeds } from '../change-feeds.ts'
 import { nextTimes } from '../next-times.ts'
@@ -31,26 +31,30 @@ export function scheduleRoutes(app: Routes, node: JobsNode): void {
         querystring: scheduleQuery,
         response: { 200: schedule, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    ({ query }) =>
+    ({ query, identity }) =>
       node.look(query.stale, (state) => {
         const { runs, nodes } = state
         const { fromMs = Date.now() - hourMs, untilMs = Date.now() + hourMs, limit, text } = query
-        const isFound = containing(text)
+        const [scope, isFound] = [new Scope(identity, 'jobs'), containing(text)]
+        const isSelected = (job: string): boolean => scope.has(job) && isFound(job)
+        const handler = label.handler('')
+        const isShown = (each: string): boolean =>
+          !each.startsWith(handler) || scope.has(each.slice(handler.length))
         const past: Run[] = []
         for (const found of [runs.where('open', {}), runs.where('endedMs', { from: fromMs, reverse: true })])
           for (const [, run] of found) {
             if (past.length >= limit) break
-            if (isWithin(run, fromMs, untilMs) && isFound(run.job)) past.push(run)
+            if (isWithin(run, fromMs, untilMs) && isSelected(run.job)) past.push(run)
           }
         return {
           past: past.sort((a, b) => b.id - a.id),
-          next: nextTimes(node.replica, state, { untilMs, limit, isSelected: isFound }),
+          next: nextTimes(node.replica, state, { untilMs, limit, isSelected }),
           nodes: [...nodes].map(([, each]) => ({
             ...each,
             isPresent: isPresent(each),
-            labels: [...each.labels],
+            labels: each.labels.filter(isShown),
           })),
         }
       }),
@@ -64,8 +68,9 @@ export function scheduleRoutes(app: Routes, node: JobsNode): void {
           'Server-sent events: `change` names the changed jobs. If it names none, any job may have changed',
         response: { 200: events, ...failures },
       },
-      ...allow('reader'),
+      ...allow('reader', 'scoped'),
     },
-    (request, reply) => node.streams.send(request, reply, (wake) => feeds.open(wake)),
+    (request, reply) =>
+      node.streams.send(request, reply, (wake) => feeds.open(new Scope(request.identity, 'jobs'), wake)),
   )
 }

@@ -1,0 +1,99 @@
+// One client cannot use up what all clients share.
+
+import type { JobSpec } from '@quorate/client'
+import { test } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { outputSizeMax } from './output.ts'
+import { launchedShare, share } from './shares.ts'
+import { codeOf, Jobs } from './stage.test-support.ts'
+
+// It would take minutes to use up the real shares.
+Object.assign(share, {
+  jobs: 20,
+  specSize: 500_000,
+  openRuns: 200,
+  endedRuns: 60,
+  outputSize: 3 * outputSizeMax,
+})
+
+const put = ({ stage }: Jobs, name: string, spec: JobSpec = {}, by = 'greedy') =>
+  stage.submit.put({ name, spec: { command: 'true', ...spec }, condition: 'any', by, hasShare: true })
+
+test('a client can store only its share of jobs and of their size', () => {
+  const jobs = new Jobs()
+  for (let count = 0; count < share.jobs; count++) put(jobs, `job${count}`)
+  is(
+    codeOf(() => put(jobs, 'more')),
+    'full',
+  )
+  put(jobs, 'job0', { retries: 1 })
+  put(jobs, 'job1', { retries: 1 }, 'modest')
+  put(jobs, 'more')
+  const input = 'x'.repeat(90_000)
+  let stored = 0
+  while (codeOf(() => put(jobs, `large${stored}`, { input }, 'bulky')) === null) stored++
+  is(stored, Math.floor(share.specSize / JSON.stringify({ command: 'true', input }).length))
+})
+
+test("runs beyond a client's places wait for its other runs, and the runs of others begin", () => {
+  const jobs = new Jobs()
+  for (const name of ['a', 'b']) put(jobs, name, { overlap: 'allow' })
+  put(jobs, 'other', {}, 'modest')
+  const [first = 0] = Array.from({ length: launchedShare }, () => jobs.run('a')).flat()
+  const [next = 0, last = 0, other = 0] = ['b', 'b', 'other'].flatMap(jobs.run)
+  const attempts = () => [next, last, other].map((run) => jobs.get(run).attempt)
+  equal(attempts(), [0, 0, 1])
+  jobs.end(first)
+  equal(attempts(), [1, 0, 1])
+})
+
+test('a client can have only its share of open runs, even with the jobs of others', () => {
+  const jobs = new Jobs()
+  const start = (name: string, by = 'greedy') => jobs.stage.submit.run({ name, by, hasShare: true })
+  for (let job = 0; job < share.openRuns / 50; job++) {
+    jobs.put(`job${job}`, { overlap: 'allow' })
+    for (let run = 0; run < 50; run++) start(`job${job}`)
+  }
+  equal([codeOf(() => start('job0')), codeOf(() => start('job0', 'modest'))], ['not-startable', null])
+})
+
+test('a client with too much output loses its own oldest output, and its account ends with its jobs', () => {
+  const jobs = new Jobs()
+  const finish = (name: string, output: string): number => {
+    const [run = 0] = jobs.run(name)
+    jobs.end(run, { output })
+    return run
+  }
+  jobs.put('other', {})
+  put(jobs, 'loud', { keepRuns: 1_000 })
+  const other = finish('other', 'kept')
+  const runs = Array.from({ length: share.outputSize / outputSizeMax + 1 }, () =>
+    finish('loud', 'x'.repeat(outputSizeMax)),
+  )
+  equal(
+    [other, ...runs.slice(0, 2)].map((run) => jobs.output(run).length),
+    [4, 0, outputSizeMax],
+  )
+  const [open = 0] = jobs.run('loud')
+  jobs.remove('loud')
+  jobs.pass('1m')
+  is(jobs.get(open), undefined)
+  is(jobs.stage.state.accounts.size, 0)
+})
+
+test('a client with too many ended runs loses its own oldest ones', () => {
+  const jobs = new Jobs()
+  jobs.put('other', {})
+  jobs.stop(jobs.run('other')[0] as number)
+  for (let count = 0; count <= share.endedRuns; count++) {
+    const name = `job${Math.floor(count / 50)}`
+    if (count % 50 === 0) put(jobs, name, { keepRuns: 50 })
+    jobs.end(jobs.run(name)[0] as number)
+  }
+  equal(
+    [1, 2, 3].map((run) => jobs.get(run)?.job),
+    ['other', undefined, 'job0'],
+  )
+})
+
+test.run()
