@@ -22,8 +22,8 @@ export function timeOfDay(clusterMs: number): number {
 export const leaseNews = computed(() => Math.floor(now.value / 5_000))
 /** True while no node answers. */
 export const isDisconnected = signal(false)
-/** The user of this page; `null` if unknown. */
-const identity = signal<Identity | null>(null)
+/** The user of this page; `undefined` until the nodes were asked, and `null` if they did not answer. */
+const identity = signal<Identity | null | undefined>(undefined)
 /** Reason why the nodes ask for a token; `null` while they do not. */
 export const tokenWanted = signal<string | null>(null)
 /** Message about the latest event, such as a saved key. Screen readers read it aloud. */
@@ -80,7 +80,9 @@ function identify(): void {
       identity.value = answer
     },
     // Without an identity, the page offers all actions, and the nodes refuse those that are not allowed.
-    () => undefined,
+    () => {
+      identity.value ??= null
+    },
   )
 }
 
@@ -109,6 +111,25 @@ takeToken()
 
 /** True if the nodes do not know who the user is. They then refuse jobs that run a command or send a request. */
 export const isUserUnknown = computed(() => identity.value?.isProven === false)
+
+/** True once the page knows what to offer. Until then, its requests might be refused. */
+export const isIdentified = computed(() => identity.value !== undefined)
+
+/** True if the user may use only names with certain prefixes. */
+export const isRestricted = computed(() => Boolean(identity.value?.prefixes))
+
+/** Returns the prefixes of the names of a kind, such as `keys`, that the user may use. */
+export function prefixesOf(kind: string): readonly string[] {
+  const prefixes = identity.value?.prefixes
+  return prefixes ? (prefixes[kind] ?? []) : ['']
+}
+
+export const mayUse = (kind: string, name: string): boolean =>
+  prefixesOf(kind).some((prefix) => name.startsWith(prefix))
+
+/** Returns whether the user may see a session. The name of a session begins with that of its client. */
+export const maySee = (session: string): boolean =>
+  !isRestricted.value || session.startsWith(`${identity.value?.name}:`)
 
 type Role = Identity['role']
 

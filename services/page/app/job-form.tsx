@@ -6,7 +6,16 @@ import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { linkBeside, linkTo, show } from './address.ts'
 import { Conflict, EditorForm, Problem, RoleButton, useConflict } from './components.tsx'
 import { millisecondsOf, ownTimeZone } from './format.ts'
-import { enterToken, isUserUnknown, nodes, now, useAnswer, useCommand } from './group.ts'
+import {
+  enterToken,
+  isRestricted,
+  isUserUnknown,
+  nodes,
+  now,
+  prefixesOf,
+  useAnswer,
+  useCommand,
+} from './group.ts'
 import { edited, type Schedule, scheduleOf, type Texts, textOf, type Work, workOf } from './job-draft.ts'
 import { pathOf, shownTimes, Times } from './job-tools.tsx'
 import { events, nextTimes, whenOf } from './job-words.ts'
@@ -73,7 +82,7 @@ export function NewJob({
   readonly template: string
 }): JSX.Element {
   const { data } = useAnswer<JobDetails>(template === '' ? null : pathOf(template))
-  const [name, setName] = useState(template)
+  const [name, setName] = useState(template || (prefixesOf('jobs')[0] ?? ''))
   /** The name that was sent last. The answer is about this name. */
   const [sent, setSent] = useState('')
   const { run, error, isRunning } = useCommand()
@@ -148,7 +157,12 @@ interface Edits {
 
 function Form({ base, revision, children, action, problem, isSending, onSave }: FormProps): JSX.Element {
   const [edits, setEdits] = useState<Edits>({})
-  const { texts = {}, schedule = scheduleOf(base), work = workOf(base) } = edits
+  // A user with prefixes can save only jobs with a handler.
+  const {
+    texts = {},
+    schedule = scheduleOf(base),
+    work = isRestricted.value ? 'handler' : workOf(base),
+  } = edits
   const { from, setFrom, conflicts } = useConflict(revision, Object.keys(edits).length > 0)
   const draft: Draft = {
     schedule,
@@ -175,12 +189,14 @@ function Form({ base, revision, children, action, problem, isSending, onSave }: 
       {children}
       <fieldset>
         <legend>What</legend>
-        <Choice
-          label="What it does"
-          titles={workTitles}
-          value={work}
-          onChange={(next) => setEdits({ ...edits, work: next })}
-        />
+        {!isRestricted.value && (
+          <Choice
+            label="What it does"
+            titles={workTitles}
+            value={work}
+            onChange={(next) => setEdits({ ...edits, work: next })}
+          />
+        )}
         {refusal && <UnknownUser />}
         <WorkFields draft={draft} />
       </fieldset>
@@ -394,7 +410,7 @@ function HandlerFields({ draft }: { readonly draft: Draft }): JSX.Element {
         draft={draft}
         place="handler"
         label="Name of the function"
-        hint="send-report"
+        hint={`${prefixesOf('jobs')[0] ?? ''}send-report`}
         required
         known={handlers}
       />
@@ -467,7 +483,7 @@ function ScheduleFields({ draft }: { readonly draft: Draft }): JSX.Element {
           <Field
             draft={draft}
             place="after"
-            label="Job, or * for any other"
+            label={prefixesOf('jobs').includes('') ? 'Job, or * for any other' : 'Job'}
             hint="backup/database"
             required
           />

@@ -6,7 +6,7 @@ import { useState } from 'preact/hooks'
 import { linkBeside, linkTo, linkToSubject, route, show } from './address.ts'
 import { Confirm, Moment, Problem, RoleButton, Split } from './components.tsx'
 import { dayAndTime, full, timeTaken } from './format.ts'
-import { now, useAnswer, useCommand, useNews } from './group.ts'
+import { isRestricted, mayUse, now, useAnswer, useCommand, useNews } from './group.ts'
 import { EditJob, NewJob } from './job-form.tsx'
 import { JobTools, pathOf, Select, Times, viewOf } from './job-tools.tsx'
 import { rulesOf, whenOf, whereOf } from './job-words.ts'
@@ -151,7 +151,11 @@ function JobView({
   )
 }
 
-function Actions({ job: { name, isPaused, runs, running } }: { readonly job: JobDetails }): JSX.Element {
+function Actions({
+  job: { name, spec, isPaused, runs, running },
+}: {
+  readonly job: JobDetails
+}): JSX.Element {
   const { run, error, isRunning } = useCommand()
   const [isDeleting, setIsDeleting] = useState(false)
   const pause = (): unknown =>
@@ -169,12 +173,16 @@ function Actions({ job: { name, isPaused, runs, running } }: { readonly job: Job
         <RoleButton needs="operator" disabled={isRunning} onClick={pause}>
           {isPaused ? 'Resume' : 'Pause'}
         </RoleButton>
-        <RoleButton needs="operator" onClick={() => show(linkBeside(name, 'edit'))}>
-          Edit
-        </RoleButton>
-        <RoleButton needs="operator" onClick={() => show(linkTo('new-job', name))}>
-          Copy
-        </RoleButton>
+        {(!isRestricted.value || spec.handler !== undefined) && (
+          <>
+            <RoleButton needs="operator" onClick={() => show(linkBeside(name, 'edit'))}>
+              Edit
+            </RoleButton>
+            <RoleButton needs="operator" onClick={() => show(linkTo('new-job', name))}>
+              Copy
+            </RoleButton>
+          </>
+        )}
         <RoleButton needs="operator" class="danger last" onClick={() => setIsDeleting(true)}>
           Delete …
         </RoleButton>
@@ -208,7 +216,7 @@ function Facts({ job }: { readonly job: JobDetails }): JSX.Element {
   const { name, spec, by, changedMs, isPaused, next, nodes, runs } = job
   const rules = rulesOf(spec)
   const { after = '*' } = spec
-  const { error } = useAnswer(after === '*' ? null : pathOf(after), job)
+  const { error } = useAnswer(after === '*' || !mayUse('jobs', after) ? null : pathOf(after), job)
   return (
     <>
       {spec.description !== undefined && <p class="description">{spec.description}</p>}

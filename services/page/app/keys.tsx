@@ -17,7 +17,18 @@ import {
   useConflict,
 } from './components.tsx'
 import { bytes, number } from './format.ts'
-import { leaseNews, now, refusalOf, timeOfDay, useAnswer, useCommand, useEvents } from './group.ts'
+import {
+  isRestricted,
+  leaseNews,
+  mayUse,
+  now,
+  prefixesOf,
+  refusalOf,
+  timeOfDay,
+  useAnswer,
+  useCommand,
+  useEvents,
+} from './group.ts'
 import { foldersOf, type KeyRow, rowsOf } from './key-tree.ts'
 import { applyEdit, withLineFeeds } from './line-ends.ts'
 import { Rows } from './rows.tsx'
@@ -103,7 +114,11 @@ function KeyTree({ known }: { readonly known: ReadonlyMap<string, Known> | null 
       {known && (
         <Rows
           label="Keys"
-          empty={text === '' ? 'The store is empty. Create the first key.' : `No key contains “${text}”.`}
+          empty={
+            text === ''
+              ? `${isRestricted.value ? 'No key has one of your prefixes' : 'The store is empty'}. Create the first key.`
+              : `No key contains “${text}”.`
+          }
           items={rows}
           keyOf={idOf}
           selected={cursor}
@@ -149,12 +164,16 @@ function KeyView({
       </header>
       {isMissing ? <p>There is no such key at present.</p> : <Problem error={error} />}
       {entry && !isMissing && <Editor key={name} entry={entry} onSaved={() => setSaves(saves + 1)} />}
-      <h3>History</h3>
-      <Changes
-        path={statePathOf(name)}
-        revision={`${version} ${saves}`}
-        select={(value) => (value as KeyValue | undefined)?.value}
-      />
+      {!isRestricted.value && (
+        <>
+          <h3>History</h3>
+          <Changes
+            path={statePathOf(name)}
+            revision={`${version} ${saves}`}
+            select={(value) => (value as KeyValue | undefined)?.value}
+          />
+        </>
+      )}
     </>
   )
 }
@@ -290,7 +309,7 @@ function LeaseField({
 }
 
 function NewKey({ folder }: { readonly folder: string }): JSX.Element {
-  const [name, setName] = useState(folder)
+  const [name, setName] = useState(mayUse('keys', folder) ? folder : (prefixesOf('keys')[0] ?? ''))
   /** The name that was sent last. The answer is about this name. */
   const [sent, setSent] = useState('')
   const [value, setValue] = useState('')

@@ -6,7 +6,7 @@ import { useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
 import { Confirm, ListChoice, Moment, Problem, RoleButton, Search, Since, Split } from './components.tsx'
 import { number } from './format.ts'
-import { leaseNews, refusalOf, timeOfDay, useAnswer, useNews } from './group.ts'
+import { isRestricted, leaseNews, maySee, refusalOf, timeOfDay, useAnswer, useNews } from './group.ts'
 import { PagedRows } from './paged-rows.tsx'
 
 const kinds = { locks: 'Locks', sessions: 'Sessions' } as const
@@ -16,8 +16,14 @@ export function Locks(): JSX.Element {
   const name = subject.value
   const news = useNews('events?lock=') + (kind === 'sessions' ? leaseNews.value : 0)
   const [prefix, setPrefix] = useState('')
+  // A user with prefixes can see its own sessions, but cannot list any.
+  const listed = isRestricted.value ? 'locks' : kind
   const list =
-    kind === 'locks' ? <LockList prefix={prefix} news={news} /> : <SessionList prefix={prefix} news={news} />
+    listed === 'locks' ? (
+      <LockList prefix={prefix} news={news} />
+    ) : (
+      <SessionList prefix={prefix} news={news} />
+    )
   const details =
     kind === 'locks' ? (
       <LockDetails key={name} name={name} news={news} />
@@ -26,13 +32,13 @@ export function Locks(): JSX.Element {
     )
   return (
     <Split
-      back={`#/${kind}`}
+      back={`#/${listed}`}
       list={
         <>
           <div class="tools">
-            <ListChoice titles={kinds} current={kind} />
+            {!isRestricted.value && <ListChoice titles={kinds} current={kind} />}
             <Search
-              label={`${kinds[kind]} that begin with`}
+              label={`${kinds[listed]} that begin with`}
               hint="Begins with …"
               text={prefix}
               onInput={setPrefix}
@@ -151,7 +157,11 @@ function Requests({
       <ol class="requests">
         {requests.map((request) => (
           <li key={`${request.session} ${request.id}`}>
-            <a href={linkToSubject('sessions', request.session)}>{request.session}</a>
+            {maySee(request.session) ? (
+              <a href={linkToSubject('sessions', request.session)}>{request.session}</a>
+            ) : (
+              <span>{request.session}</span>
+            )}
             {request.mode === 'permits' && (
               <span class="tag">{request.count === 1 ? '1 permit' : `${request.count} permits`}</span>
             )}
@@ -238,14 +248,16 @@ function SessionView({ name, news }: { readonly name: string; readonly news: num
     <>
       <header>
         <h2>{name}</h2>
-        <RoleButton
-          needs="operator"
-          class="danger"
-          disabled={data === undefined}
-          onClick={() => setIsAsking(true)}
-        >
-          End …
-        </RoleButton>
+        {!isRestricted.value && (
+          <RoleButton
+            needs="operator"
+            class="danger"
+            disabled={data === undefined}
+            onClick={() => setIsAsking(true)}
+          >
+            End …
+          </RoleButton>
+        )}
       </header>
       <Problem error={error} />
       {data && (

@@ -6,7 +6,18 @@ import { render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { route } from './address.ts'
 import { Dialog } from './components.tsx'
-import { enterToken, followGroup, isDisconnected, nodes, notice, status, tokenWanted } from './group.ts'
+import {
+  enterToken,
+  followGroup,
+  isDisconnected,
+  isIdentified,
+  isRestricted,
+  nodes,
+  notice,
+  prefixesOf,
+  status,
+  tokenWanted,
+} from './group.ts'
 import { Jobs } from './jobs.tsx'
 import { Keys } from './keys.tsx'
 import { Locks } from './locks.tsx'
@@ -21,14 +32,30 @@ interface Tab {
   readonly View: FunctionComponent
   /** The tab exists only if the group runs this service. Default: it always exists. */
   readonly service?: string
+  /** Whether the user may use the tab. Default: everybody may. */
+  isPermitted?(): boolean
 }
+
+const hasAny = (kind: string) => (): boolean => prefixesOf(kind).length > 0
 
 const allTabs: readonly Tab[] = [
   { names: ['overview'], title: 'Overview', View: Overview },
-  { names: ['locks', 'sessions'], title: 'Locks', View: Locks, service: 'locks' },
-  { names: ['keys', 'new-key'], title: 'Keys', View: Keys, service: 'store' },
-  { names: ['jobs', 'timeline', 'runs', 'new-job'], title: 'Jobs', View: Jobs, service: 'jobs' },
-  { names: ['log'], title: 'Log', View: Log },
+  {
+    names: ['locks', 'sessions'],
+    title: 'Locks',
+    View: Locks,
+    service: 'locks',
+    isPermitted: hasAny('locks'),
+  },
+  { names: ['keys', 'new-key'], title: 'Keys', View: Keys, service: 'store', isPermitted: hasAny('keys') },
+  {
+    names: ['jobs', 'timeline', 'runs', 'new-job'],
+    title: 'Jobs',
+    View: Jobs,
+    service: 'jobs',
+    isPermitted: hasAny('jobs'),
+  },
+  { names: ['log'], title: 'Log', View: Log, isPermitted: () => !isRestricted.value },
 ]
 
 const shortcuts = [
@@ -46,7 +73,8 @@ const shortcuts = [
 function Page(): JSX.Element {
   const [isHelping, setIsHelping] = useState(false)
   const tabs = allTabs.filter(
-    ({ service }) => service === undefined || status.value?.services.includes(service),
+    ({ service, isPermitted }) =>
+      (service === undefined || status.value?.services.includes(service)) && isPermitted?.() !== false,
   )
   const tab = tabs.find(({ names }) => names.includes(route.value[0] ?? '')) ?? tabs[0]
   useTitle(tab?.title)
@@ -93,7 +121,7 @@ function Page(): JSX.Element {
         {tokenWanted.value !== null ? (
           <TokenForm reason={tokenWanted.value} />
         ) : (
-          status.value !== null && tab && <tab.View />
+          status.value !== null && isIdentified.value && tab && <tab.View />
         )}
       </main>
       <Notice />

@@ -4,7 +4,7 @@ import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { Since } from './components.tsx'
 import { bytes, latency, number } from './format.ts'
-import { status } from './group.ts'
+import { isRestricted, status } from './group.ts'
 
 const columns = [
   ['Node', 'Node id and host name'],
@@ -89,7 +89,11 @@ function Row({
           {isLeader && <span class="tag">leader</span>}
           {node.drain !== null && (
             <span class="tag" title="The node takes no new work">
-              {node.drain.effects.length > 0 ? `draining: ${node.drain.effects.length} left` : 'drained'}
+              {node.drain.effects.length > 0
+                ? `draining: ${node.drain.effects.length} left`
+                : isRestricted.value
+                  ? 'draining'
+                  : 'drained'}
             </span>
           )}
           {role === 'learner' && (

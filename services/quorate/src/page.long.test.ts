@@ -362,4 +362,40 @@ test('the page asks for a token, and says what the role of this token does not p
   is(await page.getByRole('button', { name: 'New key' }).isDisabled(), true)
 })
 
+test('an identity with prefixes is offered only what it may use, and none of its requests is refused', async ({
+  group,
+  show,
+}) => {
+  const token = await group.createToken('shop', {
+    role: 'operator',
+    prefixes: { keys: ['shop/'], jobs: ['shop/'] },
+  })
+  const [store, jobs] = [group.node(1).service.part('store'), group.node(1).service.part('jobs')]
+  for (const name of ['shop/size', 'foreign']) {
+    await store.submit.put({ key: name, value: '1', condition: 'any', ttlMs: null })
+    await jobs.submit.put({ name, spec: { command: 'true', every: '1h' }, condition: 'any', by: 'ann' })
+  }
+  const page = await show('overview')
+  const refused: string[] = []
+  page.on('response', (response) => response.status() === 403 && refused.push(response.url()))
+  await page.goto(`${group.url(1)}/#token=${token}`)
+  await page.getByRole('link', { name: 'Log' }).waitFor({ state: 'hidden' })
+  equal(await page.getByLabel('Tabs').getByRole('link').allTextContents(), ['Overview', 'Keys', 'Jobs'])
+  for (const [address, text] of [
+    ['keys/shop%2Fsize', 'Save'],
+    ['jobs/shop%2Fsize', 'Run now'],
+    ['new-job', 'Name of the function'],
+  ]) {
+    await page.goto(`${group.url(1)}/#/${address}`)
+    await page.getByText(`${text}`, { exact: true }).waitFor()
+    await page
+      .getByLabel(/^(Keys|Jobs)$/)
+      .getByText('size')
+      .first()
+      .waitFor()
+    is(await page.getByText('foreign').count(), 0)
+  }
+  equal(refused, [])
+})
+
 suite.run()
