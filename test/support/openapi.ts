@@ -17,6 +17,8 @@ export interface Schema {
 }
 
 interface Operation {
+  readonly 'x-role'?: Route['role']
+  readonly 'x-prefixes'?: unknown
   readonly parameters?: readonly { name: string; in: string; required?: boolean; schema: Schema }[]
   readonly requestBody?: { content: Record<string, { schema: Schema }> }
 }
@@ -38,6 +40,10 @@ export interface Route {
   readonly isBodyText: boolean
   /** Names of the headers that the route declares. */
   readonly headers: readonly string[]
+  /** Lowest role that may use the route; `undefined` if it is public. */
+  readonly role: 'reader' | 'client' | 'operator' | undefined
+  /** How the route treats identities with prefixes; `undefined` if it does not say. */
+  readonly prefixes: unknown
 }
 
 export async function readRoutes(url: string): Promise<Route[]> {
@@ -45,25 +51,35 @@ export async function readRoutes(url: string): Promise<Route[]> {
     paths: Record<string, Record<string, Operation>>
   }
   return Object.entries(paths).flatMap(([template, operations]) =>
-    Object.entries(operations).map(([method, { parameters = [], requestBody }]) => {
-      const part = (place: string): Schema => {
-        // `name` is no field of its own: it is the other way to send the parameters of the path.
-        const own = parameters.filter(
-          (each) => each.in === place && !(place === 'query' && each.name === 'name'),
-        )
-        const properties = Object.fromEntries(own.map(({ name, schema }) => [name, schema]))
-        return { properties, required: own.filter((each) => each.required).map(({ name }) => name) }
-      }
-      const [[type, content] = []] = Object.entries(requestBody?.content ?? {})
-      const properties = {
-        path: part('path'),
-        query: part('query'),
-        ...(content && { body: content.schema }),
-      }
-      const schema = { properties, required: Object.keys(properties) }
-      const headers = Object.keys(part('header').properties ?? {})
-      return { method: method.toUpperCase(), template, schema, isBodyText: type === 'text/plain', headers }
-    }),
+    Object.entries(operations).map(
+      ([method, { parameters = [], requestBody, 'x-role': role, 'x-prefixes': prefixes }]) => {
+        const part = (place: string): Schema => {
+          // `name` is no field of its own: it is the other way to send the parameters of the path.
+          const own = parameters.filter(
+            (each) => each.in === place && !(place === 'query' && each.name === 'name'),
+          )
+          const properties = Object.fromEntries(own.map(({ name, schema }) => [name, schema]))
+          return { properties, required: own.filter((each) => each.required).map(({ name }) => name) }
+        }
+        const [[type, content] = []] = Object.entries(requestBody?.content ?? {})
+        const properties = {
+          path: part('path'),
+          query: part('query'),
+          ...(content && { body: content.schema }),
+        }
+        const schema = { properties, required: Object.keys(properties) }
+        const headers = Object.keys(part('header').properties ?? {})
+        return {
+          method: method.toUpperCase(),
+          template,
+          schema,
+          isBodyText: type === 'text/plain',
+          headers,
+          role,
+          prefixes,
+        }
+      },
+    ),
   )
 }
 

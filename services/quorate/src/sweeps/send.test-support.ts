@@ -19,17 +19,18 @@ export interface Answer {
 }
 
 /**
- * Sends a request without our clients, and without `fetch`, which would simplify the path.
+ * Sends a request without our clients, and without `fetch`, which would simplify the path. Returns once the answer has
+ * begun.
  *
  * @param namesIn where the parameters of the path are sent
  */
-export async function send(
+export async function begin(
   url: string,
-  { method, template, isBodyText }: Omit<Route, 'schema' | 'headers'>,
+  { method, template, isBodyText }: Pick<Route, 'method' | 'template' | 'isBodyText'>,
   { path = {}, query = {}, body, headers }: Parts,
   namesIn: 'path' | 'query' = 'path',
   signal: AbortSignal = new AbortController().signal,
-): Promise<Answer> {
+): Promise<IncomingMessage> {
   const { hostname, port, pathname } = new URL(url)
   const type = body !== undefined && { 'content-type': isBodyText ? 'text/plain' : 'application/json' }
   const sent = request({
@@ -42,6 +43,12 @@ export async function send(
   })
   sent.end(body === undefined ? body : isBodyText ? bytesOf(body) : formatJson(body))
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
+  return response
+}
+
+/** Like `begin`, but reads the answer. */
+export async function send(...request: Parameters<typeof begin>): Promise<Answer> {
+  const response = await begin(...request)
   const status = response.statusCode ?? 0
   if (response.headers['content-type']?.startsWith('application/json'))
     return { status, body: JSON.parse(await text(response)) }

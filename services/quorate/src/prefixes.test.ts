@@ -1,0 +1,131 @@
+// Permissions in situations that the sweep of all routes (sweeps/permissions.long.test.ts) does not reach.
+
+import type { HandlerRun, RunInfo } from '@quorate/client'
+import { DevGroup } from '@quorate/server'
+import { suite } from 'uvu'
+import { equal, is, not } from 'uvu/assert'
+import { waitUntil } from '../../../test/support/wait-until.ts'
+import type { Nodes } from './program.test-support.ts'
+import { service } from './serve.ts'
+
+const test = suite('identities with prefixes')
+let group: Nodes
+/** `ann` and `twin` have the prefix `app/`, and `root` has no restrictions. */
+const tokens = { ann: '', twin: '', root: '' }
+type Person = keyof typeof tokens
+
+test.before(async () => {
+  group = await DevGroup.open(service, { insecure: false, log: null, limits: { deadlineMs: 60_000 } })
+  for (const name of ['ann', 'twin', 'root'] as const) {
+    const prefixes = name === 'root' ? null : { keys: ['app/'], locks: ['app/'], jobs: ['app/'] }
+    tokens[name] = await group.createToken(name, { role: 'operator', prefixes })
+  }
+})
+test.after(() => group.close())
+
+/** Writes the slash of `app/NAME` as a path needs it. */
+const send = (person: Person, method: string, path: string, body?: unknown): Promise<Response> =>
+  fetch(`${group.url(1)}${path.replace(/^([^?]*\/app)\//, '$1%2F')}`, {
+    method,
+    headers: { authorization: `Bearer ${tokens[person]}`, 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  })
+
+async function ask(...request: Parameters<typeof send>) {
+  const response = await send(...request)
+  const text = await response.text()
+  return { status: response.status, text, body: text === '' ? null : JSON.parse(text) }
+}
+
+test('the report of a deadlock leaves out foreign locks', async () => {
+  const acquire = (person: Person, lock: string) =>
+    ask(person, 'POST', `/sessions/${person}:s/requests`, { id: lock, wants: [{ mode: 'exclusive', lock }] })
+  for (const person of ['ann', 'root'] as const)
+    await ask(person, 'POST', '/sessions', { id: 's', ttlMs: 300_000 })
+  await ask('root', 'POST', '/sessions', { id: 'second', ttlMs: 300_000 })
+  const second = (lock: string) =>
+    ask('root', 'POST', '/sessions/root:second/requests', { id: lock, wants: [{ mode: 'exclusive', lock }] })
+  await Promise.all([acquire('ann', 'app/a'), acquire('root', 'app/b'), second('secret')])
+  await acquire('root', 'secret')
+  await second('app/a')
+  const { error } = (await acquire('ann', 'app/b')).body
+  equal([error.code, error.cycle.map(({ lock }: { lock: string }) => lock)], ['deadlock', ['app/b', 'app/a']])
+})
+
+test('the report of a cycle of jobs leaves out foreign jobs', async () => {
+  await ask('root', 'PUT', '/jobs/secret', { handler: 'h', after: 'app/first' })
+  await ask('root', 'PUT', '/jobs/app/last', { handler: 'h', after: 'secret' })
+  const { body, text } = await ask('ann', 'PUT', '/jobs/app/first', { handler: 'app/h', after: 'app/last' })
+  is(body.error.code, 'cycle')
+  not.match(text, 'secret')
+})
+
+test('a job may follow all others only if its author sees them all', async () => {
+  const alert = { handler: 'app/h', after: '*', on: 'broken' }
+  is((await ask('ann', 'PUT', '/jobs/app/alert', alert)).status, 403)
+  is((await ask('root', 'PUT', '/jobs/app/alert', alert)).status, 201)
+})
+
+test('an attempt goes only to an identity that may see its job, and then belongs to it', async () => {
+  const stream = await send('ann', 'GET', '/attempts?handler=app/work')
+  const start = async (job: string): Promise<number> => {
+    await ask('root', 'PUT', `/jobs/${job}`, { handler: 'app/work' })
+    return (await ask('root', 'POST', `/jobs/${job}/runs`)).body.runs[0]
+  }
+  const foreign = await start('foreign')
+  const show = async (run: number): Promise<RunInfo> => (await ask('root', 'GET', `/runs/${run}`)).body
+  await waitUntil(async () => (await show(foreign)).attempt > 1)
+  await start('app/own')
+  let text = ''
+  for await (const part of (stream.body as ReadableStream).pipeThrough(new TextDecoderStream())) {
+    text += part
+    if (/event: run\n.*\n\n/.test(text)) break
+  }
+  const { job, run, token }: HandlerRun = JSON.parse(/event: run\ndata: (.*)/.exec(text)?.[1] ?? '')
+  is(job, 'app/own')
+  const statuses = []
+  for (const person of ['twin', 'root', 'ann'] as const) {
+    statuses.push((await ask(person, 'POST', `/attempts/${run}/lease`, { token })).status)
+    statuses.push((await ask(person, 'POST', `/attempts/${run}/outcome`, { token, ok: true })).status)
+  }
+  equal(statuses, [410, 410, 410, 410, 200, 204])
+})
+
+test('one identity cannot take all handlers of a node', async () => {
+  const offer = (person: Person, name: string, count: number): Promise<Response> =>
+    send(
+      person,
+      'GET',
+      `/attempts?${Array.from({ length: count }, (_, at) => `handler=app/${name}${at}`).join('&')}`,
+    )
+  const answers = [await offer('twin', 'a', 50), await offer('twin', 'b', 1), await offer('root', 'b', 51)]
+  await Promise.all(answers.map(({ body }) => body?.cancel()))
+  equal(
+    answers.map(({ status }) => status),
+    [200, 503, 200],
+  )
+})
+
+test('one identity cannot take all watches of a node', async () => {
+  const answers: Response[] = []
+  for (const person of [...Array<Person>(64).fill('twin'), 'ann'] as const)
+    answers.push(await send(person, 'GET', '/watch'))
+  await Promise.all(answers.map(({ body }) => body?.cancel()))
+  equal(
+    answers.slice(-3).map(({ status }) => status),
+    [200, 429, 200],
+  )
+})
+
+test('keys, jobs and runs count to the share of their client', async () => {
+  await ask('twin', 'PUT', '/keys/app/counted', 'x')
+  await ask('twin', 'PUT', '/jobs/app/counted', { handler: 'app/none' })
+  await ask('root', 'PUT', '/jobs/app/free', { handler: 'app/none' })
+  await ask('twin', 'POST', '/jobs/app/free/runs')
+  const { store, jobs } = await group.node(1).replica.read((state) => state)
+  const { jobs: count, openRuns } = jobs.accounts.get('twin') ?? {}
+  equal([store.accounts.get('twin')?.keys, count, openRuns, jobs.accounts.has('root')], [1, 1, 1, false])
+  not.match((await ask('twin', 'GET', '/keys')).text, 'account')
+})
+
+test.run()

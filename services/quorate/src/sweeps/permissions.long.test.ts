@@ -1,0 +1,216 @@
+// Sends every route of the OpenAPI document requests that it must refuse, or must answer without foreign names: from
+// each role with prefixes, without a token, and with expired and revoked ones.
+
+import type { IncomingMessage } from 'node:http'
+import { text as readText } from 'node:stream/consumers'
+import type { RunInfo } from '@quorate/client'
+import { suite } from 'uvu'
+import { equal, ok } from 'uvu/assert'
+import { fieldsOf, type Parts, type Route, readRoutes, sampleOf } from '../../../../test/support/openapi.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { Neighbours, names, prefixesOf, secret } from './neighbours.test-support.ts'
+import { begin } from './send.test-support.ts'
+
+const roles = ['reader', 'client', 'operator'] as const
+type Role = (typeof roles)[number]
+
+const test = suite('sweep of permissions')
+let group: Neighbours
+let routes: readonly Route[]
+/** Tokens of identities with the prefix `app/`. Each is named like its role. */
+const tokens = {} as Record<Role, string>
+/** Fencing token of the foreign run 1. */
+let runToken: number
+/** All answers of the present test. Streams stay open, and their texts grow. */
+let answers: Answer[] = []
+
+test.before(async () => {
+  group = await Neighbours.open()
+  routes = await readRoutes(group.nodes.url(1))
+  for (const role of roles)
+    tokens[role] = await group.nodes.createToken(role, { role, prefixes: prefixesOf('app/') })
+  runToken = (await group.ask<RunInfo>(group.rival, 'GET', '/runs/1')).token
+})
+test.after.each(() => {
+  for (const { stream } of answers) stream?.destroy()
+  answers = []
+})
+test.after(() => group.close())
+
+interface Answer {
+  readonly title: string
+  readonly status: number
+  text: string
+  readonly stream: IncomingMessage | null
+}
+
+const titleOf = ({ method, template }: Route): string => `${method} ${template}`
+
+async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query'): Promise<Answer> {
+  const headers = { authorization: token && `Bearer ${token}` }
+  const response = await begin(group.nodes.url(1), route, { ...parts, headers }, namesIn)
+  const stream = response.headers['content-type'] === 'text/event-stream' ? response : null
+  const answer = {
+    title: `${titleOf(route)} ${JSON.stringify(parts)}`,
+    status: response.statusCode ?? 0,
+    text: stream === null ? await readText(response) : '',
+    stream,
+  }
+  stream?.on('data', (part) => {
+    answer.text += part
+  })
+  answers.push(answer)
+  return answer
+}
+
+/** Adds what a valid request needs beyond its schema, and lets it use the session of its sender. */
+function complete(route: Route, given: unknown, sender: string): Parts {
+  const parts = JSON.parse(JSON.stringify(given).replaceAll('"ann:', `"${sender}:`))
+  const { body, query } = parts
+  if (titleOf(route) === 'PUT /jobs/{job}') {
+    if (body.request !== undefined && !('urlFile' in body.request)) body.request.url ??= 'http://127.0.0.1:1/'
+    const isCommand = ['user', 'directory', 'env', 'envFiles'].some((field) => field in body)
+    if (isCommand) body.command = 'true'
+    if (!('command' in body || 'request' in body)) body.handler ??= names.own
+  }
+  if (route.template === '/events' && Object.keys(query).length === 0) query.lock = ''
+  if (body?.token !== undefined) body.token = runToken
+  return parts
+}
+
+/** Returns the least that a route needs, with this name in all its texts. */
+const sampleRequest = (route: Route, name: string, sender: string): Parts =>
+  complete(route, sampleOf(route.schema, '', name), sender)
+
+/** The sample of a run's id is 1, which is foreign. */
+const namesRun = ({ template }: Route): boolean => template.includes('{run}')
+
+const isOpenTo = ({ role: needed, prefixes }: Route, role: Role): boolean =>
+  needed === undefined || (roles.indexOf(role) >= roles.indexOf(needed) && prefixes !== 'unrestricted')
+
+/** Restores the things of `app/`, which the previous route may have changed. */
+async function plantOwn(): Promise<void> {
+  for (const role of ['client', 'operator'] as const)
+    await group.ask(tokens[role], 'DELETE', `/sessions/${encodeURIComponent(`${role}:${names.own}`)}`)
+  await group.ask(tokens.operator, 'DELETE', `/countdowns/${encodeURIComponent(names.own)}`)
+  await group.plant(tokens.operator, names.own, 'plain')
+  await group.hold(tokens.client, names.own, 'plain')
+}
+
+/** Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret. */
+async function sweep(act: (route: Route, fault: (problem: string) => void) => Promise<void>): Promise<void> {
+  const faults: string[] = []
+  for (const route of routes) {
+    await plantOwn()
+    const before = JSON.stringify(await group.capture())
+    await act(route, (problem) => faults.push(problem))
+    if (JSON.stringify(await group.capture()) !== before)
+      faults.push(`${titleOf(route)} has changed foreign things`)
+  }
+  await stirStreams()
+  for (const { title, text } of answers)
+    if (text.includes(secret)) faults.push(`${title} shows ${text.slice(0, 300)}`)
+  equal(faults, [])
+  ok(answers.length > routes.length)
+}
+
+/** Makes foreign news, and waits until each open stream has sent something after it, at least a heartbeat. */
+async function stirStreams(): Promise<void> {
+  const streams = answers.filter(({ stream }) => stream !== null)
+  if (streams.length === 0) return
+  // The changes of jobs are the news that a node holds back longest.
+  const witness = await ask(
+    routes.find(({ template }) => template === '/schedule/events') as Route,
+    {},
+    group.rival,
+  )
+  answers.pop()
+  const name = await group.stir()
+  await waitUntil(() => witness.text.includes(name))
+  ok(witness.text.includes(name))
+  witness.stream?.destroy()
+  const lengths = streams.map(({ text }) => text.length)
+  await waitUntil(() =>
+    streams.every(({ text, stream }, at) => stream?.closed || text.length > (lengths[at] as number)),
+  )
+}
+
+test('each route is public, or states its role and how it treats prefixes', () => {
+  const silent = routes.filter(({ role, prefixes }) => role !== undefined && prefixes === undefined)
+  equal(silent.map(titleOf), [], "Give these routes a rule, as in allow('operator', 'unrestricted')")
+  const changing = routes.filter(({ method, role = 'reader' }) => method !== 'GET' && role === 'reader')
+  equal(changing.map(titleOf), [], 'A route that changes something needs at least the role client')
+})
+
+test('only public routes answer without a token, or with an expired or revoked one', async () => {
+  const permissions = { role: 'operator', prefixes: null } as const
+  const expired = await group.nodes.createToken('late', { ...permissions, expiresAtMs: Date.now() })
+  const revoked = await group.nodes.createToken('gone', permissions)
+  await group.ask(group.rival, 'DELETE', '/identities/gone')
+  await sweep(async (route, fault) => {
+    for (const [kind, token] of Object.entries({ missing: '', expired, revoked })) {
+      const { status, title } = await ask(route, sampleRequest(route, names.foreign, 'rival'), token)
+      if ((status === 401) !== (route.role !== undefined))
+        fault(`${title} answers ${status} to a ${kind} token`)
+    }
+  })
+})
+
+test('a role with prefixes can use its own names where the rule of the route says so, and sees no others', async () => {
+  await sweep(async (route, fault) => {
+    for (const role of roles) {
+      const { status, title, text } = await ask(route, sampleRequest(route, names.own, role), tokens[role])
+      const isAdmitted = status !== 403
+      if (isAdmitted !== isOpenTo(route, role) || status >= 500 || status === 400)
+        fault(`${title} answers ${role} with ${status} ${text}`)
+      if (isAdmitted && namesRun(route) && ![404, 410].includes(status))
+        fault(`${title} admits to ${role} that the foreign run exists`)
+    }
+  })
+})
+
+/** Fields that may contain a foreign name, because they only select, or describe something of the sender. */
+const plainTexts = new Set([
+  ...['prefix', 'after', 'text', 'seen'].map((name) => `query.${name}`),
+  ...['id', 'owner', 'value', 'party', 'description', 'tag', 'output', 'message'].map(
+    (name) => `body.${name}`,
+  ),
+  'path.id',
+  'path.name',
+  'body',
+])
+
+test('each field refuses a foreign name, in the same words whether it exists or not', async () => {
+  await sweep(async (route, fault) => {
+    for (const field of fieldsOf(route.schema)) {
+      const place = field.place.join('.')
+      if (field.kind !== 'text') continue
+      const isSession = /\.(session|losses)$/.test(place)
+      const isPlain = plainTexts.has(place) || `${route.template} ${place}` === '/events query.lock'
+      for (const role of roles)
+        for (const namesIn of place.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
+          const askFor = async (name: string): Promise<Answer> => {
+            const parts = complete(route, field.fill(isSession ? `rival:${name}` : name, names.own), role)
+            return ask(route, parts, tokens[role], namesIn)
+          }
+          const { status, text, title } = await askFor(names.foreign)
+          if (isPlain) continue
+          // The status 400 means that the field takes no names, but a time, for example.
+          if (status !== 403 && status !== 400) fault(`${title} answers ${role} with ${status} ${text}`)
+          if ((await askFor(names.unused)).text.replaceAll(names.unused, names.foreign) !== text)
+            fault(`${title} tells ${role} whether the name exists`)
+        }
+    }
+  })
+})
+
+test('a search finds nothing foreign', async () => {
+  await sweep(async (route) => {
+    for (const { place, kind, fill } of fieldsOf(route.schema))
+      if (route.method === 'GET' && place[0] === 'query' && kind === 'text')
+        for (const text of ['', 'app', 'app.', 'secre'])
+          await ask(route, complete(route, fill(text, names.own), 'operator'), tokens.operator)
+  })
+})
+
+test.run()
