@@ -17,6 +17,7 @@ import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
+import { hashToken } from '../access/tokens.ts'
 import {
   type CounterGroup,
   counter,
@@ -114,10 +115,12 @@ test.after(() => group.close())
 
 test('only an operator without restrictions manages TLS', async () => {
   const client = await group.createToken('app', { role: 'client' })
+  const restricted = await group.createToken('admin', { role: 'operator', prefixes: {} })
   const body = { publicKey: createKeys().publicKey, role: 'operator' }
   for (const [token, status] of [
     ['unknown', 401],
     [client, 403],
+    [restricted, 403],
   ] as const) {
     is((await send('PUT', '/tls', undefined, token)).status, status)
     is((await send('DELETE', '/tls', undefined, token)).status, status)
@@ -192,7 +195,7 @@ test('only a public key of P-256 is certified', async () => {
   }
 })
 
-test('no answer and no line of the log contains a private key', async () => {
+test('no answer and no line of the log contains a private key, a token or its hash', async () => {
   const { app, replica } = group.node(1)
   const [, ...lines] = (findAuthority(replica) as Pair).key.trim().split('\n')
   const paths = Object.entries(app.swagger().paths ?? {}).flatMap(([path, { get }]) =>
@@ -203,7 +206,8 @@ test('no answer and no line of the log contains a private key', async () => {
     for (let index = 1; index <= (path.includes('{index}') ? replica.history.last : 1); index++)
       texts.push(await (await send('GET', path.replace(/\{\w+\}/, `${index}`))).text())
   ok(paths.includes('/log') && logged.includes('PUT /tls'))
-  for (const secret of ['PRIVATE KEY', ...lines]) not.match(texts.join(), secret)
+  for (const secret of ['PRIVATE KEY', ...lines, operator, hashToken(operator)])
+    not.match(texts.join(), secret)
 })
 
 test('after the authority is replaced, clients need its new certificate, and keep their own', async () => {
