@@ -2,6 +2,7 @@
 
 import type { AnyCommand, Argument, Option } from '@quorate/command-line'
 import { suite } from 'uvu'
+import { is } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import {
   Faults,
@@ -12,7 +13,7 @@ import {
   oddTexts,
 } from '../../../../test/support/sweep.ts'
 import type { Io } from '../io.ts'
-import { start, token, until } from '../program.test-support.ts'
+import { finish, start, token, until } from '../program.test-support.ts'
 import { createQuorate } from '../program.ts'
 import { Clients, Stage } from './stage.test-support.ts'
 
@@ -35,6 +36,8 @@ test.before(async () => {
   // Some commands write files.
   process.chdir(temporaryFolder('sweep'))
   process.env['QUORATE_TOKEN'] = token
+  // Without an authority, `tls client` refuses every name.
+  is((await finish('tls', 'enable', '--url', stage.url)).code, 0)
   commands = leavesOf(await createQuorate(['serve', 'job'], {} as Io))
 })
 test.after(() => stage.close())
