@@ -109,7 +109,7 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
   }
   await stirStreams()
   for (const { title, text } of answers)
-    if (text.includes(secret)) faults.push(`${title} shows ${text.slice(0, 300)}`)
+    if (text.includes(secret)) faults.push(`${title} shows ${text.match(`.{0,60}${secret}.{0,20}`)}`)
   equal(faults, [])
   ok(answers.length > routes.length)
 }
