@@ -541,7 +541,15 @@ test('an application keeps its run if the group is slow to confirm the start', a
   const lease = { signal: new AbortController().signal, expiresAtNs: () => 2n ** 63n }
   // Longer than the lease of an application.
   const begin = () => sleep(5_500)
-  const attempt = { run: 1, token: 1, spec: { handler: 'mail' }, lease, begin, output: { add: () => {} } }
+  const attempt = {
+    run: 1,
+    job: 'a',
+    token: 1,
+    spec: { handler: 'mail' },
+    lease,
+    begin,
+    output: { add: () => {} },
+  }
   const result = applications.perform(attempt as unknown as Attempt)
   ok((await applications.renew(claim(1, 1))) !== null)
   applications.end(claim(1, 1), { ok: true })
