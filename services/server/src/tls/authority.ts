@@ -11,8 +11,19 @@ type Host = Pick<Replica, 'metadata'>
 export const findAuthority = ({ metadata }: Host): Certified | undefined =>
   metadata.records.get(recordKey) as Certified | undefined
 
-/** Creates the authority unless the group has one. Returns the group's authority. */
-export async function ensureAuthority({ metadata }: Host, deadlineMs: number): Promise<Certified> {
+/** Creations in flight. Concurrent requests share one, because many creations at once would block the node. */
+const creations = new WeakMap<Host, Promise<Certified>>()
+
+/** Creates the authority unless this replica knows one. Returns the group's authority. */
+export async function ensureAuthority(host: Host, deadlineMs: number): Promise<Certified> {
+  const known = findAuthority(host) ?? creations.get(host)
+  if (known !== undefined) return known
+  const creation = addAuthority(host, deadlineMs).finally(() => creations.delete(host))
+  creations.set(host, creation)
+  return creation
+}
+
+async function addAuthority({ metadata }: Host, deadlineMs: number): Promise<Certified> {
   const created = await (await loadCertificates()).createAuthority()
   return metadata.update(recordKey, (old) => (old ?? created) as Certified, { deadlineMs })
 }
