@@ -70,4 +70,5 @@ process.on('disconnect', () => process.exit())
 // Over loopback, the kernel would take megabytes of each unread answer. At this socket it takes little, as in a network.
 const path = `\0quorate-siege-${randomUUID()}`
 await once(createServer((socket) => node.app.server.emit('connection', socket)).listen(path), 'listening')
-process.send?.({ url: await node.listen(0), path })
+// Without an address, an attack on `PUT /tls` would open the port to the network.
+process.send?.({ url: await node.listen(0, '127.0.0.1'), path })

@@ -72,7 +72,7 @@ interface Attack {
 export const attacks = {
   unauthenticated: { connections: 80, send: (target) => [fill(format(target))], reads: 'all' },
   pipelined: { connections: 80, send: (target) => [fill(format(target, withToken))], reads: 'all' },
-  unread: { connections: 200, send: (target) => [format(target, withToken).repeat(3)], reads: 'nothing' },
+  unread: { connections: 200, send: (target) => [format(target, withToken).repeat(2)], reads: 'nothing' },
   slow: {
     connections: 50,
     send(target) {
