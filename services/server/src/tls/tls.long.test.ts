@@ -254,6 +254,7 @@ async function open(options: Partial<NodeOptions> = {}, host?: string) {
     own: `https://127.0.0.1:${port}`,
     outer: `https://${second}:${port}`,
     async enable(): Promise<{ ca: string; url: string | null; error?: { message: string } }> {
+      await node.replica.ready()
       await node.service.identities.addToken('root', 'secret', { role: 'operator' })
       return (await send('PUT', '/tls')).json() as never
     },
