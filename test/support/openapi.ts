@@ -1,5 +1,7 @@
 // Makes requests from the OpenAPI document: for each field of each route, a valid request with a gap for this field.
 
+import { createHash, generateKeyPairSync } from 'node:crypto'
+
 export interface Schema {
   readonly type?: string | readonly string[]
   readonly properties?: Readonly<Record<string, Schema>>
@@ -97,7 +99,12 @@ export interface Field {
 }
 
 /** Valid values for texts whose form the document does not describe. */
-const samples: Readonly<Record<string, string>> = { cron: '0 2 * * *', timeZone: 'UTC', path: '[]' }
+const samples: Readonly<Record<string, string>> = {
+  cron: '0 2 * * *',
+  timeZone: 'UTC',
+  path: '[]',
+  publicKey: `${generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' })}`,
+}
 const formats: Readonly<Record<string, string>> = {
   'date-time': '2100-01-01T00:00:00Z',
   uri: 'http://127.0.0.1:1/',
@@ -120,6 +127,7 @@ export function sampleOf(schema: Schema, field: string, name: string): unknown {
   if (type === 'integer' || type === 'number') return field === 'ttlMs' ? 60_000 : Math.max(1, minimum)
   if (isDuration(schema)) return '1m'
   if (schema.pattern === '^\\/') return `/${name}`
+  if (field === 'sha256') return createHash('sha256').update(name).digest('hex')
   return samples[field] ?? formats[format] ?? (field === 'session' ? `ann:${name}` : name)
 }
 

@@ -42,9 +42,10 @@ function* cases(...kinds: Field['kind'][]): Iterable<Case> {
     }
 }
 
-/** Returns a request with `value` in the field. Adds the fields that a job needs besides: the document lacks this rule. */
+/** Returns a request with `value` in the field. Adds the fields that jobs and prefixes need: the document lacks these rules. */
 function partsOf({ route, field }: Case, value: unknown, name: string): Parts {
   const parts = field.fill(value, name) as Parts
+  if (field.place[1] === 'prefixes') return { ...parts, body: { ...(parts.body as object), role: 'reader' } }
   if (route.schema.properties?.['body']?.properties?.['command'] === undefined) return parts
   const spec = parts.body as { request?: object }
   if (spec.request !== undefined && !('urlFile' in spec.request))
