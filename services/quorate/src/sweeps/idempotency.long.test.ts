@@ -29,6 +29,11 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
     'POST /identities/{identity}/tokens',
     'DELETE /identities/{identity}',
     'POST /page-tokens',
+    'PUT /tls',
+    'DELETE /tls',
+  ],
+  'A copy issues a second certificate for the same key, which is revoked with its identity': [
+    'POST /identities/{identity}/certificates',
   ],
   'The request concerns only its node, and is no command': [
     'POST /attempts/{run}/lease',
