@@ -1,7 +1,7 @@
 // `replica.metadata`: reads and changes the records of machine/metadata.ts.
 
-import { freeze } from 'immer'
 import { badOption, QuorateError } from '../errors.ts'
+import { frozenCopy } from '../machine/data/frozen-copy.ts'
 import { type MetadataChange, type MetadataOutcome, metadataLengthMax } from '../machine/metadata.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { CallOptions } from './call-options.ts'
@@ -36,7 +36,7 @@ export class Metadata {
     const texts = this.#options.texts()
     if (texts === this.#texts) return this.#records
     const parse = (key: string, text: string): unknown =>
-      this.#texts.get(key) === text ? this.#records.get(key) : freeze(JSON.parse(text), true)
+      this.#texts.get(key) === text ? this.#records.get(key) : frozenCopy(JSON.parse(text), key)
     this.#records = new Map([...texts].map(([key, text]) => [key, parse(key, text)]))
     this.#texts = texts
     return this.#records
