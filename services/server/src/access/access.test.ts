@@ -1,5 +1,7 @@
 // Tokens and roles: who gets in, and for how long.
 
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
 import { Writable } from 'node:stream'
 import type { IdentityInfo } from '@quorate/client'
 import { pino } from 'pino'
@@ -185,6 +187,52 @@ test('an operator who revokes their own token still gets the answer', async ({ g
   const revoke = () =>
     fetch(`${group.url(1)}/identities/leaving`, { method: 'DELETE', headers: by('leaving') })
   equal([(await revoke()).status, (await revoke()).status], [200, 401])
+})
+
+/** Returns the head of an HTTP request with a token. */
+const formatHead = (request: string, name: string, bodyLength = 0): string =>
+  `${request} HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer ${tokenOf(name)}\r\n` +
+  `content-type: application/json\r\ncontent-length: ${bodyLength}\r\n\r\n`
+
+/** Sends text to node 1. Resolves when the node has begun this number of requests. */
+async function sendText(group: CounterGroup, text: string, count = 1): Promise<Socket> {
+  const { server } = group.node(1).app
+  let begun = 0
+  const note = (): number => begun++
+  server.on('request', note)
+  const socket = connect(Number(new URL(group.url(1)).port), '127.0.0.1').on('error', () => {})
+  socket.write(text)
+  await waitUntil(() => begun === count)
+  server.off('request', note)
+  return socket
+}
+
+test('a revoked operator cannot revoke others with a request whose body it has held back', async ({
+  group,
+}) => {
+  await create(group, 'slow', 'slow', { role: 'operator' })
+  await create(group, 'victim', 'victim', { role: 'reader' })
+  const socket = await sendText(group, formatHead('DELETE /identities/victim', 'slow', 2))
+  await manage(group, 'DELETE', '/identities/slow')
+  const [answer] = await once(socket.setEncoding('utf8').end('{}'), 'data')
+  match(answer, /^HTTP\/1.1 401 /)
+  is((await askAt(group, 1, 'victim')).statusCode, 200)
+})
+
+test('a request that waits behind a long poll is not applied after its token was revoked', async ({
+  group,
+}) => {
+  await create(group, 'patient', 'patient', { role: 'operator' })
+  const poll = `${formatHead('GET /value?holdMs=50000', 'reader', 2)}{}`
+  await sendText(group, poll + formatHead('PUT /drains/2', 'patient'), 2)
+  await manage(group, 'DELETE', '/identities/patient')
+  logged.length = 0
+  const { submit } = group.node(1).replica
+  await submit.add(1)
+  await waitUntil(() => logged.some((line) => line.includes('/drains/2')))
+  await submit.add(-1)
+  is(JSON.parse(`${logged.find((line) => line.includes('/drains/2'))}`).audit.status, 401)
+  is(group.node(2).replica.status.drainingUntil, null)
 })
 
 test('the audit names the identity of each action of an operator, and no log shows a hash', async ({

@@ -58,6 +58,7 @@ export function authenticate(
   insecure: boolean,
 ): void {
   const endWithCredential = watchAnswers(app, node)
+  const checkAgain = recheckCredentials(app, node)
   app.decorateRequest('identity')
   app.addHook('onRequest', async (request, reply) => {
     const { role = 'operator', outlastsCredential } = request.routeOptions.config
@@ -68,6 +69,7 @@ export function authenticate(
       const isCurrent = needsCurrentState(node, request, presented) && (await catchUp(node))
       identity = identify(node, presented)
       if (identity === undefined && !insecure) throw refuse(node, presented, isCurrent)
+      if (identity !== undefined) checkAgain(request, presented)
       if (identity !== undefined && !outlastsCredential) endWithCredential(reply.raw, presented)
     }
     if (identity === undefined && !insecure)
@@ -151,6 +153,26 @@ function refuse({ identities }: ServiceNode, { kind, sha256 }: Presented, isCurr
 
 const unauthorized = (message: string): RequestError =>
   new RequestError(401, 'unauthorized', message, { headers: { 'www-authenticate': 'Bearer' } })
+
+/**
+ * Returns a function that notes a request with its credential, which is then checked again just before the handler. A
+ * client can delay its request until after a revocation: it can hold back the body, or send it behind a long poll.
+ */
+function recheckCredentials(
+  app: FastifyInstance,
+  node: ServiceNode,
+): (request: FastifyRequest, presented: Presented) => void {
+  const noted = new WeakMap<FastifyRequest, Presented>()
+  // The hooks of a route follow those of the application, in which a request waits for its turn.
+  app.addHook('onRoute', (route) => {
+    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
+      const presented = noted.get(request)
+      if (presented === undefined || identify(node, presented) !== undefined) done()
+      else done(refuse(node, presented, true))
+    })
+  })
+  return (request, presented) => void noted.set(request, presented)
+}
 
 /** Time between two searches for answers whose credential has expired, in milliseconds. */
 const expiryCheckMs = 500
