@@ -259,6 +259,13 @@ test('the audit names the identity of each action of an operator, and no log sho
   for (const secret of [tokenOf('cat'), hashToken(tokenOf('cat')).slice(0, 12)]) not.match(shown, secret)
 })
 
+test('padding in the URL does not hide from the audit what an operator changes', async ({ group }) => {
+  logged.length = 0
+  const url = `/drains/-?${'&'.repeat(2_000)}name=3`
+  is((await manage(group, 'DELETE', url)).statusCode, 200)
+  is(logged.map((line) => JSON.parse(line).audit).find(Boolean).url, url)
+})
+
 test('without a majority, a node goes by what it last knew, and still lets tokens expire', async () => {
   await using group = await openCounters({ insecure: false })
   const expiresAtMs = Date.now() + 3_600_000

@@ -25,7 +25,8 @@ export function auditRoutes(app: FastifyInstance): void {
     if (fields === null) return
     // This line precedes the action. So the action leaves a trace even if the process dies before it answers.
     route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
-      write(request, 'requests', { body: pick(request.body, fields) })
+      // It has the whole URL. Otherwise, padding could push the name of what is changed out of the line.
+      write(request, 'requests', { url: request.url, body: pick(request.body, fields) })
       done()
     })
     route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode: status }, payload, done) => {
