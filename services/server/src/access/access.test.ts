@@ -9,6 +9,7 @@ import { suite } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type CounterGroup, openCounters } from '../counter.test-support.ts'
+import { refusalsMax } from './audit.ts'
 import { roles } from './rules.ts'
 import { hashToken } from './tokens.ts'
 
@@ -264,6 +265,14 @@ test('padding in the URL does not hide from the audit what an operator changes',
   const url = `/drains/-?${'&'.repeat(2_000)}name=3`
   is((await manage(group, 'DELETE', url)).statusCode, 200)
   is(logged.map((line) => JSON.parse(line).audit).find(Boolean).url, url)
+})
+
+test('a reader cannot fill the log with refused requests', async () => {
+  await using group = await openCounters({ insecure: false, log })
+  await group.createToken('noisy', { role: 'reader', token: tokenOf('noisy') })
+  for (let count = 0; count < 3 * refusalsMax; count++)
+    await group.node(1).app.inject({ method: 'PUT', url: '/drains/1', headers: by('noisy') })
+  is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, refusalsMax + 1)
 })
 
 test('without a majority, a node goes by what it last knew, and still lets tokens expire', async () => {

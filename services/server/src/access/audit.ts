@@ -20,6 +20,8 @@ export const writeAudit = (log: FastifyBaseLogger, identity: string, text: strin
 
 /** Call this before adding routes. */
 export function auditRoutes(app: FastifyInstance): void {
+  const admitted = new WeakSet<FastifyRequest>()
+  const mayLogRefusal = limitRefusals()
   app.addHook('onRoute', (route) => {
     const { audit: fields = isOperatorsChange(route) ? [] : null } = route
     if (fields === null) return
@@ -27,14 +29,37 @@ export function auditRoutes(app: FastifyInstance): void {
     route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
       // It has the whole URL. Otherwise, padding could push the name of what is changed out of the line.
       write(request, 'requests', { url: request.url, body: pick(request.body, fields) })
+      admitted.add(request)
       done()
     })
     route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode: status }, payload, done) => {
       // Requests without an identity are left out, because anybody could fill the log with them.
-      if (request.identity !== undefined) write(request, `gets the status ${status} for`, { status })
+      if (request.identity !== undefined && (admitted.has(request) || mayLogRefusal(request)))
+        write(request, `gets the status ${status} for`, { status })
       done(null, payload)
     })
   })
+}
+
+/** Highest number of refused requests that the audit shows of one identity in a minute. */
+export const refusalsMax = 10
+
+/**
+ * Returns a function that counts a refused request, and tells whether the audit shows it. Without a limit, a reader
+ * could make the journal delete the audit, by filling it with refusals.
+ */
+function limitRefusals(): (request: FastifyRequest) => boolean {
+  const counts = new Map<string, number>()
+  return ({ identity: { name }, log }) => {
+    if (counts.size === 0) setTimeout(() => counts.clear(), 60_000).unref()
+    const count = (counts.get(name) ?? 0) + 1
+    counts.set(name, count)
+    if (count === refusalsMax + 1)
+      writeAudit(log, name, 'has further refused requests, which are left out for up to a minute', {
+        omitted: 'refusals',
+      })
+    return count <= refusalsMax
+  }
 }
 
 const isOperatorsChange = ({ method, config }: RouteOptions): boolean =>
