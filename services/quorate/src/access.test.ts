@@ -1,7 +1,7 @@
 // `quorate token` and `quorate page`, with three nodes in this process that need tokens.
 
 import { join } from 'node:path'
-import { DevGroup, openOperatorSocket } from '@quorate/server'
+import { DevGroup, type DevOptions, openOperatorSocket } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
@@ -49,6 +49,33 @@ test('root creates a token, lists it and revokes it. Nobody else gets in', async
   await nodes.node(2).service.barrier()
   match((await put('--token', token)).problems.join(), /^The token is unknown, or was revoked/)
   is((await asRoot('token', 'revoke', 'shop')).code, 3)
+})
+
+test("the audit shows an operator's changes and runs of a job without its variables, but no runs of clients", async () => {
+  const lines: string[] = []
+  const note = (facts: object): unknown => lines.push(JSON.stringify(facts))
+  const levels = Object.fromEntries(
+    ['fatal', 'error', 'warn', 'info', 'debug', 'trace'].map((level) => [level, note]),
+  )
+  const log: object = { ...levels, child: () => log }
+  await using nodes = await DevGroup.open(service, { log: log as DevOptions['log'] })
+  const ask = async (name: 'operator' | 'client', method: 'PUT' | 'POST', url: string, payload?: object) => {
+    const headers = { authorization: `Bearer ${await nodes.createToken(`the-${name}`, { role: name })}` }
+    is(
+      (await nodes.node(1).app.inject({ method, url, headers, ...(payload && { payload }) })).statusCode,
+      201,
+    )
+  }
+  await ask('operator', 'PUT', '/jobs/a', { command: `: ${'x'.repeat(3_000)}`, env: { PASSWORD: 'secret' } })
+  for (const name of ['operator', 'client'] as const) await ask(name, 'POST', '/jobs/a/runs')
+  const audits = lines.map((line) => JSON.parse(line).audit).filter((each) => each && !each.status)
+  equal(
+    audits.map(({ identity, url, body }) => [identity, url, body && Object.keys(body), body?.command.length]),
+    [
+      ['the-operator', '/jobs/a', ['command'], 3_004],
+      ['the-operator', '/jobs/a/runs', undefined, undefined],
+    ],
+  )
 })
 
 test('mistakes create no token', async () => {

@@ -7,8 +7,8 @@ import { usesOperatorSocket } from './authenticate.ts'
 declare module 'fastify' {
   interface RouteShorthandOptions {
     /**
-     * Audits the route, and names the fields of its body that the log may show. Changes that need the role `operator`
-     * are audited even without this option.
+     * Audits the requests of operators to this route, and names the fields of its body that the log may show, such as
+     * `user` or `request.method`. Changes that need the role `operator` are audited even without this option.
      */
     audit?: readonly string[]
   }
@@ -25,8 +25,13 @@ export function auditRoutes(app: FastifyInstance): void {
   app.addHook('onRoute', (route) => {
     const { audit: fields = isOperatorsChange(route) ? [] : null } = route
     if (fields === null) return
+    // Other roles may use such a route all the time, and would fill the log.
+    const needsOperator = (route.config?.role ?? 'operator') === 'operator'
+    const isAudited = ({ identity }: FastifyRequest): boolean =>
+      identity !== undefined && (needsOperator || identity.role === 'operator')
     // This line precedes the action. So the action leaves a trace even if the process dies before it answers.
     route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
+      if (!isAudited(request)) return done()
       // It has the whole URL. Otherwise, padding could push the name of what is changed out of the line.
       write(request, 'requests', { url: request.url, body: pick(request.body, fields) })
       admitted.add(request)
@@ -34,7 +39,7 @@ export function auditRoutes(app: FastifyInstance): void {
     })
     route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode: status }, payload, done) => {
       // Requests without an identity are left out, because anybody could fill the log with them.
-      if (request.identity !== undefined && (admitted.has(request) || mayLogRefusal(request)))
+      if (isAudited(request) && (admitted.has(request) || mayLogRefusal(request)))
         write(request, `gets the status ${status} for`, { status })
       done(null, payload)
     })
@@ -77,8 +82,20 @@ function write(request: FastifyRequest, verb: string, facts: object): void {
   writeAudit(log, identity.name, `${verb} ${method} ${url}`, { from, method, url, ...facts })
 }
 
+/** The journal splits lines of more than 48 kB, and programs could then not read them. */
+const fieldLengthMax = 2_000
+
 function pick(body: unknown, fields: readonly string[]): object | undefined {
-  const entries = Object.entries(typeof body === 'object' && body !== null ? body : {})
-  const shown = entries.filter(([field]) => fields.includes(field))
+  const shown = fields.flatMap((field) => {
+    const value = field.split('.').reduce((part, name) => Reflect.get(Object(part), name), body)
+    const text = JSON.stringify(value) as string | undefined
+    if (text === undefined) return []
+    return [
+      [
+        field,
+        text.length <= fieldLengthMax ? value : { length: text.length, start: text.slice(0, fieldLengthMax) },
+      ],
+    ]
+  })
   return shown.length === 0 ? undefined : Object.fromEntries(shown)
 }

@@ -113,8 +113,11 @@ function changeJobs(app: Routes, node: JobsNode): void {
         response: { 200: changed, 201: changed, ...failures },
       },
       ...allow('operator', { jobs: 'job' }),
-      // The fields `env` and `request` are left out, because they often contain passwords.
-      audit: ['command', 'user', 'handler', 'cron', 'every', 'at', 'after'],
+      // Variables, headers and the URL are left out, because they often contain passwords. The files with secrets are not.
+      audit: [
+        ...['command', 'user', 'directory', 'handler', 'cron', 'every', 'at', 'after'],
+        ...['envFiles', 'request.method', 'request.urlFile', 'request.headerFiles'],
+      ],
     },
     async (request, reply) => {
       const { params, headers, body: spec, identity } = request
@@ -185,6 +188,7 @@ function changeJobs(app: Routes, node: JobsNode): void {
         response: { 201: started, ...failures },
       },
       ...allow('client', { jobs: 'job' }),
+      audit: [],
     },
     async (request, reply) => {
       const { params, identity } = request

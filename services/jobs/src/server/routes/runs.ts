@@ -96,6 +96,7 @@ export function runRoutes(app: Routes, node: JobsNode): void {
         response: { 204: nothing, ...failures },
       },
       ...allow('client', 'scoped'),
+      audit: [],
     },
     async (request, reply) => {
       const { params, identity } = request
