@@ -66,7 +66,11 @@ test("the audit shows an operator's changes and runs of a job without its variab
       201,
     )
   }
-  await ask('operator', 'PUT', '/jobs/a', { command: `: ${'x'.repeat(3_000)}`, env: { PASSWORD: 'secret' } })
+  await ask('operator', 'PUT', '/jobs/a', {
+    command: `: ${'x'.repeat(3_000)}`,
+    overlap: 'allow',
+    env: { PASSWORD: 'secret' },
+  })
   for (const name of ['operator', 'client'] as const) await ask(name, 'POST', '/jobs/a/runs')
   const audits = lines.map((line) => JSON.parse(line).audit).filter((each) => each && !each.status)
   equal(
