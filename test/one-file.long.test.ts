@@ -101,29 +101,32 @@ test.run()
 
 const onCorosync = clusterTest('one file')
 
-onCorosync('on Corosync, the bundle keeps its state and its tokens in --storage, and leaves no temporary file', async () => {
-  await using cluster = await CorosyncCluster.start({ nodes: 1 })
-  const node = cluster.node(1)
-  const [storage, TMPDIR] = [temporaryFolder('storage'), temporaryFolder('native')]
-  let token: string | undefined
-  for (const count of [1, 2]) {
-    const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
-    await waitForOutput(child, /^(?=.*answers at)(?=.*part of a majority)/s)
-    const create = [program, 'token', 'create', 'ann', '--role', 'client']
-    token ??= (await node.exec(process.execPath, create, { env })).stdout.trim()
-    const { stdout } = await node.exec('curl', [
-      '--silent',
-      '--oauth2-bearer',
-      token,
-      '-X',
-      'POST',
-      'http://127.0.0.1:8080/commands/add',
-    ])
-    equal(JSON.parse(stdout), { result: count })
-    equal(readdirSync(TMPDIR), [])
-    await stop(child)
-    is(child.exitCode, 0)
-  }
-})
+onCorosync(
+  'on Corosync, the bundle keeps state and tokens in --storage, and leaves no temporary file',
+  async () => {
+    await using cluster = await CorosyncCluster.start({ nodes: 1 })
+    const node = cluster.node(1)
+    const [storage, TMPDIR] = [temporaryFolder('storage'), temporaryFolder('native')]
+    let token: string | undefined
+    for (const count of [1, 2]) {
+      const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
+      await waitForOutput(child, /^(?=.*answers at)(?=.*part of a majority)/s)
+      const create = [program, 'token', 'create', 'ann', '--role', 'client']
+      token ??= (await node.exec(process.execPath, create, { env })).stdout.trim()
+      const { stdout } = await node.exec('curl', [
+        '--silent',
+        '--oauth2-bearer',
+        token,
+        '-X',
+        'POST',
+        'http://127.0.0.1:8080/commands/add',
+      ])
+      equal(JSON.parse(stdout), { result: count })
+      equal(readdirSync(TMPDIR), [])
+      await stop(child)
+      is(child.exitCode, 0)
+    }
+  },
+)
 
 onCorosync.run()
