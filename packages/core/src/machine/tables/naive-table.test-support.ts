@@ -18,6 +18,7 @@ export interface Rows<Value> {
   first(): [string, Value] | undefined
   last(): [string, Value] | undefined
   range(range?: TableRange): Iterable<[string, Value]>
+  count(range: Pick<TableRange, 'from' | 'below'>): number
   prefix(prefix: string, part?: { reverse?: boolean; limit?: number }): Iterable<[string, Value]>
 }
 
@@ -87,6 +88,10 @@ export class NaiveTable<Value> implements Rows<Value>, Indexed<Value> {
   range({ from = '', below, reverse = false, limit }: TableRange = {}): Iterable<[string, Value]> {
     const within = this.#sorted().filter(([key]) => key >= from && (below === undefined || key < below))
     return (reverse ? within.reverse() : within).slice(0, limit)
+  }
+
+  count(range: TableRange): number {
+    return [...this.range(range)].length
   }
 
   prefix(

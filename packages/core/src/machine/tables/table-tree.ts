@@ -8,7 +8,7 @@ import { mix } from '../../digest.ts'
 import { Reader, read } from '../data/decode.ts'
 import { encode, encodeAll } from '../data/encode.ts'
 import { PackedValue } from '../data/frozen-copy.ts'
-import { BTree, diffTrees } from '../sorted-tree.ts'
+import { BTree, countBelow, diffTrees } from '../sorted-tree.ts'
 import {
   emptyIndexes,
   type IndexBounds,
@@ -139,6 +139,11 @@ export class TableTree {
   edge(isLast: boolean): Pair | undefined {
     const key = isLast ? this.#tree.maxKey() : this.#tree.minKey()
     return key === undefined ? undefined : [key, this.get(key)]
+  }
+
+  count({ from, below }: Bounds): number {
+    const end = below === undefined ? this.size : countBelow(this.#tree, below)
+    return Math.max(0, end - (from === undefined ? 0 : countBelow(this.#tree, from)))
   }
 
   /** Iterates over entries in order. The tree must not change meanwhile. */

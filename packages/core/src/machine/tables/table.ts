@@ -43,6 +43,7 @@ export interface TableRange<Key = string> extends TablePart {
 }
 
 const partNames = namesOf<TablePart>({ reverse: true, limit: true })
+const boundNames = ['from', 'below']
 const rangeNames = namesOf<TableRange>({ from: true, below: true, reverse: true, limit: true })
 
 /** Entries of a table, in the order of their keys. The values are frozen. */
@@ -220,10 +221,19 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
   range(range: TableRange = {}): TableEntries<Value> {
     checkOptions(range)
     const { from, below, reverse, limit } = range
-    for (const bound of [from, below])
-      if (bound !== undefined && typeof bound !== 'string')
-        badOption(`The range of a table: from and below must be strings (got ${inspect(bound)})`)
+    checkBounds(range)
     return this.#pairs(this.#tree.snapshot().pairs({ from, below, reverse }), limit)
+  }
+
+  /**
+   * Returns the number of entries in a range of keys. This takes some microseconds, however many there are.
+   *
+   * @throws {QuorateError} `BadOption`: an option is unknown or has a wrong type
+   */
+  count(range: Pick<TableRange, 'from' | 'below'>): number {
+    checkOptions(range, boundNames)
+    checkBounds(range)
+    return this.#tree.count(range)
   }
 
   /** Iterates over the entries whose keys begin with `prefix`. Otherwise works like `range`. */
@@ -449,6 +459,12 @@ function checkOptions(range: TablePart, names = rangeNames): void {
   const { limit } = range
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0))
     badOption(`The range of a table: limit must be an integer of at least 0 (got ${inspect(limit)})`)
+}
+
+function checkBounds({ from, below }: TableRange): void {
+  for (const bound of [from, below])
+    if (bound !== undefined && typeof bound !== 'string')
+      badOption(`The range of a table: from and below must be strings (got ${inspect(bound)})`)
 }
 
 function checkIndexKey(name: string, key: unknown): void {

@@ -166,6 +166,7 @@ const sharedReducers: { readonly [name: string]: SharedReducer } = {
     const within = [...rows.range({ from: key, below: other, reverse })]
     return [
       within,
+      [rows.count({ from: key, below: other }), rows.count({ from: key }), rows.count({ below: key })],
       [...rows.prefix(key, { limit: count })],
       rows.toJSON(),
       rows.first(),
