@@ -1,0 +1,132 @@
+// The one door through which keys change. It keeps the tables, the revision and the quota in step.
+
+import type { Context } from '@quorate/core'
+import { keyBytesMax } from './config.ts'
+import {
+  type Caller,
+  type Change,
+  type Key,
+  type Lease,
+  leaseKey,
+  type Position,
+  positionAt,
+  reject,
+  type State,
+  type StoreState,
+} from './state.ts'
+
+/** Estimated memory of a change or a lease, besides its key and value. */
+const overheadBytes = 500
+
+export const sizeOfChange = ({ key, value }: Pick<Change, 'key' | 'value'>): number =>
+  overheadBytes + key.length + (value?.length ?? 0)
+
+export const leaseBytes = overheadBytes
+
+/** Adds bytes to the usage of the store and of an identity, or subtracts them. */
+export function charge(state: State, by: string | null, bytes: number): void {
+  state.bytes += bytes
+  if (by === null) return
+  const used = (state.accounts.get(by) ?? 0) + bytes
+  if (used === 0) state.accounts.delete(by)
+  else state.accounts.set(by, used)
+}
+
+/** Returns whether the store refuses all that adds to its size. etcd calls this the alarm `NOSPACE`. */
+export const isFull = ({ bytes, config, isAlarmRaised }: StoreState): boolean =>
+  isAlarmRaised || bytes >= config.bytesMax
+
+/** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends by itself. */
+export function checkRoom(state: StoreState, { name, hasShare }: Caller): void {
+  const { bytesMax, bytesPerClientMax } = state.config
+  const advice = 'Old values count, too. Delete keys, and then let an operator run "quorate kv compact"'
+  if (state.isAlarmRaised)
+    reject('full', 'An operator has raised the alarm NOSPACE. "etcdctl alarm disarm" ends it')
+  if (isFull(state)) reject('full', `The store has reached its quota of ${bytesMax} bytes. ${advice}`)
+  if (hasShare && (state.accounts.get(name) ?? 0) >= bytesPerClientMax)
+    reject('full', `'${name}' has reached its share of ${bytesPerClientMax} bytes. ${advice}`)
+}
+
+/** Returns the last put of a key that exists. */
+export function findKey({ keys, changes }: StoreState, key: Key): Change | undefined {
+  const position = keys.get(key)
+  return position === undefined ? undefined : changes.get(position)
+}
+
+export const countAttached = ({ attached }: StoreState, lease: bigint): number =>
+  attached.count({ from: leaseKey(lease), below: `${leaseKey(lease)}\u0100` })
+
+export function dropLease(state: State, { id, owner }: Lease): void {
+  if (state.leases.delete(leaseKey(id))) charge(state, owner, -leaseBytes)
+}
+
+/** The changes of one revision. The revision exists only if there is a change. */
+export class Revision {
+  readonly #state: State
+  readonly #ctx: Context
+  readonly #by: string | null
+  readonly #number: number
+  #count = 0
+
+  constructor(state: State, ctx: Context, by: string | null) {
+    this.#state = state
+    this.#ctx = ctx
+    this.#by = by
+    this.#number = state.revision + 1
+  }
+
+  /** @param lease must exist */
+  put(key: Key, value: Uint8Array, lease: bigint | null): void {
+    if (typeof key !== 'string' || key === '' || key.length > keyBytesMax || !(value instanceof Uint8Array))
+      reject('bad-request', `A key must have 1 to ${keyBytesMax} bytes, and its value must be bytes`)
+    const { keys, deleted } = this.#state
+    const before = findKey(this.#state, key)
+    const previous = keys.get(key) ?? deleted.get(key) ?? null
+    const [createRevision, version] = [before?.createRevision ?? this.#number, (before?.version ?? 0) + 1]
+    keys.set(key, this.#record({ key, value, createRevision, version, lease, previous }))
+    if (before === undefined) deleted.delete(key)
+    this.#move(key, before?.lease ?? null, lease)
+  }
+
+  /** @param key must exist */
+  delete(key: Key): void {
+    const { keys, deleted } = this.#state
+    const previous = keys.get(key) as Position
+    const { lease } = findKey(this.#state, key) as Change
+    deleted.set(key, this.#record({ key, value: null, createRevision: 0, version: 0, lease: null, previous }))
+    keys.delete(key)
+    this.#move(key, lease, null)
+  }
+
+  #record(change: Omit<Change, 'timeMs' | 'by'>): Position {
+    const state = this.#state
+    const position = positionAt(this.#number, this.#count++)
+    state.changes.set(position, { ...change, timeMs: Math.round(this.#ctx.timeOfDay), by: this.#by })
+    charge(state, this.#by, sizeOfChange(change))
+    state.revision = this.#number
+    if (!state.isAging) scheduleAging(state, this.#ctx)
+    return position
+  }
+
+  /** Moves a key from one lease to another. */
+  #move(key: Key, from: bigint | null, to: bigint | null): void {
+    if (from === to) return
+    const state = this.#state
+    if (to !== null) {
+      const most = state.config.keysPerRequestMax
+      if (countAttached(state, to) >= most)
+        reject('too-large', `A lease may have at most ${most} keys. Use several leases`)
+      state.attached.set(leaseKey(to) + key, null)
+    }
+    if (from === null) return
+    state.attached.delete(leaseKey(from) + key)
+    const old = state.leases.get(leaseKey(from))
+    if (old?.isImplicit && countAttached(state, from) === 0) dropLease(state, old)
+  }
+}
+
+/** Schedules the next compaction by age. So a revision outlasts `keepHistoryMs` by a tenth at most, or by an hour. */
+export function scheduleAging(state: State, ctx: Context): void {
+  state.isAging = true
+  ctx.schedule('age', { afterMs: Math.min(state.config.keepHistoryMs / 10, 3_600_000) }, 'age')
+}

@@ -1,0 +1,102 @@
+// Compaction sets a mark at once. A timer then drops what is no longer needed, a part in each log entry.
+
+import type { Context } from '@quorate/core'
+import { charge, scheduleAging, sizeOfChange } from './changes.ts'
+import { type Position, positionAt, reject, revisionAt, type State, type StoreState } from './state.ts'
+
+/**
+ * Time from the mark to the sweep, in milliseconds. Nodes read the answers of transactions and the events of watches
+ * from the history, a moment after the entry that made them.
+ */
+const sweepDelayMs = 1_000
+
+/** Changes that one log entry sweeps. */
+const sweptPerEntry = 1_000
+
+/** @throws {Rejection} `compacted`, `future-revision` */
+export function checkRevision({ revision, compacted }: StoreState, wanted: number): void {
+  if (wanted > revision)
+    reject('future-revision', `Revision ${wanted} does not exist yet. The store has revision ${revision}`)
+  if (wanted < compacted) refuseCompacted(wanted, compacted)
+}
+
+export function refuseCompacted(wanted: number, compacted: number): never {
+  reject('compacted', `Revision ${wanted} was compacted. The store keeps the revisions from ${compacted} on`, {
+    compacted,
+  })
+}
+
+/** Drops the history before a revision. Returns the present revision. */
+export function compact(state: State, { revision }: { readonly revision: number }, ctx: Context): number {
+  if (!Number.isSafeInteger(revision)) reject('future-revision', `There is no revision ${revision}`)
+  checkRevision(state, revision)
+  if (revision === state.compacted) refuseCompacted(revision, revision)
+  mark(state, revision, ctx)
+  return state.revision
+}
+
+function mark(state: State, revision: number, ctx: Context): void {
+  state.compacted = revision
+  if (state.isSweeping) return
+  state.isSweeping = true
+  ctx.schedule('sweep', { afterMs: sweepDelayMs }, 'sweep', revision)
+}
+
+/** Drops the changes that were replaced up to `revision`, and the deletions before it. */
+export function sweep(state: State, revision: number, ctx: Context): void {
+  state.intact = Math.max(state.intact, revision)
+  let left = sweptPerEntry
+  const due = state.changes.range({ from: state.sweepFrom, below: positionAt(revision + 1) })
+  for (const [position, { key, value, previous }] of due) {
+    if (left-- === 0) {
+      state.sweepFrom = position
+      return ctx.schedule('sweep', { afterMs: 0 }, 'sweep', revision)
+    }
+    if (previous !== null) drop(state, previous)
+    // A watch may begin at the compacted revision, and must then see its deletions.
+    if (value !== null || revisionAt(position) === revision) continue
+    drop(state, position)
+    if (state.deleted.get(key) === position) state.deleted.delete(key)
+  }
+  state.sweepFrom = positionAt(revision)
+  state.isSweeping = false
+  if (state.compacted > revision) mark(state, state.compacted, ctx)
+}
+
+function drop(state: State, position: Position): void {
+  const change = state.changes.get(position)
+  if (change === undefined) return
+  state.changes.delete(position)
+  charge(state, change.by, -sizeOfChange(change))
+}
+
+/** Compacts up to the last revision that is older than `keepHistoryMs`. */
+export function age(state: State, _: unknown, ctx: Context): void {
+  const beforeMs = ctx.timeOfDay - state.config.keepHistoryMs
+  let [old, young] = [state.compacted, state.revision + 1]
+  while (young - old > 1) {
+    const middle = old + Math.floor((young - old) / 2)
+    // Revision 1 is the empty store, and has no change.
+    const [[, change] = []] = state.changes.range({ from: positionAt(middle), limit: 1 })
+    if (change !== undefined && change.timeMs <= beforeMs) old = middle
+    else young = middle
+  }
+  if (old > state.compacted) mark(state, old, ctx)
+  state.isAging = false
+  if (state.compacted < state.revision) scheduleAging(state, ctx)
+}
+
+/** The group's own revision rises by at least this number when it is forced or restored (R10.7). */
+const newHistoryRise = 2 ** 32
+
+/**
+ * A forced or restored group may lack its last changes. Clients have seen their revisions, and would keep stale caches
+ * if these were used again. So the revision jumps, and all before it counts as compacted: each watch must start over.
+ */
+export function noticeNewHistory(state: State, ctx: Context): void {
+  const isNew = state.groupRevision !== null && ctx.revision - state.groupRevision >= newHistoryRise
+  state.groupRevision = ctx.revision
+  if (!isNew) return
+  state.revision = state.intact = Math.max(ctx.revision, state.revision + newHistoryRise)
+  mark(state, state.revision, ctx)
+}

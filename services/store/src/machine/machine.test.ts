@@ -1,0 +1,229 @@
+// The rules of the machine that model.test.ts does not cover: conditions, leases, quotas, and compaction by age.
+
+import { Rejection } from '@quorate/core'
+import { MachineStage } from '@quorate/testkit'
+import { suite } from 'uvu'
+import { equal, is, ok, throws } from 'uvu/assert'
+import { type Config, defaultConfig } from './config.ts'
+import { store } from './machine.ts'
+import { readHistory } from './reads.ts'
+import type { PutInput } from './single-keys.ts'
+import { type Caller, oneKey, withPrefix } from './state.ts'
+import { type Comparison, type Operation, only } from './transactions.ts'
+
+const test = suite('the machine of the store')
+
+const ann: Caller = { name: 'ann', hasShare: true }
+const bob: Caller = { name: 'bob', hasShare: true }
+const root: Caller = { name: 'root', hasShare: false }
+
+class Stage extends MachineStage<typeof store> {
+  constructor(config: Partial<Config> = {}) {
+    super(store)
+    this.submit.configure({ ...defaultConfig, ...config })
+  }
+
+  get keys(): string[] {
+    return [...this.state.keys].map(([key]) => key)
+  }
+
+  put(key: string, input: Partial<PutInput> = {}) {
+    return this.submit.put({ key, value: Buffer.from('x'), condition: 'any', ttlMs: null, caller: ann, ...input })
+  }
+
+  run(operation: Operation, caller = ann) {
+    return this.submit.transact({ ...only(operation), caller })
+  }
+
+  /** Puts a key with a lease of its own. */
+  lease(key: string, id: bigint, ttlMs: number): void {
+    this.submit.grant({ id, ttlMs, caller: ann })
+    this.run({ type: 'put', key, value: Buffer.from('x'), lease: id })
+  }
+}
+
+function codeOf(act: () => unknown): string {
+  try {
+    act()
+    return 'done'
+  } catch (error) {
+    if (error instanceof Rejection) return error.code
+    throw error
+  }
+}
+
+test('a version is never used twice, not even after a delete', () => {
+  const stage = new Stage()
+  const { version } = stage.put('a')
+  stage.submit.delete({ key: 'a', condition: version, caller: ann })
+  equal(stage.put('a'), { version: version + 2, created: true })
+  is(codeOf(() => stage.put('a', { condition: version })), 'version-mismatch')
+})
+
+test('the error for an existing key says how long the key will exist, but not how to replace it', () => {
+  const stage = new Stage()
+  // The clocks are an hour ahead of cluster time. Leases use cluster time, but the message contains the time of day.
+  stage.setClocks(3_600_000)
+  stage.put('leased', { ttlMs: 600_000 })
+  stage.put('kept')
+  for (const [key, until] of [
+    ['leased', '2026-01-01T01:10:00.000Z unless it is renewed'],
+    ['kept', 'it is deleted'],
+  ] as const)
+    throws(
+      () => stage.put(key, { condition: 'absent' }),
+      ({ message }: Error) => message === `'${key}' exists until ${until}: wait until it is gone`,
+    )
+})
+
+test('a missing key has the numbers 0, but no comparison of its value holds', () => {
+  const { submit } = new Stage()
+  const holds = (comparison: Omit<Comparison, 'range'>): boolean => {
+    const comparisons = [{ range: oneKey('a'), ...comparison } as Comparison]
+    return submit.transact({ comparisons, success: [], failure: [], caller: ann }).succeeded
+  }
+  ok(holds({ field: 'modRevision', is: '=', than: 0 }) && holds({ field: 'lease', is: '=', than: 0n }))
+  for (const operator of ['=', '!=', '<', '>'] as const)
+    is(holds({ field: 'value', is: operator, than: Buffer.from('x') }), false)
+})
+
+test('a lease deletes its keys in one revision, exactly when it expires', () => {
+  const stage = new Stage()
+  stage.lease('a', 1n, 90_000)
+  stage.run({ type: 'put', key: 'b', value: Buffer.from('x'), lease: 1n })
+  stage.advance(50_000)
+  stage.submit.keepAlive({ id: 1n, caller: ann })
+  const { revision } = stage.state
+  stage.advance(89_999)
+  equal(stage.keys, ['a', 'b'])
+  stage.advance(1)
+  equal([stage.keys, stage.state.revision, stage.state.leases.size], [[], revision + 1, 0])
+  is([...readHistory(stage.state, 'a')][0]?.by, null)
+})
+
+test('the lifetime of a key ends with the put or deletion that replaces it', () => {
+  const stage = new Stage()
+  for (const key of ['put', 'deleted', 'renewed']) stage.put(key, { ttlMs: 1_000 })
+  stage.put('put')
+  stage.submit.delete({ key: 'deleted', condition: 'any', caller: ann })
+  stage.submit.renew({ key: 'renewed', condition: 'any', ttlMs: 3_000, caller: ann })
+  is(stage.state.leases.size, 1)
+  stage.advance(2_999)
+  equal(stage.keys, ['put', 'renewed'])
+  stage.advance(1)
+  equal(stage.keys, ['put'])
+})
+
+test('after a standstill, clients get time to renew their leases, even if it ends just before they expire', () => {
+  for (const standstillMs of [4_000, 8_000, 100_000]) {
+    const stage = new Stage()
+    stage.lease('short', 1n, 5_000)
+    stage.lease('long', 2n, 3_600_000)
+    stage.loseQuorum(standstillMs)
+    stage.setMembers([1, 2])
+    stage.advance(4_999)
+    equal(stage.keys, ['long', 'short'])
+    stage.advance(1)
+    equal(stage.keys, ['long'])
+    stage.advance(3_595_000 - standstillMs)
+    equal(stage.keys, [])
+  }
+})
+
+test('a node that keeps restarting keeps no lease alive', () => {
+  const stage = new Stage()
+  stage.lease('a', 1n, 5_000)
+  for (let count = 0; count < 10; count++) {
+    stage.setMembers(count % 2 === 0 ? [1, 2] : [1], 'left')
+    stage.advance(500)
+  }
+  equal(stage.keys, [])
+})
+
+test('if very many leases expire at the same moment, several log entries remove them', () => {
+  const stage = new Stage()
+  for (let key = 0; key < 600; key++) stage.put(`${key}`, { ttlMs: 1_000 })
+  stage.tick()
+  is(stage.keys.length, 100)
+  stage.tick()
+  is(stage.keys.length, 0)
+})
+
+test('only its owner and an operator without restrictions can use a lease', () => {
+  const stage = new Stage()
+  stage.lease('a', 1n, 5_000)
+  const uses = [
+    (caller: Caller) => stage.run({ type: 'put', key: 'b', value: Buffer.from('x'), lease: 1n }, caller),
+    (caller: Caller) => stage.submit.keepAlive({ id: 1n, caller }),
+    (caller: Caller) => stage.submit.revoke({ id: 1n, caller }),
+  ]
+  for (const use of uses) equal([codeOf(() => use(bob)), codeOf(() => use(root))], ['lease-not-found', 'done'])
+})
+
+test('a full store refuses puts and leases, but deletes. A compaction then makes room', () => {
+  const stage = new Stage({ bytesMax: 10_000 })
+  stage.put('large', { value: new Uint8Array(10_000) })
+  is(codeOf(() => stage.put('a')), 'full')
+  is(codeOf(() => stage.submit.grant({ id: null, ttlMs: 1, caller: root })), 'full')
+  stage.run({ type: 'delete', range: withPrefix('') })
+  is(codeOf(() => stage.put('a')), 'full')
+  stage.submit.compact({ revision: stage.state.revision })
+  stage.advance(1_000)
+  is(codeOf(() => stage.put('a')), 'done')
+})
+
+test('a client can use only its share, to which its old values count', () => {
+  const stage = new Stage({ bytesPerClientMax: 10_000 })
+  for (const caller of [ann, ann, root, root]) stage.put('a', { value: new Uint8Array(5_000), caller })
+  equal(
+    [ann, bob, root].map((caller) => codeOf(() => stage.put('b', { caller }))),
+    ['full', 'done', 'done'],
+  )
+})
+
+test('a request or a lease with too many keys is refused, and changes nothing', () => {
+  const stage = new Stage({ keysPerRequestMax: 2 })
+  stage.lease('a', 1n, 5_000)
+  const attach = (key: string) => codeOf(() => stage.run({ type: 'put', key, value: Buffer.from('x'), lease: 1n }))
+  equal([attach('b'), attach('c'), attach('a')], ['done', 'too-large', 'done'])
+  stage.put('c')
+  is(codeOf(() => stage.run({ type: 'delete', range: withPrefix('') })), 'too-large')
+  const comparisons = [{ range: withPrefix(''), field: 'version', is: '>', than: 0 }] as const
+  is(codeOf(() => stage.submit.transact({ comparisons, success: [], failure: [], caller: ann })), 'too-large')
+  equal(stage.keys, ['a', 'b', 'c'])
+})
+
+test('old revisions are compacted by their age, but a key keeps the value that it had at that time', () => {
+  const stage = new Stage({ keepHistoryMs: 100_000 })
+  const versions = (): number[] => [...readHistory(stage.state, 'a')].map(({ version }) => version)
+  for (let count = 0; count < 4; count++) {
+    stage.put('a')
+    stage.advance(30_000)
+  }
+  equal(versions(), [4, 3, 2, 1])
+  stage.advance(20_000)
+  equal(versions(), [4, 3, 2])
+  stage.advance(100_000)
+  equal([versions(), stage.state.changes.size, stage.state.isAging], [[4], 1, false])
+})
+
+test('a compaction of many changes is spread over several log entries', () => {
+  const stage = new Stage()
+  const puts = Array.from({ length: 1_500 }, () => ({ type: 'put', key: 'a', value: Buffer.from('x'), lease: null }) as const)
+  stage.submit.transact({ comparisons: [], success: puts, failure: [], caller: ann })
+  stage.submit.compact({ revision: 2 })
+  stage.tick()
+  is(stage.state.changes.size, 501)
+  stage.tick()
+  is(stage.state.changes.size, 1)
+})
+
+test('only bytes are stored, even if a command bypasses the interfaces', () => {
+  const stage = new Stage()
+  is(codeOf(() => stage.put('a', { value: 'text' as never })), 'bad-request')
+  for (const key of ['', 'x'.repeat(1_001)]) is(codeOf(() => stage.put(key)), 'bad-request')
+  is(codeOf(() => stage.put('a', { ttlMs: Number.NaN })), 'bad-request')
+  equal([stage.keys, stage.state.bytes], [[], 0])
+})
+
+test.run()

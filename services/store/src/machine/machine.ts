@@ -1,0 +1,48 @@
+// The replicated machine of the store. This folder makes all decisions about keys and leases. It knows nothing of HTTP,
+// gRPC or permissions.
+
+import { type Context, defineMachine, type Replica } from '@quorate/core'
+import { scheduleAging } from './changes.ts'
+import { age, compact, noticeNewHistory, sweep } from './compaction.ts'
+import { type Config, config } from './config.ts'
+import { expire, grant, keepAlive, revoke } from './leases.ts'
+import { put, remove, renew } from './single-keys.ts'
+import { initialState, rejections, type State } from './state.ts'
+import { transact } from './transactions.ts'
+
+/** `onMembership` alone would not do: timers fire before it, and a busy group's revision also rises between two views. */
+const inHistory =
+  <Input, Result>(run: (state: State, input: Input, ctx: Context) => Result) =>
+  (state: State, input: Input, ctx: Context): Result => {
+    noticeNewHistory(state, ctx)
+    return run(state, input, ctx)
+  }
+
+export const store = defineMachine({
+  name: 'config-store',
+  version: 1,
+  initial: initialState,
+  rejections,
+  timers: { expire: inHistory(expire), sweep, age },
+  onMembership: (state, _, ctx) => noticeNewHistory(state, ctx),
+  reducers: {
+    transact: inHistory(transact),
+    put: inHistory(put),
+    delete: inHistory(remove),
+    renew,
+    grant,
+    keepAlive,
+    revoke: inHistory(revoke),
+    compact: inHistory(compact),
+    /** Raises or ends the alarm of an operator. The alarm of the quota ends only when there is room again. */
+    setAlarm(state, isRaised: boolean) {
+      state.isAlarmRaised = isRaised === true
+    },
+    configure(state, given: Config, ctx) {
+      state.config = config.parse(given)
+      if (state.isAging) scheduleAging(state, ctx)
+    },
+  },
+})
+
+export type StoreReplica = Replica<typeof store>

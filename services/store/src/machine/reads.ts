@@ -1,0 +1,173 @@
+// Reads of ranges, in the present and in the past. They run on one node, on a state that never changes, and never in a
+// reducer. Each is a generator that pauses after some work, so that the node can serve others meanwhile.
+
+import {
+  type Change,
+  contains,
+  type Key,
+  type KeyRange,
+  type Position,
+  positionAt,
+  reject,
+  revisionAt,
+  type StoreState,
+} from './state.ts'
+
+/** Work that yields whenever its caller may pause, and then returns its result. */
+export type Work<Result> = Generator<undefined, Result, void>
+
+/** Entries that a read looks at between two pauses. */
+const stepsPerPause = 500
+
+/** Highest number of keys that a read sorts. Sorting cannot pause. */
+const sortedMax = 100_000
+
+/** A change with its revision. */
+export interface Version extends Change {
+  readonly modRevision: number
+}
+
+/** A key that exists, as of some revision. */
+export interface KeyValue extends Version {
+  readonly value: Uint8Array
+}
+
+export const exists = (version: Version | undefined): version is KeyValue =>
+  version !== undefined && version.value !== null
+
+/** Returns `undefined` if the change was dropped, or if there is no position. */
+export function readVersion({ changes }: StoreState, position: Position | null | undefined): Version | undefined {
+  const change = typeof position === 'string' ? changes.get(position) : undefined
+  return change && { ...change, modRevision: revisionAt(position as Position) }
+}
+
+/** Returns the key as it was before a change; `undefined` if it did not exist. */
+export function readPrevious(state: StoreState, { previous }: Change): KeyValue | undefined {
+  const version = readVersion(state, previous)
+  return exists(version) ? version : undefined
+}
+
+/** Yields the changes of a key that were not compacted, the newest first. */
+export function* readHistory(state: StoreState, key: Key): Generator<Version, void> {
+  let version = readVersion(state, state.keys.get(key) ?? state.deleted.get(key))
+  while (version !== undefined && (version.value !== null || version.modRevision >= state.compacted)) {
+    yield version
+    if (version.modRevision <= state.compacted) return
+    version = readVersion(state, version.previous)
+  }
+}
+
+/**
+ * Yields the keys of a range as they were before the change at `before`. Between them, yields `undefined` for each
+ * further entry that it looks at.
+ */
+export function* scan(
+  state: StoreState,
+  range: KeyRange,
+  before: Position,
+  reverse = false,
+): Generator<KeyValue | undefined, void> {
+  const bounds = { from: range.from, below: range.below, reverse }
+  const isPresent = before >= positionAt(state.revision + 1)
+  const keys = state.keys.range(bounds)
+  for (const [, last] of isPresent ? keys : merge(keys, state.deleted.range(bounds), reverse)) {
+    let position: Position | null | undefined = last
+    while (typeof position === 'string' && position >= before) {
+      position = state.changes.get(position)?.previous
+      yield undefined
+    }
+    const version = readVersion(state, position)
+    yield exists(version) ? version : undefined
+  }
+}
+
+type Pair = [key: Key, position: Position]
+
+function* merge(first: Iterable<Pair>, second: Iterator<Pair, void>, reverse: boolean): Iterable<Pair> {
+  let other = second.next()
+  for (const pair of first) {
+    for (; !other.done && other.value[0] < pair[0] !== reverse; other = second.next()) yield other.value
+    yield pair
+  }
+  for (; !other.done; other = second.next()) yield other.value
+}
+
+/** Counts the keys of a range before a change. The time grows with the later changes or the keys, whichever are fewer. */
+function* count(state: StoreState, { from, below }: KeyRange, before: Position): Work<number> {
+  const range = { from, below }
+  let [found, steps] = [state.keys.count(range), 0]
+  if (before >= positionAt(state.revision + 1)) return found
+  if (state.changes.count({ from: before }) <= found + state.deleted.count(range)) {
+    for (const [, { key, version }] of state.changes.range({ from: before })) {
+      if (version <= 1 && contains(range, key)) found += version === 0 ? 1 : -1
+      if (++steps % stepsPerPause === 0) yield
+    }
+    return found
+  }
+  found = 0
+  for (const each of scan(state, range, before)) {
+    if (each !== undefined) found += 1
+    if (++steps % stepsPerPause === 0) yield
+  }
+  return found
+}
+
+export interface RangeQuery {
+  readonly range: KeyRange
+  /** Default: the present revision. */
+  readonly revision?: number | undefined
+  /** Highest number of keys in the answer. Default: all. */
+  readonly limit?: number | undefined
+  /** Keys that are equal in this stay in ascending order. Default: `key`. */
+  readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined
+  readonly isDescending?: boolean | undefined
+  /** Leaves out keys beyond these bounds, which are included. */
+  readonly filter?:
+    | { readonly [Field in 'createRevision' | 'modRevision']: readonly [min: number, max: number] }
+    | undefined
+  readonly isCountOnly?: boolean | undefined
+}
+
+export interface RangeResult {
+  readonly keys: readonly KeyValue[]
+  /** True if `limit` has left out keys. */
+  readonly hasMore: boolean
+  /** Number of keys in the range, whatever `limit` and `filter` say. */
+  readonly count: number
+}
+
+/**
+ * Reads a range as it was before the change at `before`. The caller has checked that this is not compacted.
+ *
+ * @throws {Rejection} `too-large`: there are too many keys to sort
+ */
+export function* readRange(state: StoreState, query: RangeQuery, before: Position): Work<RangeResult> {
+  const { range, limit = Number.POSITIVE_INFINITY, sortBy = 'key', isDescending = false, filter } = query
+  const total = yield* count(state, range, before)
+  if (query.isCountOnly || total === 0) return { keys: [], hasMore: false, count: total }
+  const order = sortBy === 'key' ? null : compareBy(sortBy, isDescending)
+  if (order !== null && Math.min(total, limit) > sortedMax)
+    reject('too-large', `At most ${sortedMax} keys can be sorted by ${sortBy} (got ${total}). Set a limit`)
+  const keys: KeyValue[] = []
+  let steps = 0
+  for (const each of scan(state, range, before, order === null && isDescending)) {
+    if (each !== undefined && passes(each, filter)) keys.push(each)
+    if (order === null && keys.length > limit) break
+    if (order !== null && keys.length > limit + Math.max(limit / 4, stepsPerPause)) keys.sort(order).length = limit + 1
+    if (++steps % stepsPerPause === 0) yield
+  }
+  if (order !== null) keys.sort(order)
+  return { keys: keys.slice(0, limit), hasMore: keys.length > limit, count: total }
+}
+
+const passes = (each: KeyValue, filter: RangeQuery['filter']): boolean =>
+  filter === undefined ||
+  (['createRevision', 'modRevision'] as const).every(
+    (field) => each[field] >= filter[field][0] && each[field] <= filter[field][1],
+  )
+
+function compareBy(field: Exclude<RangeQuery['sortBy'], 'key' | undefined>, isDescending: boolean) {
+  const sign = isDescending ? -1 : 1
+  return (a: KeyValue, b: KeyValue): number =>
+    sign * (field === 'value' ? Buffer.compare(a.value, b.value) : a[field] - b[field])
+}

@@ -1,0 +1,88 @@
+// The commands behind `/keys/KEY`: one key, a condition on its version, and perhaps a lifetime. In this interface, the
+// version of a key is the revision of its last put.
+
+import type { Condition } from '@quorate/client'
+import type { Context } from '@quorate/core'
+import { checkRoom, Revision } from './changes.ts'
+import { addLease, expiryOf, getLease, renewLease } from './leases.ts'
+import { exists, type KeyValue, readVersion } from './reads.ts'
+import { type Caller, type Key, leaseKey, reject, type State, type StoreState, showKey } from './state.ts'
+
+export interface DeleteInput {
+  readonly key: Key
+  readonly condition: Condition
+  readonly caller: Caller
+}
+
+export interface RenewInput extends DeleteInput {
+  readonly ttlMs: number
+}
+
+export interface PutInput extends DeleteInput {
+  readonly value: Uint8Array
+  /** Time until the key expires, unless it is put or renewed before; `null` keeps it forever. */
+  readonly ttlMs: number | null
+}
+
+export function put(state: State, input: PutInput, ctx: Context): { version: number; created: boolean } {
+  const { key, value, ttlMs, caller } = input
+  const created = check(state, input, ctx) === undefined
+  checkRoom(state, caller)
+  const lease = ttlMs === null ? null : addLease(state, { id: null, ttlMs, caller }, ctx, true).id
+  new Revision(state, ctx, caller.name).put(key, value, lease)
+  return { version: state.revision, created }
+}
+
+/** Extends the lease of a key to `ttlMs` from now. The version stays, and watchers are not notified. */
+export function renew(state: State, input: RenewInput, ctx: Context): { version: number; expiresAtMs: number } {
+  const { key, ttlMs, caller } = input
+  const { lease: id, modRevision } = checkPresent(state, input, ctx)
+  const lease = id === null ? undefined : getLease(state, id, caller)
+  // Another lease may have further keys, which the caller knows nothing of.
+  if (!lease?.isImplicit) reject('no-lease', `${showKey(key)} has no lifetime to renew: put it with ttlMs`)
+  return { version: modRevision, expiresAtMs: renewLease(state, { ...lease, ttlMs }, ctx).expiresAtMs }
+}
+
+/** Returns the version that the key had. */
+export function remove(state: State, input: DeleteInput, ctx: Context): { version: number } {
+  const { modRevision } = checkPresent(state, input, ctx)
+  new Revision(state, ctx, input.caller.name).delete(input.key)
+  return { version: modRevision }
+}
+
+export function readKey(state: StoreState, key: Key): KeyValue | undefined {
+  const found = readVersion(state, state.keys.get(key))
+  return exists(found) ? found : undefined
+}
+
+/** Returns the cluster time at which a key expires; `null` if it does not. */
+export function findExpiry(state: StoreState, { lease: id }: KeyValue): number | null {
+  const lease = id === null ? undefined : state.leases.get(leaseKey(id))
+  return lease === undefined ? null : expiryOf(state, lease)
+}
+
+function check(state: State, { key, condition }: DeleteInput, ctx: Context): KeyValue | undefined {
+  const found = readKey(state, key)
+  if (holds(condition, found)) return found
+  const data = { version: found?.modRevision ?? null }
+  const refuse = (problem: string): never => reject('version-mismatch', problem, data)
+  if (found === undefined) return refuse(`There is no key ${showKey(key)}. To create it, put it with If-None-Match: *`)
+  if (condition !== 'absent')
+    refuse(`${showKey(key)} has version ${found.modRevision}, not ${condition}: read it again before you change it`)
+  const expiresAtMs = findExpiry(state, found)
+  const until =
+    expiresAtMs === null
+      ? 'it is deleted'
+      : `${new Date(ctx.timeOfDay + expiresAtMs - ctx.now).toISOString()} unless it is renewed`
+  // The key may be a lock. So the message does not suggest If-Match, with which a client could take it from its holder.
+  return refuse(`${showKey(key)} exists until ${until}: wait until it is gone`)
+}
+
+const checkPresent = (state: State, input: DeleteInput, ctx: Context): KeyValue =>
+  check(state, input, ctx) ?? reject('not-found', `There is no key ${showKey(input.key)}`)
+
+function holds(condition: Condition, found: KeyValue | undefined): boolean {
+  if (condition === 'any') return true
+  if (condition === 'absent') return found === undefined
+  return condition === 'present' ? found !== undefined : found?.modRevision === condition
+}

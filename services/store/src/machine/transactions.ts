@@ -1,0 +1,241 @@
+// Transactions: comparisons choose a branch, whose operations then run in one revision.
+//
+// The reducer reads no range, and returns no value: it only says which branches ran, and how many keys each operation
+// changed. The node that answers the client reads the rest from the history. So a large range stalls no other replica,
+// and values do not pile up in the replicated outcomes of commands.
+
+import type { Context } from '@quorate/core'
+import { checkRoom, findKey, Revision } from './changes.ts'
+import { checkRevision } from './compaction.ts'
+import { getLease } from './leases.ts'
+import {
+  type KeyValue,
+  type RangeQuery,
+  type RangeResult,
+  readPrevious,
+  readRange,
+  readVersion,
+  type Version,
+  type Work,
+} from './reads.ts'
+import {
+  type Caller,
+  type Change,
+  isOneKey,
+  type Key,
+  type KeyRange,
+  positionAt,
+  reject,
+  type State,
+  type StoreState,
+  showKey,
+} from './state.ts'
+
+/** Holds if it holds for each key of the range. In an empty range, numbers count as 0, and no value holds. */
+export type Comparison = { readonly range: KeyRange; readonly is: '=' | '!=' | '<' | '>' } & (
+  | { readonly field: 'version' | 'createRevision' | 'modRevision'; readonly than: number }
+  | { readonly field: 'lease'; readonly than: bigint }
+  | { readonly field: 'value'; readonly than: Uint8Array }
+)
+
+export interface Put {
+  readonly type: 'put'
+  readonly key: Key
+  /** With `keep` here or in `lease`, the key must exist. */
+  readonly value: Uint8Array | 'keep'
+  readonly lease: bigint | null | 'keep'
+}
+
+export type Operation =
+  | Put
+  | { readonly type: 'delete'; readonly range: KeyRange }
+  | ({ readonly type: 'range' } & RangeQuery)
+  | ({ readonly type: 'transaction' } & Transaction)
+
+export interface Transaction {
+  /** All comparisons see the state before the outermost transaction. */
+  readonly comparisons: readonly Comparison[]
+  /** Runs if all comparisons hold. Each operation sees the changes of those before it. */
+  readonly success: readonly Operation[]
+  readonly failure: readonly Operation[]
+}
+
+/** The branch that ran. For each of its operations: the number of changed keys, or the branch of a nested transaction. */
+export interface Branch {
+  readonly succeeded: boolean
+  readonly operations: readonly (number | Branch)[]
+}
+
+export interface TransactionOutcome extends Branch {
+  /** Revision before the transaction. */
+  readonly base: number
+}
+
+export const only = (operation: Operation): Transaction => ({ comparisons: [], success: [operation], failure: [] })
+
+/** Yields a transaction and all that are nested in it, in both branches. */
+export function* nested(transaction: Transaction): Generator<Transaction> {
+  yield transaction
+  for (const each of [...transaction.success, ...transaction.failure])
+    if (each.type === 'transaction') yield* nested(each)
+}
+
+type Step = Exclude<Operation, Transaction>
+
+interface Plan {
+  readonly succeeded: boolean
+  readonly steps: readonly (Step | Plan)[]
+}
+
+const flatten = ({ steps }: Plan): Step[] => steps.flatMap((step) => ('steps' in step ? flatten(step) : [step]))
+
+/** Chooses the branches, and checks that their operations can run. Changes nothing. */
+function prepare(state: StoreState, transaction: Transaction, caller: Caller): Plan {
+  const most = state.config.keysPerRequestMax
+  let touched = 0
+  const touch = (range: KeyRange): void => {
+    touched += isOneKey(range) ? 1 : state.keys.count({ from: range.from, below: range.below })
+    if (touched > most)
+      reject('too-large', `One request may compare and delete at most ${most} keys. Use smaller ranges`)
+  }
+  const choose = ({ comparisons, success, failure }: Transaction): Plan => {
+    for (const { range } of comparisons) touch(range)
+    const succeeded = comparisons.every((comparison) => holds(state, comparison))
+    const steps = (succeeded ? success : failure).map((each) => (each.type === 'transaction' ? choose(each) : each))
+    return { succeeded, steps }
+  }
+  const plan = choose(transaction)
+  const steps = flatten(plan)
+  if (steps.some(({ type }) => type === 'put')) checkRoom(state, caller)
+  for (const step of steps) if (step.type === 'put') checkPut(state, step, caller)
+  for (const step of steps) {
+    if (step.type === 'delete') touch(step.range)
+    if (step.type === 'range' && step.revision !== undefined) checkRevision(state, step.revision)
+  }
+  return plan
+}
+
+const missing = { version: 0, createRevision: 0, modRevision: 0, lease: null, value: null }
+
+function holds(state: StoreState, comparison: Comparison): boolean {
+  const { from, below } = comparison.range
+  let isEmpty = true
+  for (const [, position] of state.keys.range({ from, below })) {
+    if (!compare(readVersion(state, position) as Version, comparison)) return false
+    isEmpty = false
+  }
+  return !isEmpty || compare(missing, comparison)
+}
+
+function compare(found: Pick<Version, Comparison['field']>, { field, is, than }: Comparison): boolean {
+  if (field === 'value' && found.value === null) return false
+  const [left, right] =
+    field === 'value' ? [Buffer.compare(found.value as Uint8Array, than), 0] : [found[field] ?? 0n, than]
+  return { '=': left === right, '!=': left !== right, '<': left < right, '>': left > right }[is]
+}
+
+function checkPut(state: StoreState, { key, value, lease }: Put, caller: Caller): void {
+  if ((value === 'keep' || lease === 'keep') && !state.keys.has(key))
+    reject('not-found', `There is no key ${showKey(key)}`)
+  if (lease !== 'keep' && lease !== null) getLease(state, lease, caller)
+}
+
+export interface TransactionInput extends Transaction {
+  readonly caller: Caller
+}
+
+export function transact(state: State, input: TransactionInput, ctx: Context): TransactionOutcome {
+  const base = state.revision
+  const revision = new Revision(state, ctx, input.caller.name)
+  const perform = (step: Step): number => {
+    if (step.type === 'range') return 0
+    if (step.type === 'delete') {
+      const keys = [...state.keys.range({ from: step.range.from, below: step.range.below })]
+      for (const [key] of keys) revision.delete(key)
+      return keys.length
+    }
+    const { key, value, lease } = step
+    // An earlier operation may have deleted the key, or with it an implicit lease.
+    checkPut(state, step, input.caller)
+    const old = findKey(state, key) as Change
+    revision.put(key, value === 'keep' ? (old.value as Uint8Array) : value, lease === 'keep' ? old.lease : lease)
+    return 1
+  }
+  return { base, ...run(prepare(state, input, input.caller), perform) }
+}
+
+/** Like `transact`, for a transaction without puts and deletions. */
+export const inspect = (state: StoreState, input: TransactionInput): TransactionOutcome => ({
+  base: state.revision,
+  ...run(prepare(state, input, input.caller), () => 0),
+})
+
+const run = ({ succeeded, steps }: Plan, perform: (step: Step) => number): Branch => ({
+  succeeded,
+  operations: steps.map((step) => ('steps' in step ? run(step, perform) : perform(step))),
+})
+
+/** `revision` is that of the store after the operation. */
+export type OperationResult = { readonly revision: number } & (
+  | { readonly type: 'put'; readonly previous: KeyValue | undefined }
+  | { readonly type: 'delete'; readonly deleted: readonly KeyValue[] }
+  | ({ readonly type: 'range' } & RangeResult)
+  | ({ readonly type: 'transaction' } & TransactionResult)
+)
+
+export interface TransactionResult {
+  readonly revision: number
+  readonly succeeded: boolean
+  /** One for each operation of the branch that ran. */
+  readonly results: readonly OperationResult[]
+}
+
+/** Keys that the ranges of one transaction may return together. One range alone may return any number. */
+const returnedMax = 1_000_000
+
+/**
+ * Returns the whole answer to a transaction, from the state after it or a later one.
+ *
+ * @returns `null` if a compaction has dropped what the answer needs
+ */
+export function* readResult(
+  state: StoreState,
+  transaction: Transaction,
+  outcome: TransactionOutcome,
+): Work<TransactionResult | null> {
+  const { base } = outcome
+  let [changed, returned, oldest] = [0, 0, base]
+  const revision = (): number => (changed === 0 ? base : base + 1)
+  const nextPrevious = (): KeyValue | undefined => {
+    const change = state.changes.get(positionAt(base + 1, changed++))
+    return change && readPrevious(state, change)
+  }
+  function* readStep(step: Step, changes: number): Work<OperationResult> {
+    if (step.type === 'put') return { type: 'put', previous: nextPrevious(), revision: revision() }
+    if (step.type === 'delete')
+      return { type: 'delete', deleted: Array.from({ length: changes }, nextPrevious) as KeyValue[], revision: revision() }
+    if (returned > returnedMax)
+      reject('too-large', `The ranges of a transaction may return at most ${returnedMax} keys. Its changes were applied`)
+    oldest = Math.min(oldest, step.revision ?? base)
+    const before = step.revision === undefined ? positionAt(base + 1, changed) : positionAt(step.revision + 1)
+    const result = yield* readRange(state, step, before)
+    returned += result.keys.length
+    return { type: 'range', ...result, revision: revision() }
+  }
+  function* readBranch({ success, failure }: Transaction, { succeeded, operations }: Branch): Work<TransactionResult> {
+    const results: OperationResult[] = []
+    for (const [place, each] of (succeeded ? success : failure).entries()) {
+      if (place > 0) yield
+      const done = operations[place]
+      results.push(
+        each.type === 'transaction'
+          ? { type: 'transaction', ...(yield* readBranch(each, done as Branch)) }
+          : yield* readStep(each, done as number),
+      )
+    }
+    return { revision: revision(), succeeded, results }
+  }
+  const result = yield* readBranch(transaction, outcome)
+  // The state is older than the transaction if this replica has just started over.
+  return oldest < state.intact || state.revision < result.revision ? null : result
+}

@@ -1,0 +1,34 @@
+// The keys that an identity may use, as ranges of bytes.
+
+import { hasShare, type Identity, RequestError, Scope } from '@quorate/server'
+import { type Caller, contains, encodeKey, type Key, type KeyRange, showKey, withPrefix } from '../machine/state.ts'
+
+export const callerOf = (identity: Identity): Caller => ({ name: identity.name, hasShare: hasShare(identity) })
+
+export class KeyScope {
+  readonly #name: string
+  /** Sorted, and without overlaps. */
+  readonly #ranges: readonly KeyRange[]
+
+  constructor(identity: Identity) {
+    this.#name = identity.name
+    this.#ranges = new Scope(identity, 'keys').prefixes.map(encodeKey).sort().map(withPrefix)
+  }
+
+  has(key: Key): boolean {
+    return this.#ranges.some((range) => contains(range, key))
+  }
+
+  /** @throws {RequestError} `forbidden`: the range does not lie within one prefix, whatever keys exist */
+  check({ from, below }: KeyRange): void {
+    const covers = (own: KeyRange): boolean =>
+      contains(own, from) && (own.below === undefined || (below !== undefined && below <= own.below))
+    if (this.#ranges.some(covers)) return
+    throw new RequestError(403, 'forbidden', `'${this.#name}' may not use all keys of the range from ${showKey(from)}`)
+  }
+
+  /** Returns the permitted parts of the keys with a prefix, in order. */
+  narrow(prefix: Key): readonly KeyRange[] {
+    return this.has(prefix) ? [withPrefix(prefix)] : this.#ranges.filter(({ from }) => from.startsWith(prefix))
+  }
+}

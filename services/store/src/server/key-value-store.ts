@@ -1,0 +1,166 @@
+// The store as all interfaces of a node use it. It checks permissions, decides what needs the log, and reads the answers.
+
+import type { Commands } from '@quorate/core'
+import { checkRole, checkUnrestricted, type Identity, RequestError, type ServiceNode } from '@quorate/server'
+import { countAttached } from '../machine/changes.ts'
+import { keyBytesMax } from '../machine/config.ts'
+import { expiryOf, findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
+import type { store } from '../machine/machine.ts'
+import type { Work } from '../machine/reads.ts'
+import { isOneKey, type Key, oneKey, reject, type StoreState } from '../machine/state.ts'
+import { inspect, nested, readResult, type Transaction, type TransactionResult } from '../machine/transactions.ts'
+import { callerOf, KeyScope } from './key-scope.ts'
+import { Watches } from './watches.ts'
+
+/** A node as the store sees it. */
+export type StoreNode = ServiceNode<typeof store>
+
+export interface TransactOptions {
+  /** True: a transaction without changes reads this node's own state, which may be out of date. */
+  readonly stale?: boolean
+  /** Submits the command, for example with an idempotency key. Default: `node.submit`. */
+  readonly submit?: Commands<typeof store>
+}
+
+/** A lease as its owner sees it. */
+export interface LeaseInfo {
+  readonly ttlMs: number
+  readonly remainingMs: number
+  readonly keys: readonly Key[]
+}
+
+/** A revocation of more keys than this counts as a large command. */
+const fewKeys = 128
+
+/**
+ * All methods can throw a `RequestError` (`forbidden`), a `Rejection` with one of the machine's codes, and the errors of
+ * `node.submit` and `node.read`.
+ */
+export class KeyValueStore {
+  readonly node: StoreNode
+  readonly watches: Watches
+  /** Settles when this node's last large command has ended. */
+  #large: Promise<unknown> = Promise.resolve()
+
+  constructor(node: StoreNode) {
+    this.node = node
+    this.watches = new Watches(node.replica)
+  }
+
+  /** Runs a transaction. One without puts and deletions in any branch is a read, and does not enter the log. */
+  async transact(
+    identity: Identity,
+    transaction: Transaction,
+    { stale = false, submit }: TransactOptions = {},
+  ): Promise<TransactionResult> {
+    const { isChange, isLarge } = check(identity, transaction)
+    const input = { ...transaction, caller: callerOf(identity) }
+    const { node } = this
+    if (!isChange) {
+      const read = (state: StoreState) => this.finish(readResult(state, transaction, inspect(state, input)))
+      return (await node.look(stale, read)) ?? refuseLate(node.state)
+    }
+    const outcome = await this.#submit(isLarge, () => (submit ?? node.submit).transact(input))
+    return (await this.finish(readResult(node.state, transaction, outcome))) ?? refuseLate(node.state)
+  }
+
+  async grant(identity: Identity, lease: Omit<GrantInput, 'caller'>): Promise<LeaseOutcome> {
+    checkRole(identity, 'client')
+    return this.node.submit.grant({ ...lease, caller: callerOf(identity) })
+  }
+
+  async keepAlive(identity: Identity, id: bigint): Promise<LeaseOutcome> {
+    checkRole(identity, 'client')
+    return this.node.submit.keepAlive({ id, caller: callerOf(identity) })
+  }
+
+  /** Ends a lease, and deletes its keys. Returns the revision after that. */
+  async revoke(identity: Identity, id: bigint): Promise<number> {
+    checkRole(identity, 'client')
+    const isLarge = countAttached(this.node.state, id) > fewKeys
+    return this.#submit(isLarge, () => this.node.submit.revoke({ id, caller: callerOf(identity) }))
+  }
+
+  /** Returns `null` if the lease does not exist in this state, or belongs to another identity. */
+  describeLease(state: StoreState, identity: Identity, id: bigint, withKeys: boolean): LeaseInfo | null {
+    const lease = findLease(state, id, callerOf(identity))
+    if (lease === undefined) return null
+    const scope = new KeyScope(identity)
+    return {
+      ttlMs: lease.ttlMs,
+      remainingMs: Math.max(0, expiryOf(state, lease) - this.node.replica.status.nowMs),
+      keys: withKeys ? [...listAttached(state, id)].filter((key) => scope.has(key)) : [],
+    }
+  }
+
+  /** Drops the history before a revision. Returns the present revision. */
+  async compact(identity: Identity, revision: number, submit = this.node.submit): Promise<number> {
+    checkOperator(identity, 'A compaction')
+    return submit.compact({ revision })
+  }
+
+  async setAlarm(identity: Identity, isRaised: boolean): Promise<void> {
+    checkOperator(identity, 'An alarm')
+    await this.node.submit.setAlarm(isRaised)
+  }
+
+  /** Does work to its end, and lets the node serve others at its pauses. */
+  finish<Result>(work: Work<Result>): Result | Promise<Result> {
+    const first = work.next()
+    return first.done ? first.value : this.#finishInTurns(work)
+  }
+
+  async #finishInTurns<Result>(work: Work<Result>): Promise<Result> {
+    let result!: Result
+    function* pauses(): Iterable<undefined> {
+      result = yield* work
+    }
+    for await (const _ of this.node.givingWay(pauses()));
+    return result
+  }
+
+  /**
+   * A node submits its large commands one after the other. They are short, so thousands would fit into one log entry,
+   * and every replica would stall for all of them.
+   */
+  #submit<Result>(isLarge: boolean, submit: () => Promise<Result>): Promise<Result> {
+    if (!isLarge) return submit()
+    const result = this.#large.then(submit)
+    // The caller receives the error.
+    this.#large = result.catch(() => undefined)
+    return result
+  }
+}
+
+/** Checks the permissions for all branches, so that a refusal tells nothing about the keys. */
+function check(identity: Identity, transaction: Transaction): { isChange: boolean; isLarge: boolean } {
+  const scope = identity.prefixes === null ? null : new KeyScope(identity)
+  let [isChange, isLarge] = [false, false]
+  for (const { comparisons, success, failure } of nested(transaction))
+    for (const each of [...comparisons, ...success, ...failure]) {
+      const type = 'type' in each ? each.type : 'comparison'
+      if ('success' in each) continue
+      if ('key' in each && each.key.length > keyBytesMax)
+        reject('bad-request', `A key may have at most ${keyBytesMax} bytes (got ${each.key.length})`)
+      const range = 'key' in each ? oneKey(each.key) : each.range
+      scope?.check(range)
+      isChange ||= type === 'put' || type === 'delete'
+      isLarge ||= type !== 'range' && !isOneKey(range)
+    }
+  if (isChange) checkRole(identity, 'client')
+  return { isChange, isLarge }
+}
+
+/** The action concerns the keys of all clients. */
+function checkOperator(identity: Identity, subject: string): void {
+  checkRole(identity, 'operator')
+  checkUnrestricted(identity, subject)
+}
+
+function refuseLate(state: StoreState): never {
+  throw new RequestError(
+    504,
+    'answer-compacted',
+    `The request was applied, but a compaction up to revision ${state.compacted} has dropped what its answer needs. Read the keys again`,
+  )
+}
