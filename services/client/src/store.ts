@@ -14,6 +14,9 @@ import { readAhead } from './base/read-ahead.ts'
 export interface KeyValue {
   readonly key: string
   readonly value: string
+  /** Present if the value is not UTF-8 text. `value` is then in base64. */
+  readonly encoding?: 'base64' | undefined
+  /** Revision of the store at which the value was put. */
   readonly version: number
   /** Cluster time at which the key expires, in milliseconds since 1970; `null` if it does not. */
   readonly expiresAtMs: number | null

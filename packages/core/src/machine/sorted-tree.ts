@@ -30,7 +30,8 @@ export function countBelow(tree: BTree<string, unknown>, key: string): number {
   while (node !== undefined) {
     const { keys, children }: TreeNode = node
     let place = 0
-    for (; place < keys.length && (keys[place] as string) < key; place++) count += children?.[place]?.size() ?? 1
+    for (; place < keys.length && (keys[place] as string) < key; place++)
+      count += children?.[place]?.size() ?? 1
     node = children?.[place]
   }
   return count

@@ -21,9 +21,13 @@ export function checkRevision({ revision, compacted }: StoreState, wanted: numbe
 }
 
 export function refuseCompacted(wanted: number, compacted: number): never {
-  reject('compacted', `Revision ${wanted} was compacted. The store keeps the revisions from ${compacted} on`, {
-    compacted,
-  })
+  reject(
+    'compacted',
+    `Revision ${wanted} was compacted. The store keeps the revisions from ${compacted} on`,
+    {
+      compacted,
+    },
+  )
 }
 
 /** Drops the history before a revision. Returns the present revision. */
@@ -50,7 +54,8 @@ export function sweep(state: State, revision: number, ctx: Context): void {
   for (const [position, { key, value, previous }] of due) {
     if (left-- === 0) {
       state.sweepFrom = position
-      return ctx.schedule('sweep', { afterMs: 0 }, 'sweep', revision)
+      ctx.schedule('sweep', { afterMs: 0 }, 'sweep', revision)
+      return
     }
     if (previous !== null) drop(state, previous)
     // A watch may begin at the compacted revision, and must then see its deletions.

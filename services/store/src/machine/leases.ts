@@ -57,11 +57,17 @@ export function grant(state: State, input: GrantInput, ctx: Context): LeaseOutco
   return { id, ttlMs, revision: state.revision }
 }
 
-export function addLease(state: State, { id, ttlMs, caller }: GrantInput, ctx: Context, isImplicit: boolean): Lease {
+export function addLease(
+  state: State,
+  { id, ttlMs, caller }: GrantInput,
+  ctx: Context,
+  isImplicit: boolean,
+): Lease {
   if (id !== null && (id === 0n || BigInt.asIntN(64, id) !== id))
     reject('bad-request', `The id of a lease must be a signed number of 64 bits other than 0 (got ${id})`)
   checkRoom(state, caller)
-  if (id !== null && state.leases.has(leaseKey(id))) reject('lease-exists', `The lease ${leaseKey(id)} exists`)
+  if (id !== null && state.leases.has(leaseKey(id)))
+    reject('lease-exists', `The lease ${leaseKey(id)} exists`)
   // The group never uses a revision twice, even after a restore. So an old client cannot renew a new lease.
   let chosen = id ?? BigInt(ctx.revision) << 10n
   while (state.leases.has(leaseKey(chosen))) chosen += 1n

@@ -28,7 +28,14 @@ class Stage extends MachineStage<typeof store> {
   }
 
   put(key: string, input: Partial<PutInput> = {}) {
-    return this.submit.put({ key, value: Buffer.from('x'), condition: 'any', ttlMs: null, caller: ann, ...input })
+    return this.submit.put({
+      key,
+      value: Buffer.from('x'),
+      condition: 'any',
+      ttlMs: null,
+      caller: ann,
+      ...input,
+    })
   }
 
   run(operation: Operation, caller = ann) {
@@ -57,7 +64,10 @@ test('a version is never used twice, not even after a delete', () => {
   const { version } = stage.put('a')
   stage.submit.delete({ key: 'a', condition: version, caller: ann })
   equal(stage.put('a'), { version: version + 2, created: true })
-  is(codeOf(() => stage.put('a', { condition: version })), 'version-mismatch')
+  is(
+    codeOf(() => stage.put('a', { condition: version })),
+    'version-mismatch',
+  )
 })
 
 test('the error for an existing key says how long the key will exist, but not how to replace it', () => {
@@ -157,19 +167,32 @@ test('only its owner and an operator without restrictions can use a lease', () =
     (caller: Caller) => stage.submit.keepAlive({ id: 1n, caller }),
     (caller: Caller) => stage.submit.revoke({ id: 1n, caller }),
   ]
-  for (const use of uses) equal([codeOf(() => use(bob)), codeOf(() => use(root))], ['lease-not-found', 'done'])
+  for (const use of uses)
+    equal([codeOf(() => use(bob)), codeOf(() => use(root))], ['lease-not-found', 'done'])
 })
 
 test('a full store refuses puts and leases, but deletes. A compaction then makes room', () => {
   const stage = new Stage({ bytesMax: 10_000 })
   stage.put('large', { value: new Uint8Array(10_000) })
-  is(codeOf(() => stage.put('a')), 'full')
-  is(codeOf(() => stage.submit.grant({ id: null, ttlMs: 1, caller: root })), 'full')
+  is(
+    codeOf(() => stage.put('a')),
+    'full',
+  )
+  is(
+    codeOf(() => stage.submit.grant({ id: null, ttlMs: 1, caller: root })),
+    'full',
+  )
   stage.run({ type: 'delete', range: withPrefix('') })
-  is(codeOf(() => stage.put('a')), 'full')
+  is(
+    codeOf(() => stage.put('a')),
+    'full',
+  )
   stage.submit.compact({ revision: stage.state.revision })
   stage.advance(1_000)
-  is(codeOf(() => stage.put('a')), 'done')
+  is(
+    codeOf(() => stage.put('a')),
+    'done',
+  )
 })
 
 test('a client can use only its share, to which its old values count', () => {
@@ -184,12 +207,19 @@ test('a client can use only its share, to which its old values count', () => {
 test('a request or a lease with too many keys is refused, and changes nothing', () => {
   const stage = new Stage({ keysPerRequestMax: 2 })
   stage.lease('a', 1n, 5_000)
-  const attach = (key: string) => codeOf(() => stage.run({ type: 'put', key, value: Buffer.from('x'), lease: 1n }))
+  const attach = (key: string) =>
+    codeOf(() => stage.run({ type: 'put', key, value: Buffer.from('x'), lease: 1n }))
   equal([attach('b'), attach('c'), attach('a')], ['done', 'too-large', 'done'])
   stage.put('c')
-  is(codeOf(() => stage.run({ type: 'delete', range: withPrefix('') })), 'too-large')
+  is(
+    codeOf(() => stage.run({ type: 'delete', range: withPrefix('') })),
+    'too-large',
+  )
   const comparisons = [{ range: withPrefix(''), field: 'version', is: '>', than: 0 }] as const
-  is(codeOf(() => stage.submit.transact({ comparisons, success: [], failure: [], caller: ann })), 'too-large')
+  is(
+    codeOf(() => stage.submit.transact({ comparisons, success: [], failure: [], caller: ann })),
+    'too-large',
+  )
   equal(stage.keys, ['a', 'b', 'c'])
 })
 
@@ -209,7 +239,10 @@ test('old revisions are compacted by their age, but a key keeps the value that i
 
 test('a compaction of many changes is spread over several log entries', () => {
   const stage = new Stage()
-  const puts = Array.from({ length: 1_500 }, () => ({ type: 'put', key: 'a', value: Buffer.from('x'), lease: null }) as const)
+  const puts = Array.from(
+    { length: 1_500 },
+    () => ({ type: 'put', key: 'a', value: Buffer.from('x'), lease: null }) as const,
+  )
   stage.submit.transact({ comparisons: [], success: puts, failure: [], caller: ann })
   stage.submit.compact({ revision: 2 })
   stage.tick()
@@ -220,9 +253,19 @@ test('a compaction of many changes is spread over several log entries', () => {
 
 test('only bytes are stored, even if a command bypasses the interfaces', () => {
   const stage = new Stage()
-  is(codeOf(() => stage.put('a', { value: 'text' as never })), 'bad-request')
-  for (const key of ['', 'x'.repeat(1_001)]) is(codeOf(() => stage.put(key)), 'bad-request')
-  is(codeOf(() => stage.put('a', { ttlMs: Number.NaN })), 'bad-request')
+  is(
+    codeOf(() => stage.put('a', { value: 'text' as never })),
+    'bad-request',
+  )
+  for (const key of ['', 'x'.repeat(1_001)])
+    is(
+      codeOf(() => stage.put(key)),
+      'bad-request',
+    )
+  is(
+    codeOf(() => stage.put('a', { ttlMs: Number.NaN })),
+    'bad-request',
+  )
   equal([stage.keys, stage.state.bytes], [[], 0])
 })
 

@@ -13,7 +13,9 @@ const test = suite('the store against a naive model')
 
 const caller = { name: 'ann', hasShare: true }
 
-type Entry = Pick<KeyValue, 'key' | 'createRevision' | 'modRevision' | 'version' | 'lease'> & { value: number }
+type Entry = Pick<KeyValue, 'key' | 'createRevision' | 'modRevision' | 'version' | 'lease'> & {
+  value: number
+}
 type Keys = ReadonlyMap<string, Entry>
 
 function finish<Result>(work: Work<Result>): Result {
@@ -38,7 +40,10 @@ function showResult(result: OperationResult): unknown {
 const within = (keys: Keys, range: KeyRange): Entry[] =>
   [...keys.values()].filter(({ key }) => contains(range, key)).sort((a, b) => (a.key < b.key ? -1 : 1))
 
-function naiveRange(keys: Keys, { range, limit = 99, sortBy = 'key', isDescending, filter }: RangeQuery): unknown[] {
+function naiveRange(
+  keys: Keys,
+  { range, limit = 99, sortBy = 'key', isDescending, filter }: RangeQuery,
+): unknown[] {
   const all = within(keys, range)
   const sign = isDescending ? -1 : 1
   const found = all
@@ -61,7 +66,10 @@ class Model {
     let { revision } = this
     const perform = (each: Operation): unknown => {
       if (each.type === 'range')
-        return [revision, ...naiveRange(each.revision === undefined ? keys : (this.past[each.revision] as Keys), each)]
+        return [
+          revision,
+          ...naiveRange(each.revision === undefined ? keys : (this.past[each.revision] as Keys), each),
+        ]
       if (each.type === 'transaction') {
         const holds = each.comparisons.every(({ range, than }) => {
           const versions = within(before, range).map(({ version }) => version)
@@ -79,7 +87,11 @@ class Model {
       revision = this.revision + 1
       keys.set(each.key, {
         ...{ key: each.key, createRevision: old?.createRevision ?? revision, modRevision: revision },
-        ...{ version: (old?.version ?? 0) + 1, lease: each.lease as bigint | null, value: each.value[0] as number },
+        ...{
+          version: (old?.version ?? 0) + 1,
+          lease: each.lease as bigint | null,
+          value: each.value[0] as number,
+        },
       })
       return [revision, old]
     }
@@ -117,7 +129,13 @@ class Dice {
 
   range(): KeyRange {
     const key = this.key()
-    return this.pick(oneKey(key), oneKey(key), withPrefix(key), { from: key }, { from: key, below: this.key() })
+    return this.pick(
+      oneKey(key),
+      oneKey(key),
+      withPrefix(key),
+      { from: key },
+      { from: key, below: this.key() },
+    )
   }
 
   query({ compacted, revision }: StoreState): RangeQuery {
@@ -139,16 +157,27 @@ class Dice {
       if (kind === 7) return { type: 'transaction', ...this.transaction(state, depth + 1) }
       if (kind === 6) return { type: 'delete', range: this.range() }
       if (kind >= 4) return { type: 'range', ...this.query(state) }
-      return { type: 'put', key: this.key(), value: Uint8Array.of(this.below(4)), lease: this.pick(null, 1n, -2n) }
+      return {
+        type: 'put',
+        key: this.key(),
+        value: Uint8Array.of(this.below(4)),
+        lease: this.pick(null, 1n, -2n),
+      }
     }
     const some = <T>(make: () => T, most: number): T[] => Array.from({ length: this.below(most + 1) }, make)
-    const comparisons = some(() => ({ range: this.range(), field: 'version', is: '<', than: this.below(4) }) as const, 2)
+    const comparisons = some(
+      () => ({ range: this.range(), field: 'version', is: '<', than: this.below(4) }) as const,
+      2,
+    )
     return { comparisons, success: some(operation, 3), failure: some(operation, 3) }
   }
 }
 
 function checkAccounts({ changes, leases, bytes, accounts }: StoreState): void {
-  const expected = [...changes].reduce((sum, [, change]) => sum + sizeOfChange(change), leases.size * leaseBytes)
+  const expected = [...changes].reduce(
+    (sum, [, change]) => sum + sizeOfChange(change),
+    leases.size * leaseBytes,
+  )
   equal([bytes, accounts.get('ann')], [expected, expected])
 }
 
@@ -175,8 +204,13 @@ for (const seed of [1, 2, 3])
         stage.submit.compact({ revision: revision - dice.below(revision - compacted) })
       if (dice.below(5) === 0) stage.advance(600)
       const query = dice.query(stage.state)
-      const { keys, hasMore, count } = finish(readRange(stage.state, query, positionAt((query.revision ?? revision) + 1)))
-      equal([keys.map(show), hasMore, count], naiveRange(model.past[query.revision ?? revision] as Keys, query))
+      const { keys, hasMore, count } = finish(
+        readRange(stage.state, query, positionAt((query.revision ?? revision) + 1)),
+      )
+      equal(
+        [keys.map(show), hasMore, count],
+        naiveRange(model.past[query.revision ?? revision] as Keys, query),
+      )
     }
     checkAccounts(stage.state)
     // A compaction up to the present leaves one change for each key.

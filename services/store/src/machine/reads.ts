@@ -36,7 +36,10 @@ export const exists = (version: Version | undefined): version is KeyValue =>
   version !== undefined && version.value !== null
 
 /** Returns `undefined` if the change was dropped, or if there is no position. */
-export function readVersion({ changes }: StoreState, position: Position | null | undefined): Version | undefined {
+export function readVersion(
+  { changes }: StoreState,
+  position: Position | null | undefined,
+): Version | undefined {
   const change = typeof position === 'string' ? changes.get(position) : undefined
   return change && { ...change, modRevision: revisionAt(position as Position) }
 }
@@ -153,7 +156,8 @@ export function* readRange(state: StoreState, query: RangeQuery, before: Positio
   for (const each of scan(state, range, before, order === null && isDescending)) {
     if (each !== undefined && passes(each, filter)) keys.push(each)
     if (order === null && keys.length > limit) break
-    if (order !== null && keys.length > limit + Math.max(limit / 4, stepsPerPause)) keys.sort(order).length = limit + 1
+    if (order !== null && keys.length > limit + Math.max(limit / 4, stepsPerPause))
+      keys.sort(order).length = limit + 1
     if (++steps % stepsPerPause === 0) yield
   }
   if (order !== null) keys.sort(order)

@@ -34,7 +34,11 @@ export function put(state: State, input: PutInput, ctx: Context): { version: num
 }
 
 /** Extends the lease of a key to `ttlMs` from now. The version stays, and watchers are not notified. */
-export function renew(state: State, input: RenewInput, ctx: Context): { version: number; expiresAtMs: number } {
+export function renew(
+  state: State,
+  input: RenewInput,
+  ctx: Context,
+): { version: number; expiresAtMs: number } {
   const { key, ttlMs, caller } = input
   const { lease: id, modRevision } = checkPresent(state, input, ctx)
   const lease = id === null ? undefined : getLease(state, id, caller)
@@ -66,9 +70,12 @@ function check(state: State, { key, condition }: DeleteInput, ctx: Context): Key
   if (holds(condition, found)) return found
   const data = { version: found?.modRevision ?? null }
   const refuse = (problem: string): never => reject('version-mismatch', problem, data)
-  if (found === undefined) return refuse(`There is no key ${showKey(key)}. To create it, put it with If-None-Match: *`)
+  if (found === undefined)
+    return refuse(`There is no key ${showKey(key)}. To create it, put it with If-None-Match: *`)
   if (condition !== 'absent')
-    refuse(`${showKey(key)} has version ${found.modRevision}, not ${condition}: read it again before you change it`)
+    refuse(
+      `${showKey(key)} has version ${found.modRevision}, not ${condition}: read it again before you change it`,
+    )
   const expiresAtMs = findExpiry(state, found)
   const until =
     expiresAtMs === null

@@ -10,7 +10,9 @@ import { type Config, defaultConfig } from './config.ts'
 export type Key = string
 
 export const encodeKey = (key: string | Uint8Array): Key =>
-  (typeof key === 'string' ? Buffer.from(key) : Buffer.from(key.buffer, key.byteOffset, key.length)).toString('latin1')
+  (typeof key === 'string' ? Buffer.from(key) : Buffer.from(key.buffer, key.byteOffset, key.length)).toString(
+    'latin1',
+  )
 
 export const keyBytes = (key: Key): Buffer => Buffer.from(key, 'latin1')
 

@@ -71,7 +71,11 @@ export interface TransactionOutcome extends Branch {
   readonly base: number
 }
 
-export const only = (operation: Operation): Transaction => ({ comparisons: [], success: [operation], failure: [] })
+export const only = (operation: Operation): Transaction => ({
+  comparisons: [],
+  success: [operation],
+  failure: [],
+})
 
 /** Yields a transaction and all that are nested in it, in both branches. */
 export function* nested(transaction: Transaction): Generator<Transaction> {
@@ -87,7 +91,8 @@ interface Plan {
   readonly steps: readonly (Step | Plan)[]
 }
 
-const flatten = ({ steps }: Plan): Step[] => steps.flatMap((step) => ('steps' in step ? flatten(step) : [step]))
+const flatten = ({ steps }: Plan): Step[] =>
+  steps.flatMap((step) => ('steps' in step ? flatten(step) : [step]))
 
 /** Chooses the branches, and checks that their operations can run. Changes nothing. */
 function prepare(state: StoreState, transaction: Transaction, caller: Caller): Plan {
@@ -101,7 +106,9 @@ function prepare(state: StoreState, transaction: Transaction, caller: Caller): P
   const choose = ({ comparisons, success, failure }: Transaction): Plan => {
     for (const { range } of comparisons) touch(range)
     const succeeded = comparisons.every((comparison) => holds(state, comparison))
-    const steps = (succeeded ? success : failure).map((each) => (each.type === 'transaction' ? choose(each) : each))
+    const steps = (succeeded ? success : failure).map((each) =>
+      each.type === 'transaction' ? choose(each) : each,
+    )
     return { succeeded, steps }
   }
   const plan = choose(transaction)
@@ -158,7 +165,11 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
     // An earlier operation may have deleted the key, or with it an implicit lease.
     checkPut(state, step, input.caller)
     const old = findKey(state, key) as Change
-    revision.put(key, value === 'keep' ? (old.value as Uint8Array) : value, lease === 'keep' ? old.lease : lease)
+    revision.put(
+      key,
+      value === 'keep' ? (old.value as Uint8Array) : value,
+      lease === 'keep' ? old.lease : lease,
+    )
     return 1
   }
   return { base, ...run(prepare(state, input, input.caller), perform) }
@@ -213,16 +224,26 @@ export function* readResult(
   function* readStep(step: Step, changes: number): Work<OperationResult> {
     if (step.type === 'put') return { type: 'put', previous: nextPrevious(), revision: revision() }
     if (step.type === 'delete')
-      return { type: 'delete', deleted: Array.from({ length: changes }, nextPrevious) as KeyValue[], revision: revision() }
+      return {
+        type: 'delete',
+        deleted: Array.from({ length: changes }, nextPrevious) as KeyValue[],
+        revision: revision(),
+      }
     if (returned > returnedMax)
-      reject('too-large', `The ranges of a transaction may return at most ${returnedMax} keys. Its changes were applied`)
+      reject(
+        'too-large',
+        `The ranges of a transaction may return at most ${returnedMax} keys. Its changes were applied`,
+      )
     oldest = Math.min(oldest, step.revision ?? base)
     const before = step.revision === undefined ? positionAt(base + 1, changed) : positionAt(step.revision + 1)
     const result = yield* readRange(state, step, before)
     returned += result.keys.length
     return { type: 'range', ...result, revision: revision() }
   }
-  function* readBranch({ success, failure }: Transaction, { succeeded, operations }: Branch): Work<TransactionResult> {
+  function* readBranch(
+    { success, failure }: Transaction,
+    { succeeded, operations }: Branch,
+  ): Work<TransactionResult> {
     const results: OperationResult[] = []
     for (const [place, each] of (succeeded ? success : failure).entries()) {
       if (place > 0) yield

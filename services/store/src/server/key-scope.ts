@@ -1,9 +1,20 @@
 // The keys that an identity may use, as ranges of bytes.
 
 import { hasShare, type Identity, RequestError, Scope } from '@quorate/server'
-import { type Caller, contains, encodeKey, type Key, type KeyRange, showKey, withPrefix } from '../machine/state.ts'
+import {
+  type Caller,
+  contains,
+  encodeKey,
+  type Key,
+  type KeyRange,
+  showKey,
+  withPrefix,
+} from '../machine/state.ts'
 
-export const callerOf = (identity: Identity): Caller => ({ name: identity.name, hasShare: hasShare(identity) })
+export const callerOf = (identity: Identity): Caller => ({
+  name: identity.name,
+  hasShare: hasShare(identity),
+})
 
 export class KeyScope {
   readonly #name: string
@@ -24,11 +35,17 @@ export class KeyScope {
     const covers = (own: KeyRange): boolean =>
       contains(own, from) && (own.below === undefined || (below !== undefined && below <= own.below))
     if (this.#ranges.some(covers)) return
-    throw new RequestError(403, 'forbidden', `'${this.#name}' may not use all keys of the range from ${showKey(from)}`)
+    throw new RequestError(
+      403,
+      'forbidden',
+      `'${this.#name}' may not use all keys of the range from ${showKey(from)}`,
+    )
   }
 
   /** Returns the permitted parts of the keys with a prefix, in order. */
   narrow(prefix: Key): readonly KeyRange[] {
-    return this.has(prefix) ? [withPrefix(prefix)] : this.#ranges.filter(({ from }) => from.startsWith(prefix))
+    return this.has(prefix)
+      ? [withPrefix(prefix)]
+      : this.#ranges.filter(({ from }) => from.startsWith(prefix))
   }
 }

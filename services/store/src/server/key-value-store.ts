@@ -8,7 +8,13 @@ import { expiryOf, findLease, type GrantInput, type LeaseOutcome, listAttached }
 import type { store } from '../machine/machine.ts'
 import type { Work } from '../machine/reads.ts'
 import { isOneKey, type Key, oneKey, reject, type StoreState } from '../machine/state.ts'
-import { inspect, nested, readResult, type Transaction, type TransactionResult } from '../machine/transactions.ts'
+import {
+  inspect,
+  nested,
+  readResult,
+  type Transaction,
+  type TransactionResult,
+} from '../machine/transactions.ts'
 import { callerOf, KeyScope } from './key-scope.ts'
 import { Watches } from './watches.ts'
 

@@ -7,7 +7,7 @@ import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { nodes } from '../../tour/tour.ts'
-import { store } from '../machine.ts'
+import { store } from '../machine/machine.ts'
 import { storeRoutes } from './routes.ts'
 import { type Context, openNodes, patient } from './three-nodes.test-support.ts'
 

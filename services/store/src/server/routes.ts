@@ -1,21 +1,32 @@
-// The HTTP interface of the configuration store, on one node.
+// The plain HTTP interface of the configuration store, on one node.
 
+import type { KeyValue } from '@quorate/client'
 import {
   allow,
   answerRejections,
   conditionOf,
   events,
   failures,
-  hasShare,
   idempotencyHeaders,
   RequestError,
   type Routes,
-  Scope,
-  type ServiceNode,
   stale,
   tagOf,
 } from '@quorate/server'
-import type { Entry, RejectionCode, store } from '../machine.ts'
+import type { FastifyRequest } from 'fastify'
+import { checkRevision } from '../machine/compaction.ts'
+import { config, requestBytesLimit } from '../machine/config.ts'
+import { type KeyValue as StoredKey, scan } from '../machine/reads.ts'
+import { type DeleteInput, findExpiry, readKey } from '../machine/single-keys.ts'
+import {
+  encodeKey,
+  type KeyRange,
+  positionAt,
+  type RejectionCode,
+  type StoreState,
+} from '../machine/state.ts'
+import { callerOf, KeyScope } from './key-scope.ts'
+import { KeyValueStore, type StoreNode } from './key-value-store.ts'
 import { LongLists } from './long-lists.ts'
 import {
   changed,
@@ -29,42 +40,47 @@ import {
   value,
   watchQuery,
 } from './schemas.ts'
-import { Watchers } from './watch.ts'
-
-/** A node as the routes of the store see it. */
-export type StoreNode = ServiceNode<typeof store>
+import { showText } from './texts.ts'
+import { WatchFeed } from './watch-feed.ts'
 
 const statuses: Readonly<Record<RejectionCode, number>> = {
   'bad-request': 400,
   'version-mismatch': 412,
   'not-found': 404,
   'no-lease': 409,
+  'lease-exists': 409,
+  'lease-not-found': 404,
+  'future-revision': 400,
+  compacted: 410,
+  'too-large': 413,
   full: 507,
 }
 
 /** Adds the configuration store to a node. */
-export function storeRoutes(app: Routes, node: StoreNode): void {
-  answerRejections(app, statuses)
-  acceptText(app)
-  readRoutes(app, node)
-  changeRoutes(app, node)
-  watchRoute(app, node)
-}
-
-const notText = 'A value must be UTF-8 text: encode binary data, for example as base64'
-
-/** Accepts UTF-8 text of any announced content type, because `curl -d` announces a form. */
-function acceptText(app: Routes): void {
-  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-  app.removeAllContentTypeParsers()
-  app.addContentTypeParser('*', { parseAs: 'buffer' }, async (_: unknown, body: Buffer) => {
-    try {
-      return decoder.decode(body)
-    } catch {
-      throw new RequestError(400, 'bad-request', notText)
-    }
+export async function storeRoutes(app: Routes, node: StoreNode): Promise<void> {
+  const store = new KeyValueStore(node)
+  app.addHook('onClose', async () => store.watches.close())
+  await app.register(async (plain: Routes) => {
+    answerRejections(plain, statuses)
+    // A value has any content type, because `curl -d` announces a form.
+    plain.removeAllContentTypeParsers()
+    plain.addContentTypeParser('*', { parseAs: 'buffer' }, async (_: unknown, body: Buffer) => body)
+    readRoutes(plain, node)
+    changeRoutes(plain, node)
+    watchRoute(plain, store)
+  })
+  await node.shareConfig({
+    schema: config,
+    select: (state) => state.config,
+    submit: (settings) => node.replica.submit.configure(settings),
   })
 }
+
+const show = (state: StoreState, found: StoredKey): KeyValue => ({
+  ...showText(found.key, found.value),
+  version: found.modRevision,
+  expiresAtMs: findExpiry(state, found),
+})
 
 function readRoutes(app: Routes, node: StoreNode): void {
   app.get(
@@ -79,9 +95,12 @@ function readRoutes(app: Routes, node: StoreNode): void {
       ...allow('reader', { keys: '*' }),
     },
     async ({ params: { '*': key }, query }, reply) => {
-      const found = await node.look(query.stale, ({ entries }) => entries.get(key))
+      const found = await node.look(query.stale, (state) => {
+        const stored = readKey(state, encodeKey(key))
+        return stored && show(state, stored)
+      })
       if (found === undefined) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
-      return reply.header('etag', tagOf(found.version)).send({ key, ...found })
+      return reply.header('etag', tagOf(found.version)).send(found)
     },
   )
 
@@ -97,22 +116,33 @@ function readRoutes(app: Routes, node: StoreNode): void {
       ...allow('reader', 'scoped'),
     },
     async ({ query: { prefix, stale }, identity }, reply) =>
-      node.look(stale, ({ revision, entries }) =>
-        lists.send(reply, listed(revision, new Scope(identity, 'keys').list(entries, { prefix }))),
+      node.look(stale, (state) =>
+        lists.send(reply, listed(state, new KeyScope(identity).narrow(encodeKey(prefix)))),
       ),
   )
 }
 
 /** Yields the JSON of a list in pieces, so that a long one is encoded while the client reads it. */
-function* listed(revision: number, entries: Iterable<readonly [string, Entry]>): Iterable<string> {
-  yield `{"revision":${revision},"keys":[`
+function* listed(state: StoreState, ranges: readonly KeyRange[]): Iterable<string> {
+  yield `{"revision":${state.revision},"keys":[`
   let comma = ''
-  for (const [key, { value, version, expiresAtMs }] of entries) {
-    yield `${comma}${JSON.stringify({ key, value, version, expiresAtMs })}`
-    comma = ','
-  }
+  for (const range of ranges)
+    for (const found of scan(state, range, positionAt(state.revision + 1))) {
+      yield `${comma}${JSON.stringify(show(state, found as StoredKey))}`
+      comma = ','
+    }
   yield ']}'
 }
+
+const readTarget = ({
+  params,
+  headers,
+  identity,
+}: FastifyRequest<{ Params: { '*': string } }>): DeleteInput => ({
+  key: encodeKey(params['*']),
+  condition: conditionOf(headers),
+  caller: callerOf(identity),
+})
 
 function changeRoutes(app: Routes, node: StoreNode): void {
   app.put(
@@ -127,16 +157,17 @@ function changeRoutes(app: Routes, node: StoreNode): void {
         headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },
       },
+      bodyLimit: requestBytesLimit,
       ...allow('client', { keys: '*' }),
     },
     async (request, reply) => {
-      const { params, query, headers, body, identity } = request
+      const { params, query, body } = request
       const key = params['*']
-      const condition = conditionOf(headers)
-      const put = { key, value: body, condition, ttlMs: query.ttlMs ?? null, by: identity.name }
-      const { version, created } = await node
-        .submitFor(request)
-        .put({ ...put, ...(hasShare(identity) && { account: identity.name }) })
+      const { requestBytesMax } = node.state.config
+      if (body.length > requestBytesMax)
+        throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
+      const put = { ...readTarget(request), value: body, ttlMs: query.ttlMs ?? null }
+      const { version, created } = await node.submitFor(request).put(put)
       return reply
         .code(created ? 201 : 200)
         .header('etag', tagOf(version))
@@ -157,11 +188,9 @@ function changeRoutes(app: Routes, node: StoreNode): void {
       ...allow('client', { keys: '*' }),
     },
     async (request, reply) => {
-      const { params, query, headers } = request
+      const { params, query } = request
       const key = params['*']
-      const answer = await node
-        .submitFor(request)
-        .renew({ key, condition: conditionOf(headers), ttlMs: query.ttlMs })
+      const answer = await node.submitFor(request).renew({ ...readTarget(request), ttlMs: query.ttlMs })
       return reply.header('etag', tagOf(answer.version)).send({ key, ...answer })
     },
   )
@@ -178,17 +207,13 @@ function changeRoutes(app: Routes, node: StoreNode): void {
       ...allow('client', { keys: '*' }),
     },
     async (request) => {
-      const { params, headers, identity } = request
-      const key = params['*']
-      const condition = conditionOf(headers)
-      return { key, ...(await node.submitFor(request).delete({ key, condition, by: identity.name })) }
+      return { key: request.params['*'], ...(await node.submitFor(request).delete(readTarget(request))) }
     },
   )
 }
 
-function watchRoute(app: Routes, node: StoreNode): void {
-  const watchers = new Watchers(node.replica)
-  app.addHook('preClose', async () => watchers.close())
+function watchRoute(app: Routes, store: KeyValueStore): void {
+  const { node } = store
   app.get(
     '/watch',
     {
@@ -200,11 +225,13 @@ function watchRoute(app: Routes, node: StoreNode): void {
       ...allow('reader', 'scoped'),
     },
     async (request, reply) => {
+      const { prefix, after } = request.query
       // Without this read, a client that comes from another node could receive older values than it has already seen.
-      await node.read(() => undefined)
-      return node.streams.send(request, reply, (wake) =>
-        watchers.open(request.identity, request.query.prefix, wake),
-      )
+      await node.read((state) => {
+        if (after !== undefined && after !== state.revision) checkRevision(state, after + 1)
+      })
+      const ranges = new KeyScope(request.identity).narrow(encodeKey(prefix))
+      return node.streams.send(request, reply, (wake) => new WatchFeed(store, ranges, after, wake))
     },
   )
 }

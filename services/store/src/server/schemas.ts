@@ -3,15 +3,20 @@
 import type { KeyValue } from '@quorate/client'
 import { type Describes, stale, strict } from '@quorate/server'
 import { z } from 'zod'
+import { keyBytesMax } from '../machine/config.ts'
 
-const keyBytesMax = 512
 /** One day. */
 const ttlMsMax = 86_400_000
 
 const version = z.number().describe('Revision of the store when the value was set. Also the entity tag')
 const expiresAtMs = z.number().nullable().describe('Milliseconds since 1970 in cluster time, or null')
 
-export const entry = z.object({ key: z.string(), value: z.string(), version, expiresAtMs })
+const encoding = z
+  .literal('base64')
+  .optional()
+  .describe('Present if the value is not UTF-8, and therefore in base64')
+
+export const entry = z.object({ key: z.string(), value: z.string(), encoding, version, expiresAtMs })
 export const changed = z.object({ key: z.string(), version })
 export const renewed = changed.extend({ expiresAtMs })
 export const list = z.object({ revision: z.number(), keys: z.array(entry) })
@@ -32,7 +37,15 @@ export const keyPath = strict({
 
 const prefix = z.string().default('').describe('Beginning of the keys')
 export const listQuery = stale.extend({ prefix })
-export const watchQuery = strict({ prefix })
+export const watchQuery = strict({
+  prefix,
+  after: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .optional()
+    .describe('Reports only the changes after this revision, without the present keys'),
+})
 
 const ttlMs = z.coerce
   .number()
@@ -44,4 +57,7 @@ export const putQuery = strict({ ttlMs: ttlMs.optional() })
 export const renewQuery = strict({ ttlMs })
 
 /** A request without a body puts an empty value. */
-export const value = z.preprocess((given) => given ?? '', z.string())
+export const value = z.preprocess(
+  (given) => given ?? Buffer.alloc(0),
+  z.custom<Buffer>().meta({ type: 'string' }),
+)

@@ -2,7 +2,7 @@
 
 import { DevGroup, type DevOptions } from '@quorate/server'
 import { Visitor } from '../../tour/visitor.ts'
-import { store } from '../machine.ts'
+import { store } from '../machine/machine.ts'
 import { storeRoutes } from './routes.ts'
 
 export const service = { machine: store, routes: storeRoutes }

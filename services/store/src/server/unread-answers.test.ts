@@ -10,7 +10,7 @@ import { MemoryNetwork } from '@quorate/core'
 import { type OpenNode, openNode } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import type { StoreReplica, store } from '../machine.ts'
+import type { StoreReplica, store } from '../machine/machine.ts'
 import { openNodes, patient, service } from './three-nodes.test-support.ts'
 
 interface Context {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import type { Change } from '../../tour/visitor.ts'
-import type { StoreReplica } from '../machine.ts'
+import type { StoreReplica } from '../machine/machine.ts'
 import { type Context, openNodes } from './three-nodes.test-support.ts'
 
 const test = suite<Context>('watch')

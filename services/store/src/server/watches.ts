@@ -84,8 +84,12 @@ export class Watches {
     if (state.revision === revision || this.#ofKeys.size + this.#ofRanges.size === 0) return
     const from = positionAt(revision + 1)
     // After a long pause or a snapshot, each watch finds its own way, in its client's turns.
-    if (state.intact > revision + 1 || state.changes.count({ from }) * (1 + this.#ofRanges.size / 100) > readMax) {
-      for (const idle of [this.#ofRanges, ...this.#ofKeys.values()]) for (const watch of idle) watch.wakeAt(revision + 1)
+    if (
+      state.intact > revision + 1 ||
+      state.changes.count({ from }) * (1 + this.#ofRanges.size / 100) > readMax
+    ) {
+      for (const idle of [this.#ofRanges, ...this.#ofKeys.values()])
+        for (const watch of idle) watch.wakeAt(revision + 1)
       return
     }
     for (const [position, { key }] of state.changes.range({ from })) {
@@ -168,7 +172,8 @@ export class Watch {
       this.#next = modRevision
       count += 1
       if (!this.concerns(change.key)) continue
-      const before = this.#options.withPrevious && modRevision > oldest ? readPrevious(state, change) : undefined
+      const before =
+        this.#options.withPrevious && modRevision > oldest ? readPrevious(state, change) : undefined
       events.push({ ...change, modRevision, before })
       bytes += sizeOf(change) + (before === undefined ? 0 : sizeOf(before))
     }

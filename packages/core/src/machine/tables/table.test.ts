@@ -239,7 +239,8 @@ test('count is right in a deep tree, after deletions, and for a copy that shares
   const keyAt = (place: number): string => `${place}`.padStart(5, '0')
   const table = new Table(Array.from({ length: 5_000 }, (_, place) => [keyAt(place), place] as const))
   const before = table.indexedBy({})
-  for (let place = 0; place < 5_000; place++) if (place % 7 !== 0 && place % 1_000 > 100) table.delete(keyAt(place))
+  for (let place = 0; place < 5_000; place++)
+    if (place % 7 !== 0 && place % 1_000 > 100) table.delete(keyAt(place))
   for (const each of [table, before])
     for (let place = 0; place < 5_100; place += 131) {
       const range = { from: keyAt(place), below: keyAt((place * 37) % 5_200) }

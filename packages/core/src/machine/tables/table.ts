@@ -450,7 +450,7 @@ function lowestItem(name: string, by: IndexKey | undefined): IndexItem | undefin
 }
 
 /** Refuses unknown options. Without this check, a misspelt option would select all entries. */
-function checkOptions(range: TablePart, names = rangeNames): void {
+function checkOptions(range: TableRange<unknown>, names = rangeNames): void {
   if (typeof range !== 'object' || range === null)
     badOption(
       `The range of a table must be an object such as { from: 'a', below: 'b' } (got ${inspect(range)})`,
