@@ -73,7 +73,7 @@ test('a watch continues on another node, and reports what was deleted meanwhile'
   // The watch uses node 1. Delete a key before the watch continues on another node.
   const { replica } = group.node(2)
   await group.crash(1)
-  await replica.submit.delete({ key: 'a/1', condition: 'any' })
+  await replica.submit.delete({ key: 'a/1', condition: 'any', caller: { name: 'ann', hasShare: false } })
   equal(await seen(), [
     { type: 'put', key: 'a/2', value: 'x', version: 2 },
     { type: 'delete', key: 'a/1' },

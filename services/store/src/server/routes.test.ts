@@ -95,7 +95,7 @@ test('a put or delete with an old version is refused with 412 and changes nothin
   await visitor.askQuietly(2, 'PUT /keys/a', { value: 'y', headers: ifVersion(body.version) })
   const late = await visitor.askQuietly(3, 'PUT /keys/a', { value: 'z', headers: ifVersion(body.version) })
   is(late.status, 412)
-  match(late.body.error?.message ?? '', /has version 2, not 1/)
+  match(late.body.error?.message ?? '', /has version 3, not 2/)
   is((await visitor.askQuietly(3, 'DELETE /keys/a', { headers: ifVersion(body.version) })).status, 412)
   is((await visitor.askQuietly(1, 'GET /keys/a')).body.value, 'y')
 })
@@ -178,14 +178,14 @@ test('an invalid request is refused, and the error says what is wrong', async ({
   const cases: readonly (readonly [number, RegExp, string, object?])[] = [
     [404, /There is no GET \/nothing/, 'GET /nothing'],
     [405, /does not accept POST, only GET/, 'POST /keys/a'],
-    [400, /at most 512 bytes/, `GET /keys/${'k'.repeat(513)}`],
+    [400, /at most 1000 bytes/, `GET /keys/${'k'.repeat(1_001)}`],
     [400, /%ff/, 'GET /keys/%ff'],
     [400, /ttlMs/, 'PUT /keys/a?ttlMs=0', { value: 'x' }],
     [400, /stale/, 'GET /keys/a?stale=maybe'],
     [400, /ttlMs/, 'PATCH /keys/a'],
     [400, /If-Match must be/, 'DELETE /keys/a', { headers: { 'if-match': '7' } }],
     [400, /If-None-Match must be/, 'DELETE /keys/a', { headers: { 'if-none-match': '"7"' } }],
-    [413, /at most 65536 bytes/, 'PUT /keys/a', { value: 'x'.repeat(65_537) }],
+    [413, /at most 1572864 bytes/, 'PUT /keys/a', { value: 'x'.repeat(1_572_865) }],
     [400, /unknown parameter ttl; known parameters: ttlMs$/, 'PUT /keys/a?ttl=1000'],
     [400, /unknown parameter prefx; known parameters: stale, prefix$/, 'GET /keys?prefx=a'],
     [400, /unknown parameter version$/, 'DELETE /keys/a?version=1'],
@@ -198,14 +198,14 @@ test('an invalid request is refused, and the error says what is wrong', async ({
   is((await visitor.askQuietly(1, 'GET /keys/a')).status, 404)
 })
 
-test('a value is UTF-8 text of at most 64 KiB, and may be empty', async ({ group, visitor }) => {
-  for (const value of ['', 'é'.repeat(32_768)]) {
+test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', async ({ group, visitor }) => {
+  for (const value of ['', 'é'.repeat(786_432)]) {
     is((await visitor.askQuietly(1, 'PUT /keys/a', { value })).status < 300, true)
     is((await visitor.askQuietly(1, 'GET /keys/a')).body.value, value)
   }
   is((await fetch(`${group.url(1)}/keys/a`, { method: 'PUT' })).status, 200)
-  const refused = await fetch(`${group.url(1)}/keys/a`, { method: 'PUT', body: Buffer.from([0xff]) })
-  match(await refused.text(), /must be UTF-8 text/)
+  await fetch(`${group.url(1)}/keys/a`, { method: 'PUT', body: Buffer.from([0xff]) })
+  match(await (await fetch(`${group.url(1)}/keys/a`)).text(), '"value":"/w==","encoding":"base64"')
 })
 
 test('a node without a majority returns its last state only on request', async ({ group, visitor }) => {
@@ -226,7 +226,7 @@ test('a reader can only read keys, a client can also change them, and the log na
   const machine: typeof store = {
     ...store,
     parseInput(command, input) {
-      logged.push([command, (input as { by: string }).by])
+      logged.push([command, (input as { caller: { name: string } }).caller.name])
       return input
     },
   }

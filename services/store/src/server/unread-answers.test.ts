@@ -21,7 +21,7 @@ interface Context {
 const test = suite<Context>('unread answers')
 
 const put = ({ submit }: StoreReplica, key: string, value: string): Promise<unknown> =>
-  submit.put({ key, value, condition: 'any', ttlMs: null })
+  submit.put({ key, value: Buffer.from(value), condition: 'any', ttlMs: null, caller: { name: 'ann', hasShare: false } })
 
 /** Opens a node that holds more data than the buffers of a connection can take. */
 async function open(): Promise<Context> {
@@ -120,7 +120,7 @@ for (const [what, ask] of [
 async function untilForgotten(replica: StoreReplica): Promise<void> {
   setFlagsFromString('--expose-gc')
   const collectGarbage = runInNewContext('gc') as () => void
-  const old = new WeakRef(replica.state.entries)
+  const old = new WeakRef(replica.state.changes)
   await put(replica, 'another', 'x')
   while (old.deref() !== undefined) {
     await sleep(5)
@@ -145,21 +145,16 @@ test('clients that disconnect before their answer begins do not count towards th
   await group.close()
 })
 
-test('the numbers of long lists and of streams are limited', async () => {
+test('the number of long lists is limited', async () => {
   const context = await open()
   const { requests } = context
-  for (const [path, most, another] of [
-    ['/keys', 8, '/keys?prefix=key/1'],
-    ['/watch?prefix=none', 250, '/watch'],
-  ] as const) {
-    const clients: Socket[] = []
-    for (let place = 0; place < most; place++) clients.push((await requests.ask(path)).client)
-    while ((await requests.status(another)) !== 429) await sleep(5)
-    // Short answers do not count.
-    equal([await requests.status('/keys?prefix=key/11'), await requests.status('/healthz')], [200, 200])
-    for (const client of clients) client.destroy()
-    while ((await requests.status(another)) !== 200) await sleep(5)
-  }
+  const clients: Socket[] = []
+  for (let place = 0; place < 8; place++) clients.push((await requests.ask('/keys')).client)
+  while ((await requests.status('/keys?prefix=key/1')) !== 429) await sleep(5)
+  // Short answers do not count.
+  equal([await requests.status('/keys?prefix=key/11'), await requests.status('/healthz')], [200, 200])
+  for (const client of clients) client.destroy()
+  while ((await requests.status('/keys?prefix=key/1')) !== 200) await sleep(5)
   await close(context)
 })
 

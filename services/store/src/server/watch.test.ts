@@ -1,4 +1,4 @@
-// Watchers receive the last value of every key, however slow they are and whatever their replica has missed.
+// Watchers receive every change, however slow they are and whatever their replica has missed.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
@@ -28,13 +28,13 @@ test('a watcher receives the present keys with its prefix, and then their change
   await visitor.askQuietly(1, 'PUT /keys/a/1', { value: 'x' })
   const watched = visitor.watch(1, 'a/')
   const first = await watched.next()
-  equal(first.value, { change: 'put', data: { key: 'a/1', value: 'x', version: 1 } })
+  equal(first.value, { change: 'put', data: { key: 'a/1', value: 'x', version: 2 } })
   await visitor.askQuietly(2, 'PUT /keys/b/1', { value: 'not below' })
   await visitor.askQuietly(2, 'PUT /keys/a/2', { value: 'y' })
   await visitor.askQuietly(2, 'DELETE /keys/a/1')
-  equal(await changesTo(watched, 4), [
-    { change: 'put', data: { key: 'a/2', value: 'y', version: 3 } },
-    { change: 'delete', data: { key: 'a/1' } },
+  equal(await changesTo(watched, 5), [
+    { change: 'put', data: { key: 'a/2', value: 'y', version: 4 } },
+    { change: 'delete', data: { key: 'a/1', version: 5 } },
   ])
 })
 
@@ -45,15 +45,27 @@ test('the headers of a stream keep proxies from buffering it', async ({ group })
   match(headers.get('cache-control') ?? '', /no-transform/)
 })
 
-test('a slow watcher receives the last value, but not all earlier ones', async ({ visitor }) => {
-  const puts = 200
+test('a slow watcher receives every value, in order', async ({ visitor }) => {
+  const versions = Array.from({ length: 100 }, (_, place) => place + 2)
   const watched = visitor.watch(1, '')
   await watched.next()
-  const value = 'x'.repeat(65_000)
-  for (let i = 1; i <= puts; i++) await visitor.askQuietly(1, 'PUT /keys/big', { value: `${value}${i}` })
-  const seen = await changesTo(watched, puts)
-  ok(seen.length < puts, `the watcher received ${seen.length} of ${puts} changes`)
-  is(seen.at(-1)?.data.version, puts)
+  for (const _ of versions) await visitor.askQuietly(1, 'PUT /keys/big', { value: 'x'.repeat(100_000) })
+  equal((await changesTo(watched, 101)).map(({ data }) => data.version), versions)
+})
+
+test('a watch continues after any revision that is not compacted', async ({ group, visitor }) => {
+  for (const value of 'abc') await visitor.askQuietly(1, 'PUT /keys/a', { value })
+  await group.node(1).replica.submit.compact({ revision: 3 })
+  const ask = async (after: number): Promise<string> => {
+    const { status, body } = await fetch(`${group.url(2)}/watch?after=${after}`)
+    let text = ''
+    for await (const part of body ?? []) {
+      text += Buffer.from(part)
+      if (text.includes('current')) break
+    }
+    return `${status} ${[...text.matchAll(/"value":"(.)"/g)].map(([, value]) => value)}`
+  }
+  equal(await Promise.all([1, 2, 3, 4, 5].map(ask)), ['410 ', '200 b,c', '200 c', '200 ', '400 '])
 })
 
 test('a watcher receives the changes that its replica has missed during a partition', async ({
@@ -69,33 +81,27 @@ test('a watcher receives the changes that its replica has missed during a partit
   await visitor.askQuietly(2, 'DELETE /keys/gone')
   await visitor.askQuietly(2, 'PUT /keys/new', { value: 'y' })
   group.network.heal()
-  const seen = await changesTo(watched, 3)
+  const seen = await changesTo(watched, 4)
   // A stream does not always report a short loss of the majority.
   const changes = seen.filter(({ change }) => change !== 'no-quorum')
   equal(changes.map(({ change, data }) => `${change} ${data.key}`).sort(), ['delete gone', 'put new'])
 })
 
-test("after `force` has replaced a replica's log, its watchers receive a key's new value, even if the version is the same", async ({
-  group,
-  visitor,
-}) => {
+test('after `force`, no revision is used again, and each watch must start over', async ({ group, visitor }) => {
   const [first, second] = [group.node(1).replica, group.node(2).replica]
-  const put = ({ submit }: StoreReplica, value: string): Promise<unknown> =>
-    submit.put({ key: 'a', value, condition: 'any', ttlMs: null })
-  const watched = visitor.watch(2, '')
-  const valueOnce = async (value: string): Promise<number | undefined> => {
-    for await (const { data } of { [Symbol.asyncIterator]: () => ({ next: () => watched.next() }) })
-      if (data.value === value) return data.version
-    return undefined
-  }
+  const caller = { name: 'ann', hasShare: false }
+  const put = ({ submit }: StoreReplica) =>
+    submit.put({ key: 'a', value: Buffer.from('x'), condition: 'any', ttlMs: null, caller })
+  const { body } = await fetch(`${group.url(2)}/watch`)
   group.network.partition([[1], [2, 3]])
-  await put(second, 'given up')
-  const before = await valueOnce('given up')
+  const lost = await put(second)
   while (first.status.obstacle === null) await sleep(5)
   first.force({ missing: [2, 3], voters: [1] })
-  await put(first, 'forced')
+  ok((await put(first)).version > lost.version + 1e9)
   group.network.heal()
-  is(await valueOnce('forced'), before)
+  // The stream ends without the new value.
+  is((await new Response(body).text()).match(/event: put/g)?.length, 1)
+  is((await visitor.askQuietly(1, `GET /watch?after=${lost.version}`)).status, 410)
 })
 
 test.run()
