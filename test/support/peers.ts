@@ -1,0 +1,24 @@
+// The programs of other projects with which tests try the store. scripts/install-peers.sh installs them.
+
+import { existsSync } from 'node:fs'
+
+const folder = '/opt/quorate-peers'
+
+export const peers = {
+  etcd: `${folder}/etcd/usr/bin/etcd`,
+  etcdctl: `${folder}/etcd/usr/bin/etcdctl`,
+  /** The folder of etcd's sources, with its .proto files. */
+  etcdSources: `${folder}/etcd/usr/share/gocode/src/go.etcd.io/etcd`,
+  apiserver: `${folder}/kubernetes/bin/kube-apiserver`,
+  controllerManager: `${folder}/kubernetes/bin/kube-controller-manager`,
+  kubectl: `${folder}/kubernetes/bin/kubectl`,
+  patroni: '/usr/bin/patroni',
+  /** The folder of PostgreSQL's programs. */
+  postgres: '/usr/lib/postgresql/15/bin',
+}
+
+/** Returns the line that says what to install; `null` if all of these are there. */
+export function findMissing(...names: (keyof typeof peers)[]): string | null {
+  const missing = names.filter((name) => !existsSync(peers[name]))
+  return missing.length === 0 ? null : `It needs ${missing.join(' and ')}: run scripts/install-peers.sh as root.`
+}
