@@ -14,6 +14,9 @@ importers:
       '@biomejs/biome':
         specifier: 2.6.8
         version: 2.6.8
+      '@grpc/grpc-js':
+        specifier: 1.14.7
+        version: 1.14.7
       '@quorate/client':
         specifier: workspace:*
         version: link:services/client
@@ -98,6 +101,9 @@ importers:
       playwright-core:
         specifier: 1.66.1
         version: 1.66.1
+      protobufjs:
+        specifier: 7.6.6
+        version: 7.6.6
       publint:
         specifier: 0.3.25
         version: 0.3.25

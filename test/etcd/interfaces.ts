@@ -1,0 +1,91 @@
+// Clients of etcd's two interfaces. Both take and return messages in the JSON form of the gateway.
+
+import { EventEmitter, on } from 'node:events'
+import { Agent, request } from 'node:http'
+import { createInterface } from 'node:readline'
+import { Client, credentials, type ServiceError } from '@grpc/grpc-js'
+import type { Method, Root, Type } from 'protobufjs'
+import { hangLimitMs } from '../support/wait-until.ts'
+import type { Message } from './requests.ts'
+
+/** A call. It yields each answer, and a failure as a last message. */
+export interface Call {
+  send(request: Message): void
+  next(): Promise<Message>
+  close(): void
+}
+
+export interface Interface {
+  /** @param method such as `KV/Put` */
+  open(method: string, request: Message): Call
+  close(): void
+}
+
+function readAnswers(emitter: EventEmitter): () => Promise<Message> {
+  const answers = on(emitter, 'answer')
+  return async () => {
+    const timer = setTimeout(() => emitter.emit('answer', { hangs: true }), hangLimitMs)
+    const { value } = await answers.next()
+    clearTimeout(timer)
+    return value[0]
+  }
+}
+
+const packages: Readonly<Record<string, string>> = { Lock: 'v3lockpb', Election: 'v3electionpb' }
+
+export function openGrpc(url: string, root: Root): Interface {
+  const client = new Client(new URL(url).host, credentials.createInsecure())
+  return {
+    open(method, first) {
+      const [service = '', name = ''] = method.split('/')
+      const full = `${packages[service] ?? 'etcdserverpb'}.${service}`
+      const definition = (root.lookupService(full).methods[name] as Method).resolve() as Method
+      const [input, output] = [definition.resolvedRequestType, definition.resolvedResponseType] as [Type, Type]
+      const call = client.makeBidiStreamRequest(
+        `/${full}/${name}`,
+        (message: Message) => Buffer.from(input.encode(input.fromObject(message)).finish()),
+        (bytes) => output.toObject(output.decode(bytes), { longs: String, enums: String, bytes: String }),
+      )
+      const emitter = new EventEmitter()
+      call.on('data', (answer) => emitter.emit('answer', answer))
+      call.on('error', ({ code, details }: ServiceError) => emitter.emit('answer', { code, error: details }))
+      call.write(first)
+      if (!definition.requestStream) call.end()
+      return { send: (message) => void call.write(message), next: readAnswers(emitter), close: () => call.cancel() }
+    },
+    close: () => client.close(),
+  }
+}
+
+function findPath(method: string): string {
+  const [service = '', name = ''] = method.toLowerCase().split('/')
+  if (service === 'watch') return '/v3/watch'
+  return `/v3/${service}/${name === 'compact' ? 'compaction' : name.replace(/^lease/, '')}`
+}
+
+export function openGateway(url: string): Interface {
+  const agent = new Agent({ keepAlive: true })
+  return {
+    open(method, first) {
+      const emitter = new EventEmitter()
+      const sent = request(url + findPath(method), { method: 'POST', agent }, (response) => {
+        const { statusCode: status } = response
+        const lines = createInterface(response).on('error', () => {})
+        lines.on('line', (line) => {
+          const answer = JSON.parse(line)
+          emitter.emit('answer', status === 200 ? (answer.result ?? answer) : { status, ...answer })
+        })
+      })
+      sent.on('error', ({ message }) => emitter.emit('answer', { failed: message }))
+      sent.end(JSON.stringify(first))
+      return {
+        send() {
+          throw new Error('The gateway takes only one request')
+        },
+        next: readAnswers(emitter),
+        close: () => void (method === 'Watch/Watch' && sent.destroy()),
+      }
+    },
+    close: () => agent.destroy(),
+  }
+}

@@ -1,0 +1,58 @@
+// A real etcd of one node, and the definitions of its protocol.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { listen } from '@quorate/server'
+import protobuf, { type Root } from 'protobufjs'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { peers } from '../support/peers.ts'
+import { waitUntil } from '../support/wait-until.ts'
+
+const files = [
+  'api/mvccpb/kv.proto',
+  'api/authpb/auth.proto',
+  'api/etcdserverpb/rpc.proto',
+  'server/etcdserver/api/v3lock/v3lockpb/v3lock.proto',
+  'server/etcdserver/api/v3election/v3electionpb/v3election.proto',
+]
+
+export function readEtcdDefinitions(): Root {
+  const root = new protobuf.Root()
+  for (const file of files) protobuf.parse(readFileSync(`${peers.etcdSources}/${file}`, 'utf8'), root, { keepCase: true })
+  return root
+}
+
+async function findFreeUrl(): Promise<string> {
+  const server = createServer()
+  const port = await listen(server, 0)
+  await new Promise((resolve) => server.close(resolve))
+  return `http://127.0.0.1:${port}`
+}
+
+export async function startEtcd(): Promise<{ readonly url: string } & AsyncDisposable> {
+  const [url, peer] = [await findFreeUrl(), await findFreeUrl()]
+  const options = {
+    'data-dir': temporaryFolder('etcd'),
+    'listen-client-urls': url,
+    'advertise-client-urls': url,
+    'listen-peer-urls': peer,
+    'initial-advertise-peer-urls': peer,
+    'initial-cluster': `default=${peer}`,
+    'unsafe-no-fsync': true,
+    'log-level': 'fatal',
+  }
+  const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
+  const child = spawn(peers.etcd, args, { stdio: ['ignore', 'ignore', 'inherit'] })
+  const exit = once(child, 'exit')
+  const isHealthy = () => fetch(`${url}/health`).then(({ ok }) => ok, () => false)
+  await waitUntil(async () => child.exitCode !== null || (await isHealthy()))
+  return {
+    url,
+    async [Symbol.asyncDispose]() {
+      child.kill('SIGKILL')
+      await exit
+    },
+  }
+}
