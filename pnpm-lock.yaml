@@ -442,6 +442,9 @@ importers:
       fastify:
         specifier: 5.12.8
         version: 5.12.8
+      protobufjs:
+        specifier: 7.6.6
+        version: 7.6.6
       zod:
         specifier: 4.6.7
         version: 4.6.7

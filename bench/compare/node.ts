@@ -28,9 +28,14 @@ const { replica } = node
 if (storage !== undefined) await node.listen(storePort, '0.0.0.0')
 await replica.ready({ deadlineMs: 60_000 })
 
+const caller = { name: 'bench', hasShare: false }
+
 const within: StoreClient = {
-  put: (key, value) => replica.submit.put({ key, value, condition: 'any', ttlMs: null }),
-  get: (key) => replica.read(({ entries }) => entries.get(key)?.value ?? null),
+  put: (key, value) => replica.submit.put({ key, value: Buffer.from(value), condition: 'any', ttlMs: null, caller }),
+  get: (key) => replica.read(({ keys, changes }) => {
+    const value = changes.get(keys.get(key) ?? '')?.value
+    return value ? Buffer.from(value).toString() : null
+  }),
   close: () => {},
 }
 

@@ -136,7 +136,7 @@ class Player {
       if (answer['header'] === undefined || isExpected(answer)) return answer
       const events = this.#events.get(answer['watch_id'] ?? '0')
       const [first] = answer['events'] ?? []
-      if (first !== undefined && first.kv.mod_revision === events?.at(-1)?.kv?.mod_revision)
+      if (first !== undefined && first.kv.mod_revision === events?.at(-1)?.['kv']?.mod_revision)
         events?.push({ isSplit: true })
       events?.push(...(answer['events'] ?? []))
     }

@@ -16,11 +16,12 @@ import Fastify, {
 } from 'fastify'
 import { jsonSchemaTransform, serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
 import { auditRoutes } from './access/audit.ts'
-import { authenticate } from './access/authenticate.ts'
+import { Admission, authenticate } from './access/authenticate.ts'
 import { enforcePrefixes } from './access/prefixes.ts'
 import { identityRoutes } from './access/routes.ts'
 import { allow, describeRule } from './access/rules.ts'
 import { backupRoute } from './backup.ts'
+import { Backlog } from './bounds/backlog.ts'
 import { boundClients } from './bounds/bound-clients.ts'
 import type { Turns } from './bounds/turns.ts'
 import { drainRoutes } from './drains.ts'
@@ -34,12 +35,13 @@ import { forceRoute } from './operator-socket.ts'
 import { pageRoutes } from './page.ts'
 import { Port } from './port.ts'
 import { namesParameter, readRequests } from './read-requests.ts'
+import { GrpcServer } from './rpc/grpc.ts'
 import type { Routes } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
 import type { GroupStatus } from './status/group-status.ts'
 import { statusRoutes } from './status/routes.ts'
 import { Endpoint, type EndpointOptions } from './tls/endpoint.ts'
-import { certificateRoute, refusePlainText, tlsRoutes } from './tls/routes.ts'
+import { certificateRoute, checkEncrypted, tlsRoutes } from './tls/routes.ts'
 
 /**
  * Adds the routes of a service. This is a fastify plugin, which receives the node as its options. Its hooks, error
@@ -104,17 +106,27 @@ export async function openApp<M extends Machine>(
     done()
   })
   answerFailures(app, () => node.replica.status.primary)
-  refusePlainText(app, endpoint)
+  app.addHook('onRequest', ({ raw }, _, done) => {
+    checkEncrypted(raw.socket, endpoint)
+    done()
+  })
   const names = { hosts: allowedHosts, urls: () => status.urls }
   await allowOwnPages(app, names)
-  authenticate(app, node, names, insecure)
+  const admission = new Admission(node, insecure)
+  app.addHook('onClose', async () => admission.close())
+  authenticate(app, admission, names)
   enforcePrefixes(app)
   auditRoutes(app)
   markStale(app)
   readRequests(app)
   endLines(app)
+  const backlog = new Backlog()
+  const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
+  const grpc = new GrpcServer({ calls: node.calls, admission, turns, backlog, log: app.log, unreadMs, checkConnection })
+  app.server.on('http2', (socket: Socket) => grpc.serve(socket))
+  app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
   closeConnectionsAtEnd(app, node, port)
-  boundClients(app, turns, node.metrics, unreadMs)
+  boundClients(app, turns, backlog, node.metrics, unreadMs)
   measure(app, node)
   await describeRoutes(app, title)
   const refuseMethods = refuseOtherMethods(app)
@@ -233,6 +245,7 @@ function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode, port: Po
     isEnding = true
     node.polls.end()
     node.streams.end()
+    node.calls.end()
     // The timer runs even if the server has closed, because connections of the operator's socket can still be open.
     setTimeout(() => server.closeAllConnections(), node.limits.deadlineMs).unref()
     await Promise.race([port.close(), sleep(lingerMs)])

@@ -1,5 +1,6 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
+import type { Identity } from '@quorate/client'
 import { type ConfigMap, liveConfig, tuneReplica } from '@quorate/cmap-config'
 import {
   type DrainEnd,
@@ -21,6 +22,7 @@ import { EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits, httpLimits } from './limits.ts'
 import { logQuorum } from './operator-messages.ts'
 import { Polls } from './polls.ts'
+import { Calls } from './rpc/calls.ts'
 import { type Closable, Majority, ServiceNode } from './service-node.ts'
 import { GroupStatus } from './status/group-status.ts'
 import type { Endpoint } from './tls/endpoint.ts'
@@ -136,11 +138,15 @@ async function open<M extends Machine>(
   const endReport = log && report(replica, log)
   if (map !== null) keep(await tuneReplica(replica, map, { prefix }))
   const polls = new Polls(limits, () => replica.status.primary)
+  const calls = new Calls(limits)
   const majority = keep(
     new Majority(
       replica,
       () => limits().deadlineMs,
-      (error) => polls.fail(error),
+      (error) => {
+        polls.fail(error)
+        calls.fail(error)
+      },
     ),
   )
   const turns = new Turns()
@@ -157,6 +163,8 @@ async function open<M extends Machine>(
     majority,
     load,
     polls,
+    calls,
+    showStatus: (identity: Identity) => status.show(identity),
     streams,
     metrics: new Registry(),
     map,

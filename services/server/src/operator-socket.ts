@@ -11,6 +11,7 @@ import { allow } from './access/rules.ts'
 import { RequestError } from './failures.ts'
 import { listenPrivately } from './listen.ts'
 import { describeObstacle, whyNot } from './operator-messages.ts'
+import { servePlain } from './port.ts'
 import { failures, type Routes, strict } from './schemas.ts'
 
 const deadlineMs = 10_000
@@ -26,7 +27,10 @@ export async function openOperatorSocket(
 ): Promise<AsyncDisposable> {
   const socket = createServer((connection) => {
     trust(connection)
-    server.emit('connection', connection)
+    // An error closes the socket, and concerns only its client.
+    servePlain(server, connection.on('error', () => {}))
+    // A connection that sends nothing would keep the process alive.
+    connection.unref().once('data', () => connection.ref())
   })
   await listenPrivately(socket, path)
   return {

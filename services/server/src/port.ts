@@ -28,6 +28,31 @@ export function readPortLimits(): PortLimits {
 /** First byte of a TLS connection. No request in plain text begins with it. */
 const handshakeByte = 0x16
 
+/** A client of HTTP/2 begins with these bytes, also within TLS. No request of HTTP/1 does. */
+const http2Start = Buffer.from('PRI')
+
+/** Reads the first bytes of a connection, which tell its protocol, and puts them back. The socket is then paused. */
+function peek(socket: Socket, use: (bytes: Buffer) => void, before: Buffer = Buffer.alloc(0)): void {
+  socket.once('data', (more: Buffer) => {
+    const bytes = before.length === 0 ? more : Buffer.concat([before, more])
+    if (bytes.length < http2Start.length && http2Start.indexOf(bytes) === 0) return peek(socket, use, bytes)
+    socket.pause().unshift(bytes)
+    use(bytes)
+  })
+}
+
+/** Hands a connection without TLS to an HTTP server, as its event `connection` or `http2`. */
+export const servePlain = (http: HttpServer, socket: Socket): void =>
+  peek(socket, (bytes) => hand(http, socket, isHttp2(bytes)))
+
+const isHttp2 = (bytes: Buffer): boolean => bytes.subarray(0, http2Start.length).equals(http2Start)
+
+function hand(http: HttpServer, socket: Socket, speaksHttp2: boolean): void {
+  socket.allowHalfOpen = true
+  if (!speaksHttp2) http.emit('connection', socket.resume())
+  else if (!http.emit('http2', socket)) socket.destroy()
+}
+
 export interface PortListener {
   /** Called for each new connection that the HTTP server will see only later, or never. */
   arrived(): void
@@ -94,11 +119,12 @@ export class Port {
         {
           ...pair,
           ...(clientsCa !== undefined && { ca: clientsCa, requestCert: true, rejectUnauthorized: false }),
-          ALPNProtocols: ['http/1.1'],
+          // In this order, browsers and curl get HTTP/1.1. Clients of gRPC offer only HTTP/2.
+          ALPNProtocols: ['http/1.1', 'h2'],
           // A connection keeps the client certificate with which it began.
           secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
         },
-        (socket) => this.#serve(socket),
+        (socket) => this.#serve(socket, socket.alpnProtocol === 'h2'),
       )
   }
 
@@ -118,26 +144,17 @@ export class Port {
     // The client has already reset the connection.
     if (address === undefined) return void socket.destroy()
     if (!isLoopback(address)) exposed.add(socket)
-    if (this.#tls === null) this.#serve(socket)
-    else this.#recognize(socket, address)
-  }
-
-  /** Reads the first bytes of a connection, which tell its protocol, and puts them back. */
-  #recognize(socket: Socket, address: string): void {
     this.#listener.arrived()
     this.#watch(socket, address)
-    socket.once('data', (bytes: Buffer) => {
-      socket.pause().unshift(bytes)
+    peek(socket, (bytes) => {
       if (bytes[0] === handshakeByte && this.#tls !== null) this.#tls.emit('connection', socket)
-      else this.#serve(socket.resume())
+      else this.#serve(socket, isHttp2(bytes))
     })
   }
 
-  /** Hands a connection to the server of its protocol. */
-  #serve(socket: Socket): void {
+  #serve(socket: Socket, speaksHttp2: boolean): void {
     this.#forget(describeEnds(socket))
-    socket.allowHalfOpen = true
-    this.#http.emit('connection', socket)
+    hand(this.#http, socket, speaksHttp2)
   }
 
   /** Limits the time and the memory that a connection takes until a server is responsible for it. */

@@ -1,5 +1,6 @@
 // A node as the routes of its service see it.
 
+import type { Identity, Status } from '@quorate/client'
 import { type ConfigMap, liveConfig, replicatedConfig } from '@quorate/cmap-config'
 import {
   type Commands,
@@ -22,6 +23,7 @@ import { readIdempotency } from './idempotency.ts'
 import type { HttpLimits } from './limits.ts'
 import { describeObstacle } from './operator-messages.ts'
 import type { Polls } from './polls.ts'
+import type { Calls } from './rpc/calls.ts'
 import type { Load } from './status/load.ts'
 
 /** Objects that all services on a node share. */
@@ -35,6 +37,8 @@ export interface NodeHost {
   readonly majority: Majority
   readonly load: Load
   readonly polls: Polls
+  readonly calls: Calls
+  readonly showStatus: (identity: Identity) => Status
   readonly streams: EventStreams
   readonly metrics: Registry
   /** Configuration of this node; `null` if all settings have their default values. */
@@ -69,6 +73,8 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Requests with delayed answers. */
   readonly polls: Polls
   readonly streams: EventStreams
+  /** Remote procedure calls. To speak gRPC, set `calls.served`. */
+  readonly calls: Calls
   /** Metrics of this node: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry
   readonly #host: NodeHost
@@ -81,6 +87,7 @@ export class ServiceNode<M extends Machine = Machine> {
     this.nodeid = replica.status.self.nodeid
     this.identities = identities
     this.polls = polls
+    this.calls = host.calls
     this.streams = streams
     this.metrics = metrics
     this.#host = host
@@ -90,6 +97,11 @@ export class ServiceNode<M extends Machine = Machine> {
   /** State of this replica, which may be out of date. */
   get state(): StateOf<M> {
     return this.replica.state
+  }
+
+  /** Returns the group as this node sees it: the answer of /status. */
+  showStatus(identity: Identity): Status {
+    return this.#host.showStatus(identity)
   }
 
   /** Limits of this node's HTTP interface at present. */

@@ -50,35 +50,102 @@ export function checkProven({ isProven }: Identity, action: string): void {
 /** A credential that a client has presented. */
 type Presented = Pick<Credential, 'kind' | 'sha256'>
 
-/** @param insecure whether requests without a valid credential count as those of an operator */
-export function authenticate(
-  app: FastifyInstance,
-  node: ServiceNode,
-  names: OwnNames,
-  insecure: boolean,
-): void {
-  const endWithCredential = watchAnswers(app, node)
-  const checkAgain = recheckCredentials(app, node)
+/** The result of `Admission.admit`. */
+export interface Admitted {
+  readonly identity: Identity
+  /** False if a browser may have sent the request without its user's consent. */
+  readonly isDeliberate: boolean
+  /** Returns the refusal if the credential has been revoked or has expired since. */
+  checkAgain(): RequestError | undefined
+  /** Calls `end` if the credential is revoked or expires. Returns a function that stops this. */
+  watch(end: (refusal: RequestError) => void): () => void
+}
+
+/** For an identity that depends on no credential. */
+const lasting: Pick<Admitted, 'checkAgain' | 'watch'> = { checkAgain: () => undefined, watch: () => () => {} }
+
+/** Time between two searches for answers whose credential has expired, in milliseconds. */
+const expiryCheckMs = 500
+
+/** Decides who a client is, for all protocols of a node. */
+export class Admission {
+  readonly close: () => void
+  readonly #node: ServiceNode
+  readonly #insecure: boolean
+  /** The answers that are not complete yet: streams, long polls, and reads that wait for this node to catch up. */
+  readonly #open = new Map<(refusal: RequestError) => void, Presented>()
+
+  /** @param insecure whether requests without a valid credential count as those of an operator */
+  constructor(node: ServiceNode, insecure: boolean) {
+    this.#node = node
+    this.#insecure = insecure
+    const timer = setInterval(() => this.#endInvalid(), expiryCheckMs).unref()
+    const stopListening = node.replica.on('metadata', () => this.#endInvalid())
+    this.close = () => {
+      clearInterval(timer)
+      stopListening()
+    }
+  }
+
+  /**
+   * @throws {RequestError} `unauthorized`, `NoQuorum`
+   */
+  async admit(socket: Socket, token: string | undefined, mayChange: boolean): Promise<Admitted> {
+    const node = this.#node
+    if (operatorConnections.has(socket))
+      return { identity: operator, isDeliberate: true, ...lasting }
+    const presented: Presented | null =
+      token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
+    const isCurrent = presented !== null && needsCurrentState(node, mayChange, presented) && (await catchUp(node))
+    const identity = presented === null ? undefined : identify(node, presented)
+    if (presented !== null && identity !== undefined) {
+      const watch: Admitted['watch'] = (end) => {
+        this.#open.set(end, presented)
+        return () => void this.#open.delete(end)
+      }
+      const checkAgain = () => (identify(node, presented) === undefined ? refuse(node, presented, true) : undefined)
+      // A foreign web page has no token. But a browser sends its client certificate by itself.
+      return { identity, isDeliberate: presented.kind === 'token', checkAgain, watch }
+    }
+    if (this.#insecure) return { identity: anybody, isDeliberate: false, ...lasting }
+    if (presented !== null) throw refuse(node, presented, isCurrent)
+    throw unauthorized('This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN')
+  }
+
+  #endInvalid(): void {
+    for (const [end, presented] of this.#open) {
+      if (identify(this.#node, presented) !== undefined) continue
+      this.#open.delete(end)
+      end(refuse(this.#node, presented, true))
+    }
+  }
+}
+
+/** Reads the header `Authorization`. etcd's clients leave out the word `Bearer`. */
+export const readToken = (header: string | undefined): string | undefined =>
+  /^(?:Bearer )?(\S+)$/i.exec(header ?? '')?.[1]
+
+/** Gives each request of an application its identity, or refuses it. */
+export function authenticate(app: FastifyInstance, admission: Admission, names: OwnNames): void {
+  const checks = new WeakMap<FastifyRequest, Admitted['checkAgain']>()
   app.decorateRequest('identity')
-  app.addHook('onRequest', async (request, reply) => {
+  // A client can delay its request until after a revocation: it can hold back the body, or send it behind a long poll.
+  // The hooks of a route follow those of the application, in which a request waits for its turn.
+  app.addHook('onRoute', (route) => {
+    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => done(checks.get(request)?.()))
+  })
+  app.addHook('onRequest', async (request, { raw: response }) => {
     const { role = 'operator', outlastsCredential } = request.routeOptions.config
     if (role === null || request.is404) return
-    let identity = usesOperatorSocket(request) ? operator : undefined
-    const presented = identity === undefined ? readCredential(request) : null
-    if (presented !== null) {
-      const isCurrent = needsCurrentState(node, request, presented) && (await catchUp(node))
-      identity = identify(node, presented)
-      if (identity === undefined && !insecure) throw refuse(node, presented, isCurrent)
-      if (identity !== undefined) checkAgain(request, presented)
-      if (identity !== undefined && !outlastsCredential) endWithCredential(reply.raw, presented)
+    const { socket, headers, method } = request
+    const { identity, isDeliberate, checkAgain, watch } = await admission.admit(socket, readToken(headers.authorization), method !== 'GET')
+    checks.set(request, checkAgain)
+    if (!outlastsCredential && watch !== lasting.watch && !socket.destroyed) {
+      const stop = watch(() => response.destroy())
+      response.once('close', stop)
+      // A pipelined answer does not close if its connection ends before its turn.
+      if (response.socket === null) stopWithSocket(socket, response, stop)
     }
-    if (identity === undefined && !insecure)
-      throw unauthorized(
-        'This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN',
-      )
-    identity ??= anybody
-    // A foreign web page has neither a token nor the socket. But a browser sends its client certificate by itself.
-    const isDeliberate = identity.isProven && presented?.kind !== 'certificate'
     const refusal = isDeliberate ? null : refusalOfForeignPage(request.raw, names)
     if (refusal !== null) throw new RequestError(403, 'forbidden', refusal)
     request.identity = identity
@@ -86,9 +153,9 @@ export function authenticate(
   })
 }
 
-function readCredential({ headers, socket }: FastifyRequest): Presented | null {
-  const [, token] = /^Bearer (\S+)$/i.exec(headers.authorization ?? '') ?? []
-  return token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
+function stopWithSocket(socket: Socket, response: ServerResponse, stop: () => void): void {
+  socket.once('close', stop)
+  response.once('socket', () => socket.off('close', stop))
 }
 
 const certificates = new WeakMap<Socket, Presented | null>()
@@ -120,13 +187,9 @@ function identify({ identities }: ServiceNode, { kind, sha256 }: Presented): Ide
  * An unknown credential may have been created a moment ago, at another node. And a node that is about to rejoin may
  * have missed a revocation. It would keep the client's command, and submit it as soon as it has a majority.
  */
-function needsCurrentState(
-  node: ServiceNode,
-  { method }: FastifyRequest,
-  { kind, sha256 }: Presented,
-): boolean {
+function needsCurrentState(node: ServiceNode, mayChange: boolean, { kind, sha256 }: Presented): boolean {
   if (node.identities.find(kind, sha256) === undefined) return node.replica.status.primary
-  return method !== 'GET' && !node.replica.status.primary
+  return mayChange && !node.replica.status.primary
 }
 
 /** Returns whether this replica now has all that the group confirmed before the call. */
@@ -153,54 +216,3 @@ function refuse({ identities }: ServiceNode, { kind, sha256 }: Presented, isCurr
 
 const unauthorized = (message: string): RequestError =>
   new RequestError(401, 'unauthorized', message, { headers: { 'www-authenticate': 'Bearer' } })
-
-/**
- * Returns a function that notes a request with its credential, which is then checked again just before the handler. A
- * client can delay its request until after a revocation: it can hold back the body, or send it behind a long poll.
- */
-function recheckCredentials(
-  app: FastifyInstance,
-  node: ServiceNode,
-): (request: FastifyRequest, presented: Presented) => void {
-  const noted = new WeakMap<FastifyRequest, Presented>()
-  // The hooks of a route follow those of the application, in which a request waits for its turn.
-  app.addHook('onRoute', (route) => {
-    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
-      const presented = noted.get(request)
-      if (presented === undefined || identify(node, presented) !== undefined) done()
-      else done(refuse(node, presented, true))
-    })
-  })
-  return (request, presented) => void noted.set(request, presented)
-}
-
-/** Time between two searches for answers whose credential has expired, in milliseconds. */
-const expiryCheckMs = 500
-
-/**
- * Returns a function that notes an answer with its credential. If the credential becomes invalid before the answer is
- * complete, the connection is closed. This concerns streams, long polls, and reads that wait for this node to catch up.
- */
-function watchAnswers(
-  app: FastifyInstance,
-  node: ServiceNode,
-): (response: ServerResponse, presented: Presented) => void {
-  const open = new Map<ServerResponse, Presented>()
-  const endInvalid = (): void => {
-    for (const [response, presented] of open) {
-      if (identify(node, presented) !== undefined && !response.req.socket.destroyed) continue
-      open.delete(response)
-      response.destroy()
-    }
-  }
-  const timer = setInterval(endInvalid, expiryCheckMs).unref()
-  const stopListening = node.replica.on('metadata', endInvalid)
-  app.addHook('onClose', async () => {
-    clearInterval(timer)
-    stopListening()
-  })
-  return (response, presented) => {
-    open.set(response, presented)
-    response.once('close', () => open.delete(response))
-  }
-}

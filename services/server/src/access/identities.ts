@@ -63,6 +63,12 @@ export class Identities {
     return this.#holders.get(`${kind} ${sha256}`) ?? (kind === 'token' ? this.#local.get(sha256) : undefined)
   }
 
+  /** Returns the name of the identity for which a token is valid, as far as this replica knows. */
+  findName(token: string): string | undefined {
+    const holder = this.find('token', hashToken(token))
+    return holder === undefined || hasExpired(holder) ? undefined : holder.name
+  }
+
   /** Returns all identities as far as this replica knows them, sorted by name. */
   list(): IdentityInfo[] {
     return [...this.#records()]

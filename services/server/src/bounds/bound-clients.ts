@@ -10,7 +10,7 @@ import type { Identity } from '@quorate/client'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
 import { addGauges } from '../health-and-metrics.ts'
-import { Backlog } from './backlog.ts'
+import type { Backlog } from './backlog.ts'
 import { Connection } from './connection.ts'
 import { measureBytes, Parts, partLength } from './parts.ts'
 import { nobody, type Stage, type Turns } from './turns.ts'
@@ -26,9 +26,8 @@ export const findClient = ({ raw }: FastifyRequest): string => connections.get(r
  *
  * @param unreadMs how long a client may read nothing of an answer, in milliseconds
  */
-export function boundClients(app: FastifyInstance, turns: Turns, metrics: Registry, unreadMs: number): void {
+export function boundClients(app: FastifyInstance, turns: Turns, backlog: Backlog, metrics: Registry, unreadMs: number): void {
   const { server } = app
-  const backlog = new Backlog()
   addGauges(metrics, 'quorate_', {
     backlog_bytes: ['Unread requests and answers that this node keeps', () => backlog.bytes],
   })

@@ -1,7 +1,7 @@
 // The routes for the authority and for client certificates, and the refusal of requests that should have used TLS.
 
+import type { Socket } from 'node:net'
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
-import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { checkProven } from '../access/authenticate.ts'
 import { credentialFields, identityInfo, identityName, readPermissions } from '../access/routes.ts'
@@ -138,11 +138,9 @@ function needAuthority({ replica }: ServiceNode): Certified {
 }
 
 /** Once a node has TLS, refuses plain requests from other hosts. Call this before all other checks. */
-export function refusePlainText(app: FastifyInstance, endpoint: Endpoint): void {
-  app.addHook('onRequest', ({ raw }, _, done) => {
-    if (!isExposed(raw.socket) || !endpoint.isSecure) return done()
-    const message =
-      'This node answers other hosts only over TLS. Use https:// instead of http://. If this request had a token, others may have read it'
-    done(new RequestError(400, 'tls-needed', message, { headers: { connection: 'close' } }))
-  })
+export function checkEncrypted(socket: Socket, endpoint: Endpoint): void {
+  if (!isExposed(socket) || !endpoint.isSecure) return
+  const message =
+    'This node answers other hosts only over TLS. Use https:// instead of http://. If this request had a token, others may have read it'
+  throw new RequestError(400, 'tls-needed', message, { headers: { connection: 'close' } })
 }

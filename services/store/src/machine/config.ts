@@ -20,6 +20,8 @@ export const config = z.object({
   bytesPerClientMax: count(256 * mebibyte),
   /** Size of one request, and so of one value. */
   requestBytesMax: count(1.5 * mebibyte, requestBytesLimit),
+  /** Size of the keys and values in one answer of etcd's interfaces, with 500 bytes for each key. */
+  answerBytesMax: count(64 * mebibyte, 256 * mebibyte),
   /** Comparisons of a transaction, and operations in each of its branches. */
   operationsMax: count(128, 4_096),
   /** Keys that one request may change or compare, and that one lease may have. All replicas wait for this work. */

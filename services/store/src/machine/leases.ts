@@ -25,10 +25,12 @@ export const ttlMsMax = 9_000_000_000_000
 export const expiryOf = ({ resumedAtMs }: StoreState, { expiresAtMs, ttlMs }: Lease): number =>
   Math.max(expiresAtMs, resumedAtMs + Math.min(ttlMs, graceMs))
 
+export const mayUse = ({ owner }: Lease, { name, hasShare }: Caller): boolean => !hasShare || owner === name
+
 /** Returns `undefined` also if the lease belongs to another identity, unless the caller may use all leases. */
 export function findLease({ leases }: StoreState, id: bigint, caller: Caller): Lease | undefined {
   const lease = leases.get(leaseKey(id))
-  return caller.hasShare && lease?.owner !== caller.name ? undefined : lease
+  return lease !== undefined && mayUse(lease, caller) ? lease : undefined
 }
 
 /** @throws {Rejection} `lease-not-found` */

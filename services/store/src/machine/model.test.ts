@@ -5,7 +5,7 @@ import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { leaseBytes, sizeOfChange } from './changes.ts'
 import { store } from './machine.ts'
-import { type KeyValue, type RangeQuery, readRange, type Work } from './reads.ts'
+import { type KeyValue, type RangeQuery, Room, readRange, type Work } from './reads.ts'
 import { contains, type KeyRange, oneKey, positionAt, type StoreState, withPrefix } from './state.ts'
 import { type Operation, type OperationResult, readResult, type Transaction } from './transactions.ts'
 
@@ -33,7 +33,7 @@ const show = ({ key, value, createRevision, modRevision, version, lease }: KeyVa
 function showResult(result: OperationResult): unknown {
   if (result.type === 'transaction') return [result.succeeded, result.results.map(showResult)]
   if (result.type === 'put') return [result.revision, result.previous && show(result.previous)]
-  if (result.type === 'delete') return [result.revision, result.deleted.map(show)]
+  if (result.type === 'delete') return [result.revision, result.previous.map(show)]
   return [result.revision, result.keys.map(show), result.hasMore, result.count]
 }
 
@@ -155,13 +155,13 @@ class Dice {
     const operation = (): Operation => {
       const kind = this.below(depth < 2 ? 8 : 7)
       if (kind === 7) return { type: 'transaction', ...this.transaction(state, depth + 1) }
-      if (kind === 6) return { type: 'delete', range: this.range() }
+      if (kind === 6) return { type: 'delete', range: this.range(), withPrevious: true }
       if (kind >= 4) return { type: 'range', ...this.query(state) }
       return {
         type: 'put',
         key: this.key(),
         value: Uint8Array.of(this.below(4)),
-        lease: this.pick(null, 1n, -2n),
+        withPrevious: true, lease: this.pick(null, 1n, -2n),
       }
     }
     const some = <T>(make: () => T, most: number): T[] => Array.from({ length: this.below(most + 1) }, make)
@@ -205,7 +205,7 @@ for (const seed of [1, 2, 3])
       if (dice.below(5) === 0) stage.advance(600)
       const query = dice.query(stage.state)
       const { keys, hasMore, count } = finish(
-        readRange(stage.state, query, positionAt((query.revision ?? revision) + 1)),
+        readRange(stage.state, query, positionAt((query.revision ?? revision) + 1), new Room(1e9)),
       )
       equal(
         [keys.map(show), hasMore, count],

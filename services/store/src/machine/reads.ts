@@ -1,6 +1,7 @@
 // Reads of ranges, in the present and in the past. They run on one node, on a state that never changes, and never in a
 // reducer. Each is a generator that pauses after some work, so that the node can serve others meanwhile.
 
+import { sizeOfChange } from './changes.ts'
 import {
   type Change,
   contains,
@@ -128,7 +129,8 @@ export interface RangeQuery {
   readonly filter?:
     | { readonly [Field in 'createRevision' | 'modRevision']: readonly [min: number, max: number] }
     | undefined
-  readonly isCountOnly?: boolean | undefined
+  /** Default: the answer has keys and values. */
+  readonly only?: 'keys' | 'count' | undefined
 }
 
 export interface RangeResult {
@@ -139,29 +141,74 @@ export interface RangeResult {
   readonly count: number
 }
 
+/** The bytes that an answer may still take. */
+export class Room {
+  readonly #bytesMax: number
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  /** Returns false, and takes nothing, if the key does not fit. The first key always fits. */
+  tryTake(found: KeyValue, withValue = true): boolean {
+    const bytes = sizeOfChange(withValue ? found : { key: found.key, value: null })
+    if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) return false
+    this.#bytes += bytes
+    return true
+  }
+
+  /** @throws {Rejection} `too-large` */
+  take(found: KeyValue, withValue = true): KeyValue {
+    if (this.tryTake(found, withValue)) return found
+    const advice = 'Ask for fewer keys, or set a limit. If the request has changes, they were applied'
+    return reject('too-large', `The answer would have more than ${this.#bytesMax} bytes. ${advice}`)
+  }
+}
+
 /**
- * Reads a range as it was before the change at `before`. The caller has checked that this is not compacted.
+ * Reads a range as it was before the change at `before`. The caller has checked that this is not compacted. A page in the
+ * order of the keys ends early if the answer is full.
  *
- * @throws {Rejection} `too-large`: there are too many keys to sort
+ * @throws {Rejection} `too-large`: the answer is full, or there are too many keys to sort
  */
-export function* readRange(state: StoreState, query: RangeQuery, before: Position): Work<RangeResult> {
-  const { range, limit = Number.POSITIVE_INFINITY, sortBy = 'key', isDescending = false, filter } = query
-  const total = yield* count(state, range, before)
-  if (query.isCountOnly || total === 0) return { keys: [], hasMore: false, count: total }
-  const order = sortBy === 'key' ? null : compareBy(sortBy, isDescending)
-  if (order !== null && Math.min(total, limit) > sortedMax)
-    reject('too-large', `At most ${sortedMax} keys can be sorted by ${sortBy} (got ${total}). Set a limit`)
+export function* readRange(state: StoreState, query: RangeQuery, before: Position, room: Room): Work<RangeResult> {
+  const total = yield* count(state, query.range, before)
+  if (query.only === 'count' || total === 0) return { keys: [], hasMore: false, count: total }
+  const { range, limit, sortBy = 'key', isDescending = false, filter } = query
+  const withValue = query.only !== 'keys'
+  const found =
+    sortBy === 'key'
+      ? scan(state, range, before, isDescending)
+      : yield* sort(scan(state, range, before), query, compareBy(sortBy, isDescending))
   const keys: KeyValue[] = []
   let steps = 0
-  for (const each of scan(state, range, before, order === null && isDescending)) {
+  for (const each of found) {
+    if (++steps % stepsPerPause === 0) yield
+    if (each === undefined || !passes(each, filter)) continue
+    const mayEnd = limit !== undefined && sortBy === 'key' && keys.length > 0
+    if (keys.length === limit || (mayEnd && !room.tryTake(each, withValue))) return { keys, hasMore: true, count: total }
+    keys.push(mayEnd ? each : room.take(each, withValue))
+  }
+  return { keys, hasMore: false, count: total }
+}
+
+/** Returns the first keys in this order: one more than the limit. */
+function* sort(
+  found: Iterable<KeyValue | undefined>,
+  { limit = Number.POSITIVE_INFINITY, filter }: RangeQuery,
+  order: (a: KeyValue, b: KeyValue) => number,
+): Work<KeyValue[]> {
+  const keys: KeyValue[] = []
+  let steps = 0
+  for (const each of found) {
     if (each !== undefined && passes(each, filter)) keys.push(each)
-    if (order === null && keys.length > limit) break
-    if (order !== null && keys.length > limit + Math.max(limit / 4, stepsPerPause))
-      keys.sort(order).length = limit + 1
+    if (keys.length > limit + Math.max(limit / 4, stepsPerPause)) keys.sort(order).length = limit + 1
+    if (keys.length > sortedMax)
+      reject('too-large', `At most ${sortedMax} keys can be sorted by anything but their names. Set a lower limit`)
     if (++steps % stepsPerPause === 0) yield
   }
-  if (order !== null) keys.sort(order)
-  return { keys: keys.slice(0, limit), hasMore: keys.length > limit, count: total }
+  return keys.sort(order)
 }
 
 const passes = (each: KeyValue, filter: RangeQuery['filter']): boolean =>

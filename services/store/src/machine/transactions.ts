@@ -13,6 +13,7 @@ import {
   type RangeQuery,
   type RangeResult,
   readPrevious,
+  Room,
   readRange,
   readVersion,
   type Version,
@@ -24,6 +25,7 @@ import {
   isOneKey,
   type Key,
   type KeyRange,
+  oneKey,
   positionAt,
   reject,
   type State,
@@ -44,11 +46,13 @@ export interface Put {
   /** With `keep` here or in `lease`, the key must exist. */
   readonly value: Uint8Array | 'keep'
   readonly lease: bigint | null | 'keep'
+  /** True: the result has the key as it was before. */
+  readonly withPrevious?: boolean
 }
 
 export type Operation =
   | Put
-  | { readonly type: 'delete'; readonly range: KeyRange }
+  | { readonly type: 'delete'; readonly range: KeyRange; readonly withPrevious?: boolean }
   | ({ readonly type: 'range' } & RangeQuery)
   | ({ readonly type: 'transaction' } & Transaction)
 
@@ -101,7 +105,7 @@ function prepare(state: StoreState, transaction: Transaction, caller: Caller): P
   const touch = (range: KeyRange): void => {
     touched += isOneKey(range) ? 1 : state.keys.count({ from: range.from, below: range.below })
     if (touched > most)
-      reject('too-large', `One request may compare and delete at most ${most} keys. Use smaller ranges`)
+      reject('too-large', `One request may compare and change at most ${most} keys. Use smaller ranges`)
   }
   const choose = ({ comparisons, success, failure }: Transaction): Plan => {
     for (const { range } of comparisons) touch(range)
@@ -116,7 +120,7 @@ function prepare(state: StoreState, transaction: Transaction, caller: Caller): P
   if (steps.some(({ type }) => type === 'put')) checkRoom(state, caller)
   for (const step of steps) if (step.type === 'put') checkPut(state, step, caller)
   for (const step of steps) {
-    if (step.type === 'delete') touch(step.range)
+    if (step.type !== 'range') touch(step.type === 'put' ? oneKey(step.key) : step.range)
     if (step.type === 'range' && step.revision !== undefined) checkRevision(state, step.revision)
   }
   return plan
@@ -189,7 +193,7 @@ const run = ({ succeeded, steps }: Plan, perform: (step: Step) => number): Branc
 /** `revision` is that of the store after the operation. */
 export type OperationResult = { readonly revision: number } & (
   | { readonly type: 'put'; readonly previous: KeyValue | undefined }
-  | { readonly type: 'delete'; readonly deleted: readonly KeyValue[] }
+  | { readonly type: 'delete'; readonly count: number; readonly previous: readonly KeyValue[] }
   | ({ readonly type: 'range' } & RangeResult)
   | ({ readonly type: 'transaction' } & TransactionResult)
 )
@@ -200,9 +204,6 @@ export interface TransactionResult {
   /** One for each operation of the branch that ran. */
   readonly results: readonly OperationResult[]
 }
-
-/** Keys that the ranges of one transaction may return together. One range alone may return any number. */
-const returnedMax = 1_000_000
 
 /**
  * Returns the whole answer to a transaction, from the state after it or a later one.
@@ -215,29 +216,26 @@ export function* readResult(
   outcome: TransactionOutcome,
 ): Work<TransactionResult | null> {
   const { base } = outcome
-  let [changed, returned, oldest] = [0, 0, base]
+  const room = new Room(state.config.answerBytesMax)
+  let [changed, oldest] = [0, base]
   const revision = (): number => (changed === 0 ? base : base + 1)
-  const nextPrevious = (): KeyValue | undefined => {
-    const change = state.changes.get(positionAt(base + 1, changed++))
-    return change && readPrevious(state, change)
+  function* readChanged(count: number, withPrevious = false): Iterable<KeyValue> {
+    const from = positionAt(base + 1, changed)
+    changed += count
+    for (const [, change] of withPrevious ? state.changes.range({ from, limit: count }) : []) {
+      const previous = readPrevious(state, change)
+      if (previous !== undefined) yield room.take(previous)
+    }
   }
-  function* readStep(step: Step, changes: number): Work<OperationResult> {
-    if (step.type === 'put') return { type: 'put', previous: nextPrevious(), revision: revision() }
-    if (step.type === 'delete')
-      return {
-        type: 'delete',
-        deleted: Array.from({ length: changes }, nextPrevious) as KeyValue[],
-        revision: revision(),
-      }
-    if (returned > returnedMax)
-      reject(
-        'too-large',
-        `The ranges of a transaction may return at most ${returnedMax} keys. Its changes were applied`,
-      )
+  function* readStep(step: Step, count: number): Work<OperationResult> {
+    if (step.type !== 'range') {
+      const previous = [...readChanged(count, step.withPrevious)]
+      if (step.type === 'put') return { type: 'put', previous: previous[0], revision: revision() }
+      return { type: 'delete', count, previous, revision: revision() }
+    }
     oldest = Math.min(oldest, step.revision ?? base)
     const before = step.revision === undefined ? positionAt(base + 1, changed) : positionAt(step.revision + 1)
-    const result = yield* readRange(state, step, before)
-    returned += result.keys.length
+    const result = yield* readRange(state, step, before, room)
     return { type: 'range', ...result, revision: revision() }
   }
   function* readBranch(

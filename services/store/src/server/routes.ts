@@ -14,6 +14,7 @@ import {
   tagOf,
 } from '@quorate/server'
 import type { FastifyRequest } from 'fastify'
+import { serveEtcd } from '../etcd/service.ts'
 import { checkRevision } from '../machine/compaction.ts'
 import { config, requestBytesLimit } from '../machine/config.ts'
 import { type KeyValue as StoredKey, scan } from '../machine/reads.ts'
@@ -69,6 +70,7 @@ export async function storeRoutes(app: Routes, node: StoreNode): Promise<void> {
     changeRoutes(plain, node)
     watchRoute(plain, store)
   })
+  await serveEtcd(app, store)
   await node.shareConfig({
     schema: config,
     select: (state) => state.config,

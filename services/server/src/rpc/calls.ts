@@ -1,0 +1,130 @@
+// Remote procedure calls, as a service defines them. grpc.ts serves them over HTTP/2. A service can also offer the same
+// methods in routes of its own, with `Calls.begin`.
+
+import type { Identity } from '@quorate/client'
+import { QuorateError } from '@quorate/core'
+import { RequestError } from '../failures.ts'
+import { type HttpLimits, Quota } from '../limits.ts'
+
+/** The status codes of gRPC: https://grpc.io/docs/guides/status-codes/ */
+export const rpcCodes = {
+  cancelled: 1,
+  unknown: 2,
+  invalidArgument: 3,
+  notFound: 5,
+  permissionDenied: 7,
+  resourceExhausted: 8,
+  failedPrecondition: 9,
+  outOfRange: 11,
+  unimplemented: 12,
+  internal: 13,
+  unavailable: 14,
+  unauthenticated: 16,
+} as const
+
+/** The failure of a call, as its client receives it. */
+export class RpcError extends Error {
+  override readonly name = 'RpcError'
+  readonly code: number
+
+  constructor(code: keyof typeof rpcCodes, message: string) {
+    super(message)
+    this.code = rpcCodes[code]
+  }
+}
+
+/** The headers of a request, which gRPC calls its metadata. */
+export type RpcMetadata = Readonly<Record<string, string | string[] | undefined>>
+
+/** One call, as its method sees it. */
+export interface RpcCall {
+  readonly identity: Identity
+  /**
+   * Returns a signal for a call that waits. It fires when the client has gone, and when this node shuts down or loses its
+   * majority. From now on, the call counts as one of the client's streams.
+   *
+   * @throws {RequestError} `too-many-streams`
+   */
+  hold(): AbortSignal
+  /** Adds this call to the audit. */
+  audit(facts?: object): void
+}
+
+export type RpcMethod<Request = never, Response = unknown> = {
+  /** True if the method needs no credential. It must then not use `call.identity`. All others need at least a reader. */
+  readonly isPublic?: boolean
+  decode(bytes: Uint8Array): Request
+  encode(response: Response): Uint8Array
+} & (
+  | { answer(request: Request, call: RpcCall): Response | Promise<Response> }
+  /** The node takes the next answer only when the client can receive it, and in the client's turn. */
+  | { stream(requests: AsyncIterable<Request>, call: RpcCall): AsyncIterable<Response> }
+)
+
+/** The gRPC interface of a service. Its methods check roles and prefixes themselves. */
+export interface RpcInterface {
+  /** @param path such as `/etcdserverpb.KV/Put` @throws {RpcError} there is no such method */
+  find(path: string): RpcMethod
+  /** Returns the size of the largest request that the node reads. */
+  requestBytesMax(): number
+  /** Returns what the client is told of any error; `null` for a bug, which the node logs. */
+  explain(error: unknown, metadata: RpcMetadata): RpcError | null
+}
+
+/** A call that the node must end with `end`. */
+export interface OpenCall extends RpcCall {
+  end(): void
+}
+
+/** The calls of a node that wait. */
+export class Calls {
+  /** `null` unless the service speaks gRPC. */
+  served: RpcInterface | null = null
+  readonly #quota: Quota
+  readonly #held = new Set<AbortController>()
+  #ended: QuorateError | null = null
+
+  constructor(limits: () => HttpLimits) {
+    this.#quota = new Quota(
+      () => limits().streamsPerClientMax,
+      (client, most) =>
+        new RequestError(429, 'too-many-streams', `'${client}' already has ${most} waiting calls and streams here`),
+    )
+  }
+
+  begin(identity: Identity, audit: RpcCall['audit']): OpenCall {
+    let held: { readonly controller: AbortController; readonly giveBack: () => void } | null = null
+    let isOver = false
+    return {
+      identity,
+      audit,
+      hold: () => {
+        if (isOver || this.#ended !== null) return AbortSignal.abort(this.#ended ?? cancelled())
+        held ??= { giveBack: this.#quota.take(identity.name), controller: new AbortController() }
+        this.#held.add(held.controller)
+        return held.controller.signal
+      },
+      end: () => {
+        if (isOver) return
+        isOver = true
+        if (held === null) return
+        this.#held.delete(held.controller)
+        held.giveBack()
+        held.controller.abort(cancelled())
+      },
+    }
+  }
+
+  /** Fires the signals of all waiting calls. */
+  fail(error: QuorateError): void {
+    for (const controller of this.#held) controller.abort(error)
+  }
+
+  /** Like `fail`, also for later calls. */
+  end(): void {
+    this.#ended = new QuorateError('Closed', 'This node is shutting down', { outcome: 'unapplied' })
+    this.fail(this.#ended)
+  }
+}
+
+const cancelled = (): RpcError => new RpcError('cancelled', 'The client has ended the call')

@@ -1,0 +1,187 @@
+// gRPC over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
+//
+// The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's turn, and the
+// bytes that it keeps count in the node's backlog. `node:http2` needs half the processor time of a gRPC library.
+
+import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
+import type { ServerHttp2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
+import type { FastifyBaseLogger } from 'fastify'
+import { writeAudit } from '../access/audit.ts'
+import { type Admission, anybody, readToken } from '../access/authenticate.ts'
+import type { Backlog } from '../bounds/backlog.ts'
+import type { Turns } from '../bounds/turns.ts'
+import { type Calls, type OpenCall, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
+import { Exchange } from './exchange.ts'
+
+export interface GrpcOptions {
+  readonly calls: Calls
+  readonly admission: Admission
+  readonly turns: Turns
+  readonly backlog: Backlog
+  readonly log: FastifyBaseLogger
+  /** How long a call or a connection without an identity may make no progress, in milliseconds. */
+  readonly unreadMs: number
+  /** @throws the reason why this connection may not be used */
+  checkConnection(socket: Socket): void
+}
+
+/** Calls at the same time on one connection: before the first call with an identity, and after it. */
+const callsMax = { unknown: 100, known: 1_000 }
+
+/** A connection is closed after this many calls in a row without a valid credential. */
+const refusalsMax = 100
+
+interface Connection {
+  readonly socket: Socket
+  readonly session: ServerHttp2Session
+  readonly address: string
+  readonly openedMs: number
+  /** The identity of the last call that had one, and otherwise the address. */
+  client: string
+  isKnown: boolean
+  refusals: number
+}
+
+export class GrpcServer {
+  readonly #options: GrpcOptions
+  readonly #server = createServer({
+    settings: { maxConcurrentStreams: callsMax.unknown, maxHeaderListSize: 16 * 1024 },
+    // In megabytes. With the default of 10, one unread answer makes good calls fail. The backlog is our limit.
+    maxSessionMemory: 4_096,
+  })
+  readonly #connections = new Set<Connection>()
+  readonly #exchanges = new Set<Exchange>()
+  readonly #timer: NodeJS.Timeout
+
+  constructor(options: GrpcOptions) {
+    this.#options = options
+    this.#timer = setInterval(() => this.#endStalled(), options.unreadMs / 4).unref()
+  }
+
+  /** Takes over a connection that speaks HTTP/2. */
+  serve(socket: Socket): void {
+    if (this.#options.calls.served === null) return void socket.destroy()
+    // A client whose host has died would otherwise keep its watches for ever.
+    socket.setKeepAlive(true, 30_000)
+    socket.allowHalfOpen = false
+    this.#server.once('session', (session) => {
+      const address = socket.remoteAddress ?? 'socket'
+      const known = { client: `address ${address}`, isKnown: false, refusals: 0 }
+      const connection = { socket, session, address, openedMs: performance.now(), ...known }
+      this.#connections.add(connection)
+      session.once('close', () => this.#connections.delete(connection))
+      session.on('stream', (stream, headers) => this.#accept(connection, stream, headers))
+    })
+    this.#server.emit('connection', socket)
+  }
+
+  /** Tells all clients to go elsewhere. Open calls get `deadlineMs` to end. */
+  close(deadlineMs: number): void {
+    clearInterval(this.#timer)
+    for (const { session } of this.#connections) session.close()
+    const destroy = (): void => {
+      for (const { socket } of this.#connections) socket.destroy()
+    }
+    setTimeout(destroy, deadlineMs).unref()
+  }
+
+  #accept(connection: Connection, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    // An error closes the stream, and concerns only its client.
+    stream.on('error', () => {})
+    if (headers[':method'] !== 'POST' || !/^application\/grpc(\+proto)?$/.test(headers['content-type'] ?? '')) {
+      this.#noteRefusal(connection)
+      stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
+      return
+    }
+    const { calls, turns, backlog } = this.#options
+    const served = calls.served as RpcInterface
+    const exchange = new Exchange(stream, connection, backlog, served.requestBytesMax())
+    this.#exchanges.add(exchange)
+    exchange.onEnd(() => this.#exchanges.delete(exchange))
+    turns.run(connection.client, 'begin', () => {
+      this.#run(connection, exchange, headers, served).catch((error) => {
+        const explained = error instanceof RpcError ? error : served.explain(error, headers)
+        if (explained === null) this.#options.log.error(error)
+        exchange.fail(explained ?? new RpcError('internal', 'Internal error. The log of this node has the details'))
+      })
+    })
+  }
+
+  async #run(connection: Connection, exchange: Exchange, headers: IncomingHttpHeaders, served: RpcInterface) {
+    if (exchange.isOver) return
+    const { turns } = this.#options
+    const [method, call] = await this.#admit(connection, exchange, headers, served)
+    exchange.onEnd(call.end)
+    const { client } = connection
+    const decode = (bytes: Buffer): never => {
+      try {
+        return method.decode(bytes)
+      } catch (error) {
+        if (error instanceof RpcError) throw error
+        throw new RpcError('internal', `The request cannot be decoded: ${(error as Error).message}`)
+      }
+    }
+    if ('answer' in method) {
+      const bytes = await exchange.readOnly()
+      const response = await turns.call(client, 'handle', () => method.answer(decode(bytes), call))
+      return turns.call(client, 'encode', () => exchange.finish(exchange.isOver ? null : method.encode(response)))
+    }
+    async function* requests(): AsyncIterable<never> {
+      for (let bytes = await exchange.read(); bytes !== null; bytes = await exchange.read())
+        yield await turns.call(client, 'begin', () => decode(bytes))
+    }
+    const responses = method.stream(requests(), call)[Symbol.asyncIterator]()
+    try {
+      for (;;) {
+        const { done, value } = await turns.call(client, 'begin', () => responses.next())
+        if (done || exchange.isOver) return exchange.finish(null)
+        await turns.call(client, 'encode', () => exchange.write(method.encode(value)))
+      }
+    } finally {
+      await responses.return?.()
+    }
+  }
+
+  async #admit(
+    connection: Connection,
+    exchange: Exchange,
+    headers: IncomingHttpHeaders,
+    served: RpcInterface,
+  ): Promise<[RpcMethod, OpenCall]> {
+    const { calls, admission, log, checkConnection } = this.#options
+    const { socket, session, address } = connection
+    const path = headers[':path'] ?? ''
+    this.#noteRefusal(connection)
+    checkConnection(socket)
+    const method = served.find(path)
+    if (method.isPublic) return [method, calls.begin({ ...anybody, role: 'reader', prefixes: {} }, () => {})]
+    const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`)
+    const { identity, watch } = await admission.admit(socket, token, true)
+    const call = calls.begin(identity, (facts) =>
+      writeAudit(log, identity.name, `requests ${path}`, { from: address, method: 'gRPC', url: path, body: facts }),
+    )
+    const cutOff = (error: Error): void => {
+      exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
+      call.end()
+    }
+    exchange.onEnd(watch(cutOff))
+    connection.refusals = 0
+    if (identity.isProven) connection.client = `identity ${identity.name}`
+    if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
+    connection.isKnown = true
+    return [method, call]
+  }
+
+  /** Each call counts as refused until it has an identity. So many calls at once need a connection that has had one. */
+  #noteRefusal(connection: Connection): void {
+    connection.refusals += 1
+    if (connection.refusals > refusalsMax + (connection.isKnown ? callsMax.known : 0)) connection.session.close()
+  }
+
+  #endStalled(): void {
+    const beforeMs = performance.now() - this.#options.unreadMs
+    for (const exchange of this.#exchanges) if (exchange.stalledSinceMs < beforeMs) exchange.disconnect()
+    for (const { isKnown, openedMs, session } of this.#connections) if (!isKnown && openedMs < beforeMs) session.destroy()
+  }
+}

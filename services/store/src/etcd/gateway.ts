@@ -1,0 +1,94 @@
+// etcd's JSON gateway below /v3: each method of gRPC as a POST. https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
+
+import { Readable } from 'node:stream'
+import { allow, RequestError, type Routes, type RpcCall, RpcError, writeAudit } from '@quorate/server'
+import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify'
+import { requestBytesLimit } from '../machine/config.ts'
+import type { StoreNode } from '../server/key-value-store.ts'
+import { etcdError, explain } from './errors.ts'
+import { fromJson, parseObjects, toJson } from './json.ts'
+import { etcdVersion } from './maintenance.ts'
+import type { EtcdMethod } from './service.ts'
+
+/** HTTP statuses by the codes of gRPC. All others have 500. */
+const statuses: Readonly<Record<number, number>> = { 1: 499, 3: 400, 5: 404, 7: 403, 8: 429, 9: 400, 11: 400, 12: 501, 14: 503, 16: 401 }
+
+/** Returns the paths of a method, such as `/v3/lease/grant` for `Lease/LeaseGrant`. */
+export function findPaths(service: string, method: string): string[] {
+  const path = `${service}/${method.replace(/^Lease/, '')}`.toLowerCase()
+  const irregular: Readonly<Record<string, string[]>> = {
+    'kv/compact': ['kv/compaction'],
+    'watch/watch': ['watch'],
+    'cluster/memberlist': ['cluster/member/list'],
+  }
+  const isAlsoBelowKv = /^lease\/(revoke|timetolive|leases)$/.test(path)
+  return (irregular[path] ?? (isAlsoBelowKv ? [path, `kv/${path}`] : [path])).map((each) => `/v3/${each}`)
+}
+
+/** etcd's API reference describes these routes, so the OpenAPI document leaves them out. */
+const schema = { hide: true }
+
+export function gatewayRoutes(
+  app: Routes,
+  node: StoreNode,
+  methods: Iterable<EtcdMethod>,
+  refuseUnknown: (path: string) => never,
+): void {
+  app.removeAllContentTypeParsers()
+  app.addContentTypeParser('*', { parseAs: 'string' }, async (_: unknown, body: string) => body)
+  app.setErrorHandler<FastifyError>((error, request, reply) => {
+    const { code, message } = describe(error, request)
+    return reply.code(statuses[code] ?? 500).send({ error: message, code, message })
+  })
+  // Base64 takes four characters for three bytes.
+  const bodyLimit = Math.ceil(requestBytesLimit * 1.5)
+  for (const method of methods)
+    for (const path of findPaths(method.service, method.name)) {
+      const rule = method.isPublic ? { ...allow(null), bodyLimit: 4_096 } : { ...allow('reader', 'scoped'), bodyLimit }
+      app.post(path, { schema, ...rule }, (request, reply) => answer(node, method, request, reply))
+    }
+  app.post('/v3/*', { schema, ...allow('reader', 'nameless') }, ({ url }) => refuseUnknown(url))
+  const [major, minor] = etcdVersion.split('.')
+  app.get('/version', { schema, ...allow(null) }, () => ({ etcdserver: etcdVersion, etcdcluster: `${major}.${minor}.0` }))
+  app.get('/health', { schema, ...allow(null) }, async (_, reply) =>
+    node.replica.status.primary ? { health: 'true', reason: '' } : reply.code(503).send({ health: 'false', reason: 'RAFT NO LEADER' }),
+  )
+}
+
+function describe(error: unknown, request: FastifyRequest): RpcError {
+  const { statusCode = 500, message } = error as FastifyError
+  const known = explain(statusCode < 500 ? new RequestError(400, 'bad-request', message) : error, request.headers)
+  if (known === null) request.log.error(error)
+  return known ?? new RpcError('internal', 'Internal error. The log of this node has the details')
+}
+
+async function answer(node: StoreNode, method: EtcdMethod, request: FastifyRequest, reply: FastifyReply) {
+  const { identity, log, url, ip: from } = request
+  const body = `${request.body ?? ''}`
+  if (body.length > 1.5 * node.state.config.requestBytesMax) throw etcdError('requestTooLarge')
+  const requests = parseObjects(body).map((json) => fromJson(method.input, json) as never)
+  const call = node.calls.begin(identity, (facts) =>
+    writeAudit(log, identity.name, `requests POST ${url}`, { from, method: 'POST', url, body: facts }),
+  )
+  reply.raw.once('close', call.end)
+  if (reply.raw.destroyed) call.end()
+  if ('answer' in method) return toJson(method.output, (await method.answer(requests[0] as never, call)) as object)
+  const lines = streamLines(method, requests, call, request)
+  return reply.type('application/json').send(Readable.from(lines, { objectMode: false, highWaterMark: 0 }))
+}
+
+/** The status is sent before the first message. So an error is the last line. */
+async function* streamLines(
+  method: Extract<EtcdMethod, { readonly stream: unknown }>,
+  requests: readonly never[],
+  call: RpcCall,
+  request: FastifyRequest,
+): AsyncIterable<string> {
+  try {
+    for await (const response of method.stream(Readable.from(requests) as AsyncIterable<never>, call))
+      yield `${JSON.stringify({ result: toJson(method.output, response as object) })}\n`
+  } catch (error) {
+    const { code, message } = describe(error, request)
+    yield `${JSON.stringify({ error: { grpc_code: code, http_code: statuses[code] ?? 500, code, message } })}\n`
+  }
+}

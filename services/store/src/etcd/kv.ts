@@ -1,0 +1,231 @@
+// The service KV. Each request becomes a transaction of the store.
+
+import { type RpcCall, RpcError } from '@quorate/server'
+import type { Config } from '../machine/config.ts'
+import type { RangeQuery } from '../machine/reads.ts'
+import { contains, type Key, type KeyRange } from '../machine/state.ts'
+import type { Comparison, Operation, OperationResult, Transaction, TransactionResult } from '../machine/transactions.ts'
+import { etcdError } from './errors.ts'
+import {
+  type Bytes,
+  type Etcd,
+  type Int64,
+  type Methods,
+  type RangeFields,
+  showKeyValue,
+  toBigInt,
+  toBytes,
+  toKey,
+  toLease,
+  toNumber,
+  toRange,
+} from './messages.ts'
+
+type Bound = `${'min' | 'max'}_${'mod' | 'create'}_revision`
+
+type RangeRequest = RangeFields &
+  Readonly<Record<'limit' | 'revision' | Bound, Int64>> &
+  Readonly<Record<'sort_order' | 'sort_target', number>> &
+  Readonly<Record<'serializable' | 'keys_only' | 'count_only', boolean>>
+
+interface PutRequest extends Readonly<Record<'prev_kv' | 'ignore_value' | 'ignore_lease', boolean>> {
+  readonly key: Bytes
+  readonly value: Bytes
+  readonly lease: Int64
+}
+
+interface DeleteRequest extends RangeFields {
+  readonly prev_kv: boolean
+}
+
+interface Compare extends RangeFields {
+  readonly result: number
+  readonly target: number
+  readonly value?: Bytes | null
+  readonly version?: Int64 | null
+  readonly create_revision?: Int64 | null
+  readonly mod_revision?: Int64 | null
+  readonly lease?: Int64 | null
+}
+
+interface RequestOp {
+  readonly request_range?: RangeRequest | null
+  readonly request_put?: PutRequest | null
+  readonly request_delete_range?: DeleteRequest | null
+  readonly request_txn?: TxnRequest | null
+}
+
+interface TxnRequest {
+  readonly compare: readonly Compare[]
+  readonly success: readonly RequestOp[]
+  readonly failure: readonly RequestOp[]
+}
+
+export function kvMethods(etcd: Etcd): Methods {
+  const { store } = etcd
+  const transact = async (request: TxnRequest, { identity }: RpcCall): Promise<TransactionResult> => {
+    const transaction = readRequest(request, store.node.state.config)
+    const operations = [...request.success, ...request.failure]
+    const stale = operations.length > 0 && operations.every(({ request_range }) => request_range?.serializable)
+    return store.transact(identity, transaction, { stale })
+  }
+  const single = (field: keyof RequestOp) => ({
+    async answer(request: unknown, call: RpcCall) {
+      const operation: RequestOp = { [field]: request }
+      const { results } = await transact({ compare: [], success: [operation], failure: [] }, call)
+      return showResult(etcd, operation, results[0] as OperationResult, false)
+    },
+  })
+  return {
+    Range: single('request_range'),
+    Put: single('request_put'),
+    DeleteRange: single('request_delete_range'),
+    Txn: {
+      async answer(request: TxnRequest, call) {
+        const result = await transact(request, call)
+        return { ...showBranch(etcd, request, result), header: etcd.header(result.revision) }
+      },
+    },
+    Compact: {
+      // The store frees the memory a second later, even if the request asks to wait for that.
+      async answer(request: { readonly revision: Int64 }, call) {
+        const revision = toNumber(request.revision)
+        call.audit({ revision })
+        return { header: etcd.header(await store.compact(call.identity, revision)) }
+      },
+    },
+  }
+}
+
+/** @throws {RpcError} the request is not valid, in the order in which etcd checks it */
+function readRequest(request: TxnRequest, { operationsMax, keysPerRequestMax }: Config): Transaction {
+  let total = 0
+  const readTransaction = ({ compare, success, failure }: TxnRequest, most: number): Transaction => {
+    const count = Math.max(compare.length, success.length, failure.length)
+    total += compare.length + success.length + failure.length
+    if (count > most || total > Math.max(keysPerRequestMax, 3 * operationsMax)) throw etcdError('tooManyOperations')
+    const readOperation = (each: RequestOp): Operation =>
+      each.request_txn ? { type: 'transaction', ...readTransaction(each.request_txn, most - count) } : readStep(each)
+    return {
+      comparisons: compare.map(readComparison),
+      success: success.map(readOperation),
+      failure: failure.map(readOperation),
+    }
+  }
+  const transaction = readTransaction(request, operationsMax)
+  for (const branch of [request.success, request.failure]) if (total > 1) listWrites(branch)
+  return transaction
+}
+
+function checkKey<Fields extends { readonly key: Bytes }>(fields: Fields): Fields {
+  if (fields.key.length === 0) throw etcdError('emptyKey')
+  return fields
+}
+
+function readStep({ request_range: range, request_put: put, request_delete_range: removal }: RequestOp): Operation {
+  if (range) return { type: 'range', ...readQuery(checkKey(range)) }
+  if (removal) return { type: 'delete', range: toRange(checkKey(removal)), withPrevious: removal.prev_kv }
+  if (!put) throw etcdError('keyNotFound')
+  const [key, lease] = [toKey(checkKey(put).key), toLease(put.lease)]
+  if (put.ignore_value && put.value.length > 0) throw etcdError('valueProvided')
+  if (put.ignore_lease && lease !== null) throw etcdError('leaseProvided')
+  return { type: 'put', key, value: put.ignore_value ? 'keep' : toBytes(put.value), lease: put.ignore_lease ? 'keep' : lease, withPrevious: put.prev_kv }
+}
+
+const sortTargets = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const
+const descending = 2
+
+function readQuery(request: RangeRequest): RangeQuery {
+  const positive = (value: Int64): number | undefined => (toNumber(value) > 0 ? toNumber(value) : undefined)
+  const bounds = (name: 'mod' | 'create'): [number, number] => [
+    toNumber(request[`min_${name}_revision`]),
+    toNumber(request[`max_${name}_revision`]) || Number.POSITIVE_INFINITY,
+  ]
+  const filter = { modRevision: bounds('mod'), createRevision: bounds('create') }
+  const hasFilter = Object.values(filter).some(([min, max]) => min !== 0 || max !== Number.POSITIVE_INFINITY)
+  return {
+    range: toRange(request),
+    revision: positive(request.revision),
+    limit: positive(request.limit),
+    sortBy: sortTargets[request.sort_target],
+    isDescending: request.sort_order === descending,
+    filter: hasFilter ? filter : undefined,
+    only: request.count_only ? 'count' : request.keys_only ? 'keys' : undefined,
+  }
+}
+
+const zero: Int64 = { low: 0, high: 0 }
+
+/** An operand that belongs to another target counts as 0, or as empty. */
+function readComparison(compare: Compare): Comparison {
+  const range = toRange(checkKey(compare))
+  const is = (['=', '>', '<', '!='] as const)[compare.result]
+  const number = (field: 'version' | 'createRevision' | 'modRevision', operand: Int64 | null | undefined) =>
+    ({ field, than: toNumber(operand ?? zero) }) as const
+  const target = [
+    number('version', compare.version),
+    number('createRevision', compare.create_revision),
+    number('modRevision', compare.mod_revision),
+    { field: 'value', than: toBytes(compare.value ?? []) } as const,
+    { field: 'lease', than: toBigInt(compare.lease ?? zero) } as const,
+  ][compare.target]
+  if (is === undefined || target === undefined)
+    throw new RpcError('invalidArgument', 'A comparison has an unknown result or target')
+  return { range, is, ...target }
+}
+
+interface Writes {
+  readonly puts: Set<Key>
+  readonly deletes: KeyRange[]
+}
+
+/**
+ * Returns what a branch may write. etcd refuses a branch that may put a key twice, or put and delete it. It overlooks two
+ * cases, and clients may depend on that: a deletion without an end, and one in a later nested transaction than the put.
+ *
+ * @throws {RpcError} `duplicateKey`
+ */
+function listWrites(branch: readonly RequestOp[]): Writes {
+  const puts = new Set<Key>()
+  const deletes = branch
+    .flatMap(({ request_delete_range: removal }) => (removal ? [toRange(removal)] : []))
+    .filter(({ below }) => below !== undefined)
+  const add = (key: Key): void => {
+    if (puts.has(key) || deletes.some((range) => contains(range, key))) throw etcdError('duplicateKey')
+    puts.add(key)
+  }
+  for (const { request_txn: inner } of branch) {
+    if (!inner) continue
+    const [success, failure] = [listWrites(inner.success), listWrites(inner.failure)]
+    for (const key of new Set([...success.puts, ...failure.puts])) add(key)
+    deletes.push(...success.deletes, ...failure.deletes)
+  }
+  for (const { request_put: put } of branch) if (put) add(toKey(put.key))
+  return { puts, deletes }
+}
+
+const responseFields = {
+  range: 'response_range',
+  put: 'response_put',
+  delete: 'response_delete_range',
+  transaction: 'response_txn',
+}
+
+function showBranch(etcd: Etcd, request: TxnRequest, { succeeded, results }: TransactionResult): object {
+  const branch = succeeded ? request.success : request.failure
+  const responses = results.map((result, place) => ({
+    [responseFields[result.type]]: showResult(etcd, branch[place] as RequestOp, result, true),
+  }))
+  return { succeeded, responses }
+}
+
+/** @param isInner whether the result is part of a transaction's answer. Its header then has only the revision */
+function showResult(etcd: Etcd, request: RequestOp, result: OperationResult, isInner: boolean): object {
+  if (result.type === 'transaction') return { header: {}, ...showBranch(etcd, request.request_txn as TxnRequest, result) }
+  const header = isInner ? { revision: result.revision } : etcd.header(result.revision)
+  if (result.type === 'put') return { header, prev_kv: result.previous && showKeyValue(result.previous) }
+  if (result.type === 'delete')
+    return { header, deleted: result.count, prev_kvs: result.previous.map((each) => showKeyValue(each)) }
+  const kvs = result.keys.map((each) => showKeyValue(each, !request.request_range?.keys_only))
+  return { header, kvs, more: result.hasMore, count: result.count }
+}

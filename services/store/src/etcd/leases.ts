@@ -1,0 +1,102 @@
+// The service Lease. etcd counts lifetimes in seconds.
+
+import { Rejection } from '@quorate/core'
+import type { Identity } from '@quorate/server'
+import { mayUse, ttlMsMax } from '../machine/leases.ts'
+import type { Work } from '../machine/reads.ts'
+import { keyBytes, type StoreState } from '../machine/state.ts'
+import { callerOf } from '../server/key-scope.ts'
+import { etcdError } from './errors.ts'
+import { type Etcd, type Int64, type Methods, toBigInt, toLease, toNumber } from './messages.ts'
+import { Bell, Reader } from './waiting.ts'
+
+/** Shortest lifetime in seconds, as in etcd with its default timeouts. */
+const ttlMin = 2
+
+interface LeaseRequest {
+  readonly ID: Int64
+}
+
+export function leaseMethods({ store, header }: Etcd): Methods {
+  const { node } = store
+
+  /** A lease that does not exist gets an answer without a lifetime, so that the stream continues for the others. */
+  async function keepAlive(identity: Identity, id: bigint): Promise<object> {
+    try {
+      const { revision, ttlMs } = await store.keepAlive(identity, id)
+      return { header: header(revision), ID: `${id}`, TTL: Math.ceil(ttlMs / 1_000) }
+    } catch (error) {
+      if (!(error instanceof Rejection && error.code === 'lease-not-found')) throw error
+      return { header: header(node.state.revision), ID: `${id}` }
+    }
+  }
+
+  function* list(state: StoreState, identity: Identity): Work<object> {
+    const leases: object[] = []
+    const caller = callerOf(identity)
+    let steps = 0
+    for (const [, lease] of state.leases) {
+      if (mayUse(lease, caller)) leases.push({ ID: `${lease.id}` })
+      if (++steps % 1_000 === 0) yield
+    }
+    return { header: header(state.revision), leases }
+  }
+
+  return {
+    LeaseGrant: {
+      async answer(request: LeaseRequest & { readonly TTL: Int64 }, { identity }) {
+        const ttlMs = Math.max(ttlMin, toNumber(request.TTL)) * 1_000
+        if (ttlMs > ttlMsMax) throw etcdError('ttlTooLarge')
+        const { id, revision } = await store.grant(identity, { id: toLease(request.ID), ttlMs })
+        return { header: header(revision), ID: `${id}`, TTL: ttlMs / 1_000 }
+      },
+    },
+    LeaseRevoke: {
+      answer: async ({ ID }: LeaseRequest, { identity }) => ({ header: header(await store.revoke(identity, toBigInt(ID))) }),
+    },
+    LeaseKeepAlive: {
+      // A client renews all its leases on one stream. One after the other, a few hundred would need too long.
+      async *stream(requests: AsyncIterable<LeaseRequest>, call) {
+        const signal = call.hold()
+        const renew = ({ ID }: LeaseRequest) => keepAlive(call.identity, toBigInt(ID))
+        yield* inOrder(requests, renew, signal)
+      },
+    },
+    LeaseTimeToLive: {
+      answer: ({ ID, keys: withKeys }: LeaseRequest & { readonly keys: boolean }, { identity }) =>
+        node.read((state) => {
+          const id = toBigInt(ID)
+          const lease = store.describeLease(state, identity, id, withKeys)
+          const known = { header: header(state.revision), ID: `${id}` }
+          if (lease === null) return { ...known, TTL: -1 }
+          const [TTL, grantedTTL] = [Math.floor(lease.remainingMs / 1_000), Math.ceil(lease.ttlMs / 1_000)]
+          return { ...known, TTL, grantedTTL, keys: lease.keys.map(keyBytes) }
+        }),
+    },
+    LeaseLeases: { answer: (_, { identity }) => node.read((state) => store.finish(list(state, identity))) },
+  }
+}
+
+/** Renewals of one stream that may be in flight. */
+const renewalsMax = 64
+
+/** Answers several requests at the same time, and yields the answers in their order. */
+async function* inOrder<Request>(
+  requests: AsyncIterable<Request>,
+  answer: (request: Request) => Promise<object>,
+  signal: AbortSignal,
+): AsyncIterable<object> {
+  const bell = new Bell(signal)
+  const open: Promise<object>[] = []
+  const reader = new Reader(requests, bell)
+  while (open.length > 0 || !reader.isOver) {
+    const request = open.length < renewalsMax ? reader.take() : undefined
+    if (request !== undefined) {
+      const answered = answer(request)
+      // The error is thrown below, when this answer is next.
+      answered.catch(() => {})
+      open.push(answered)
+    } else if (open.length > 0) yield await (open.shift() as Promise<object>)
+    else await bell.wait()
+  }
+}

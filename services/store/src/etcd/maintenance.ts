@@ -1,0 +1,130 @@
+// The services Cluster, Maintenance and Auth, as far as they have a meaning here.
+
+import { createHash } from 'node:crypto'
+import { checkRole, checkUnrestricted, type Identity, RpcError, readBackup } from '@quorate/server'
+import { isFull } from '../machine/changes.ts'
+import { checkRevision } from '../machine/compaction.ts'
+import { scan, type Work } from '../machine/reads.ts'
+import { keyBytes, positionAt, type StoreState } from '../machine/state.ts'
+import { etcdError } from './errors.ts'
+import { type Etcd, type Int64, type Methods, toNumber } from './messages.ts'
+
+/** The release of etcd whose behaviour the store has. Kubernetes and Patroni choose their features by it. */
+export const etcdVersion = '3.5.16'
+
+export const clusterMethods = ({ store: { node }, header }: Etcd): Methods => ({
+  MemberList: {
+    async answer({ linearizable }: { readonly linearizable: boolean }, { identity }) {
+      if (linearizable) await node.barrier()
+      const members = node.showStatus(identity).nodes.map(({ node: ID, name, url, role }) => {
+        // A node that only programs on its own host can reach advertises no URL.
+        const reached = url ?? (ID === node.nodeid ? node.pageUrl : null)
+        return { ID, name, clientURLs: reached === null ? [] : [reached], isLearner: role !== 'voter' }
+      })
+      return { header: header(0), members }
+    },
+  },
+})
+
+const alarms = { none: 0, noSpace: 1 }
+const actions = { list: 0, raise: 1 }
+
+export function maintenanceMethods({ store, header }: Etcd): Methods {
+  const { node } = store
+  const hash = (identity: Identity, wanted: number) => {
+    checkRole(identity, 'operator')
+    checkUnrestricted(identity, 'A hash')
+    return node.look(true, async (state) => {
+      if (wanted > 0) checkRevision(state, wanted)
+      const found = await store.finish(hashKeys(state, wanted > 0 ? wanted : state.revision))
+      return { header: header(state.revision), hash: found, compact_revision: state.compacted || -1 }
+    })
+  }
+  return {
+    Alarm: {
+      async answer({ action, alarm }: { readonly action: number; readonly alarm: number }, call) {
+        const wasFull = await node.read(isFull)
+        const isChange = action !== actions.list && alarm !== alarms.none
+        if (isChange && alarm !== alarms.noSpace) throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
+        if (isChange) {
+          call.audit({ isRaised: action === actions.raise })
+          await store.setAlarm(call.identity, action === actions.raise)
+        }
+        const isListed = isChange ? wasFull || action === actions.raise : wasFull && action === actions.list
+        const isWanted = alarm === alarms.none || alarm === alarms.noSpace
+        const listed = isListed && isWanted ? [{ memberID: node.nodeid, alarm: alarms.noSpace }] : []
+        return { header: header(node.state.revision), alarms: listed }
+      },
+    },
+    Status: {
+      answer() {
+        const { state, replica } = node
+        const { primary, leader, committed, applied, role } = replica.status
+        const errors = [
+          ...(primary ? [] : [etcdError('noLeader').message]),
+          ...(isFull(state) ? [`memberID:${node.nodeid} alarm:NOSPACE `] : []),
+        ]
+        return {
+          ...{ header: header(state.revision), version: etcdVersion, dbSize: state.bytes, dbSizeInUse: state.bytes },
+          ...{ raftIndex: committed, raftAppliedIndex: applied, raftTerm: 1, errors, isLearner: role !== 'voter' },
+          // Every node with a majority accepts writes, also while the group has no leader for its background work.
+          leader: primary ? (leader?.nodeid ?? node.nodeid) : 0,
+        }
+      },
+    },
+    Defragment: { answer: () => ({ header: header(node.state.revision) }) },
+    Hash: { answer: (_, { identity }) => hash(identity, 0) },
+    HashKV: { answer: ({ revision }: { readonly revision: Int64 }, { identity }) => hash(identity, toNumber(revision)) },
+    Snapshot: {
+      async *stream(_, call) {
+        call.audit()
+        for await (const blob of asSnapshot(await readBackup(node, call.identity))) yield { blob }
+      },
+    },
+  }
+}
+
+/** Returns 32 bits that are equal on all nodes for the same revision. They differ from those of a real etcd. */
+function* hashKeys(state: StoreState, revision: number): Work<number> {
+  const hash = createHash('sha256')
+  let cost = 0
+  for (const found of scan(state, { from: '' }, positionAt(revision + 1))) {
+    if (found !== undefined)
+      hash.update(`${[found.key.length, found.value.length, found.modRevision]}`).update(keyBytes(found.key)).update(found.value)
+    cost += 1_000 + (found?.value.length ?? 0)
+    if (cost < 500_000) continue
+    cost = 0
+    yield
+  }
+  return hash.digest().readUInt32BE()
+}
+
+/** Clients accept messages of 4 MiB by default. */
+const blobBytes = 1024 * 1024
+
+/** `etcdctl snapshot save` expects a multiple of 512 bytes, and then their SHA-256. `quorate restore` ignores both. */
+async function* asSnapshot(backup: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  const hash = createHash('sha256')
+  let size = 0
+  for await (const block of backup) {
+    hash.update(block)
+    size += block.length
+    for (let start = 0; start < block.length; start += blobBytes) yield block.subarray(start, start + blobBytes)
+  }
+  const padding = Buffer.alloc((512 - (size % 512)) % 512)
+  yield Buffer.concat([padding, hash.update(padding).digest()])
+}
+
+export const authMethods = ({ store: { node }, header }: Etcd): Methods => ({
+  Authenticate: {
+    isPublic: true,
+    /** The password is an access token. The client gets it back, and sends it with each call. */
+    async answer({ name, password: token }: { readonly name: string; readonly password: string }) {
+      const isValid = (): boolean => node.identities.findName(token) === name
+      // Another node may have created the token a moment ago.
+      if (!isValid()) await node.barrier()
+      if (!isValid()) throw etcdError('authenticationFailed')
+      return { header: header(node.state.revision), token }
+    },
+  },
+})

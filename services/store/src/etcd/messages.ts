@@ -1,0 +1,65 @@
+// The values in etcd's messages, and what all its methods share.
+
+import type { RpcCall } from '@quorate/server'
+import type { Version } from '../machine/reads.ts'
+import { encodeKey, type KeyRange, keyBytes, oneKey } from '../machine/state.ts'
+import type { KeyValueStore } from '../server/key-value-store.ts'
+
+/** A number of 64 bits in a request, as its two halves. */
+export interface Int64 {
+  readonly low: number
+  readonly high: number
+}
+
+/** Bytes in a request. protobufjs has an empty array for a field that is missing. */
+export type Bytes = Uint8Array | readonly never[]
+
+/** Beyond 2^53, the result is rounded. No revision is that high. */
+export const toNumber = ({ low, high }: Int64): number => high * 2 ** 32 + (low >>> 0)
+
+export const toBigInt = ({ low, high }: Int64): bigint => (BigInt(high | 0) << 32n) + BigInt(low >>> 0)
+
+export const toLease = (id: Int64): bigint | null => toBigInt(id) || null
+
+const noBytes = new Uint8Array()
+
+export const toBytes = (bytes: Bytes): Uint8Array => (bytes instanceof Uint8Array ? bytes : noBytes)
+
+export const toKey = (bytes: Bytes): string => encodeKey(toBytes(bytes))
+
+export interface RangeFields {
+  readonly key: Bytes
+  readonly range_end: Bytes
+}
+
+/** Without an end, the range is one key. The end `\0` stands for no end. */
+export function toRange({ key, range_end }: RangeFields): KeyRange {
+  const [from, below] = [toKey(key), toKey(range_end)]
+  return below === '' ? oneKey(from) : { from, below: below === '\0' ? undefined : below }
+}
+
+/** Returns the message `KeyValue`. A deletion has only its key and revision. */
+export const showKeyValue = (found: Version, withValue = true): object => ({
+  key: keyBytes(found.key),
+  create_revision: found.createRevision,
+  mod_revision: found.modRevision,
+  version: found.version,
+  value: withValue ? found.value : null,
+  lease: found.lease?.toString(),
+})
+
+/** The store, as etcd's methods use it. */
+export interface Etcd {
+  readonly store: KeyValueStore
+  /** Returns the message `ResponseHeader`. */
+  header(revision: number): object
+}
+
+/** The methods of one service, by name. `answer` takes one request, and `stream` may take and give several messages. */
+export type Methods = Readonly<
+  Record<
+    string,
+    | { answer(request: never, call: RpcCall): object | Promise<object>; readonly isPublic?: boolean }
+    | { stream(requests: AsyncIterable<never>, call: RpcCall): AsyncIterable<object> }
+  >
+>

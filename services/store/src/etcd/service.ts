@@ -1,0 +1,87 @@
+// etcd's interfaces on a node: the table of its methods, for gRPC and for the JSON gateway.
+
+import { type Routes, RpcError, type RpcMethod } from '@quorate/server'
+import type { Type } from 'protobufjs'
+import type { KeyValueStore } from '../server/key-value-store.ts'
+import { electionMethods, lockMethods } from './concurrency.ts'
+import { etcdError, explain } from './errors.ts'
+import { gatewayRoutes } from './gateway.ts'
+import { kvMethods } from './kv.ts'
+import { leaseMethods } from './leases.ts'
+import { authMethods, clusterMethods, maintenanceMethods } from './maintenance.ts'
+import type { Etcd, Methods } from './messages.ts'
+import { readProtocol } from './protocol.ts'
+import { watchMethods } from './watch.ts'
+
+const services: Readonly<Record<string, (etcd: Etcd) => Methods>> = {
+  'etcdserverpb.KV': kvMethods,
+  'etcdserverpb.Watch': watchMethods,
+  'etcdserverpb.Lease': leaseMethods,
+  'etcdserverpb.Cluster': clusterMethods,
+  'etcdserverpb.Maintenance': maintenanceMethods,
+  'etcdserverpb.Auth': authMethods,
+  'v3lockpb.Lock': lockMethods,
+  'v3electionpb.Election': electionMethods,
+}
+
+export type EtcdMethod = RpcMethod & {
+  /** Such as `KV`. */
+  readonly service: string
+  readonly name: string
+  readonly input: Type
+  readonly output: Type
+}
+
+/** Up to this many bytes beyond its limit, a request gets etcd's own error, and not that of gRPC. */
+const overheadBytes = 512 * 1024
+
+export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void> {
+  const { node } = store
+  const requestBytesMax = (): number => node.state.config.requestBytesMax
+  const etcd = { store, header: makeHeaders(store) }
+  const methods = new Map<string, EtcdMethod>()
+  for (const [fullName, define] of Object.entries(services)) {
+    const { name: service, methodsArray } = readProtocol().lookupService(fullName)
+    const defined = define(etcd)
+    for (const { name, resolvedRequestType, resolvedResponseType } of methodsArray) {
+      const [input, output] = [resolvedRequestType, resolvedResponseType] as [Type, Type]
+      methods.set(`/${fullName}/${name}`, {
+        ...(defined[name] as Methods[string]),
+        ...{ service, name, input, output },
+        decode(bytes) {
+          if (bytes.length > requestBytesMax()) throw etcdError('requestTooLarge')
+          return input.decode(bytes) as never
+        },
+        encode: (response) => output.encode(response as object).finish(),
+      })
+    }
+  }
+  node.calls.served = {
+    find: (path) => methods.get(path) ?? refuseUnknown(path),
+    requestBytesMax: () => requestBytesMax() + overheadBytes,
+    explain,
+  }
+  await app.register(async (gateway: Routes) => gatewayRoutes(gateway, node, methods.values(), refuseUnknown))
+}
+
+/** The id of the cluster changes when the group is forced or restored. There are no terms, so each has the same. */
+function makeHeaders({ node: { replica, nodeid } }: KeyValueStore): Etcd['header'] {
+  const readId = (): number => Number.parseInt(replica.history.id || '1', 36)
+  let id = readId()
+  replica.on('primary', () => {
+    id = readId()
+  })
+  return (revision) => ({ cluster_id: id, member_id: nodeid, revision, raft_term: 1 })
+}
+
+const alternatives: readonly (readonly [RegExp, string])[] = [
+  [/auth/i, 'Manage identities with "quorate token" and "quorate tls client"'],
+  [/member/i, 'The members are the nodes of corosync.conf. See "quorate members" and "quorate force"'],
+  [/leader/i, 'Every node accepts writes. To take work off a node, use "quorate node drain"'],
+  [/downgrade/i, 'Install the older package instead, and check "quorate members"'],
+]
+
+function refuseUnknown(path: string): never {
+  const [, advice = 'See "quorate --help"'] = alternatives.find(([pattern]) => pattern.test(path)) ?? []
+  throw new RpcError('unimplemented', `This is Quorate, which does not implement ${path.slice(0, 200)}. ${advice}`)
+}

@@ -1,0 +1,47 @@
+// Compares our store with the transcript of a real etcd.
+
+import { isDeepStrictEqual } from 'node:util'
+import { MemoryNetwork } from '@quorate/core'
+import { openNode } from '@quorate/server'
+import { store, storeRoutes } from '@quorate/store'
+import type { Root } from 'protobufjs'
+import { hangLimitMs } from '../support/wait-until.ts'
+import { type Exchange, play } from './play.ts'
+
+export async function playOurs(root: Root, seed: number, count: number): Promise<Exchange[]> {
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const options = { group: 'g', transport, voters: [1], insecure: true, limits: { deadlineMs: hangLimitMs } }
+  const node = await openNode({ machine: store, routes: storeRoutes }, options)
+  try {
+    await node.replica.ready()
+    return await play(await node.listen(0), root, seed, count)
+  } finally {
+    await node.close()
+  }
+}
+
+/** The known kinds of differences. The README of the store lists them. */
+const known: Readonly<Record<string, (theirs: Exchange, ours: Exchange) => boolean>> = {
+  'errors of the gateway also have the field `error`': ({ via, answer }, { answer: { error, ...ours } }) =>
+    via === 'gateway' && error === ours['message'] && isDeepStrictEqual(answer, ours),
+}
+
+/**
+ * Counts the differences by their kinds.
+ *
+ * @throws {Error} there is one of another kind. The message shows it, with the requests before it
+ */
+export function countDifferences(theirs: readonly Exchange[], ours: readonly Exchange[]): Record<string, number> {
+  const counts: Record<string, number> = {}
+  for (const [place, expected] of theirs.entries()) {
+    const found = ours[place] as Exchange
+    if (isDeepStrictEqual(expected, found)) continue
+    const [kind] = Object.entries(known).find(([, matches]) => found && matches(expected, found)) ?? []
+    if (kind === undefined) {
+      const lines = [...theirs.slice(Math.max(0, place - 2), place + 1), found].map((each) => JSON.stringify(each))
+      throw new Error(`Request ${place} differs. The last two lines are from etcd and from us:\n${lines.join('\n')}`)
+    }
+    counts[kind] = (counts[kind] ?? 0) + 1
+  }
+  return counts
+}
