@@ -31,11 +31,13 @@ await replica.ready({ deadlineMs: 60_000 })
 const caller = { name: 'bench', hasShare: false }
 
 const within: StoreClient = {
-  put: (key, value) => replica.submit.put({ key, value: Buffer.from(value), condition: 'any', ttlMs: null, caller }),
-  get: (key) => replica.read(({ keys, changes }) => {
-    const value = changes.get(keys.get(key) ?? '')?.value
-    return value ? Buffer.from(value).toString() : null
-  }),
+  put: (key, value) =>
+    replica.submit.put({ key, value: Buffer.from(value), condition: 'any', ttlMs: null, caller }),
+  get: (key) =>
+    replica.read(({ keys, changes }) => {
+      const value = changes.get(keys.get(key) ?? '')?.value
+      return value ? Buffer.from(value).toString() : null
+    }),
   close: () => {},
 }
 

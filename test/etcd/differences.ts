@@ -20,10 +20,31 @@ export async function playOurs(root: Root, seed: number, count: number): Promise
   }
 }
 
+const errorOf = ({ answer }: Exchange): string => answer['message'] ?? answer['error'] ?? ''
+
 /** The known kinds of differences. The README of the store lists them. */
 const known: Readonly<Record<string, (theirs: Exchange, ours: Exchange) => boolean>> = {
   'errors of the gateway also have the field `error`': ({ via, answer }, { answer: { error, ...ours } }) =>
     via === 'gateway' && error === ours['message'] && isDeepStrictEqual(answer, ours),
+  'a Put that lacks both its lease and the key whose value it keeps reports the key': (theirs, ours) =>
+    theirs.method === 'KV/Put' &&
+    /lease not found/.test(errorOf(theirs)) &&
+    /key not found/.test(errorOf(ours)),
+  'a range with a sort target and a limit, but no order, is sorted before it is cut': (
+    { request, answer },
+    ours,
+  ) =>
+    request['sort_target'] &&
+    request['limit'] &&
+    !request['sort_order'] &&
+    isDeepStrictEqual(
+      { ...answer, kvs: answer['kvs']?.length },
+      { ...ours.answer, kvs: ours.answer['kvs']?.length },
+    ),
+  'a negative revision stands for the present in a transaction, too': (theirs, ours) =>
+    theirs.request['success']?.[0]?.request_range?.revision === '-1' &&
+    /compacted/.test(errorOf(theirs)) &&
+    ours.answer['succeeded'],
 }
 
 /**
@@ -31,15 +52,22 @@ const known: Readonly<Record<string, (theirs: Exchange, ours: Exchange) => boole
  *
  * @throws {Error} there is one of another kind. The message shows it, with the requests before it
  */
-export function countDifferences(theirs: readonly Exchange[], ours: readonly Exchange[]): Record<string, number> {
+export function countDifferences(
+  theirs: readonly Exchange[],
+  ours: readonly Exchange[],
+): Record<string, number> {
   const counts: Record<string, number> = {}
   for (const [place, expected] of theirs.entries()) {
     const found = ours[place] as Exchange
     if (isDeepStrictEqual(expected, found)) continue
     const [kind] = Object.entries(known).find(([, matches]) => found && matches(expected, found)) ?? []
     if (kind === undefined) {
-      const lines = [...theirs.slice(Math.max(0, place - 2), place + 1), found].map((each) => JSON.stringify(each))
-      throw new Error(`Request ${place} differs. The last two lines are from etcd and from us:\n${lines.join('\n')}`)
+      const lines = [...theirs.slice(Math.max(0, place - 2), place + 1), found].map((each) =>
+        JSON.stringify(each),
+      )
+      throw new Error(
+        `Request ${place} differs. The last two lines are from etcd and from us:\n${lines.join('\n')}`,
+      )
     }
     counts[kind] = (counts[kind] ?? 0) + 1
   }

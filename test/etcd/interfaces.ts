@@ -33,6 +33,12 @@ function readAnswers(emitter: EventEmitter): () => Promise<Message> {
 
 const packages: Readonly<Record<string, string>> = { Lock: 'v3lockpb', Election: 'v3electionpb' }
 
+/** In proto3, a field with its default value means the same as a missing one. */
+const withoutDefaults = (message: Message): Message =>
+  JSON.parse(JSON.stringify(message), (_, value) =>
+    ['', '0', 0, false, 'PUT'].includes(value) ? undefined : value,
+  )
+
 export function openGrpc(url: string, root: Root): Interface {
   const client = new Client(new URL(url).host, credentials.createInsecure())
   return {
@@ -40,18 +46,28 @@ export function openGrpc(url: string, root: Root): Interface {
       const [service = '', name = ''] = method.split('/')
       const full = `${packages[service] ?? 'etcdserverpb'}.${service}`
       const definition = (root.lookupService(full).methods[name] as Method).resolve() as Method
-      const [input, output] = [definition.resolvedRequestType, definition.resolvedResponseType] as [Type, Type]
+      const [input, output] = [definition.resolvedRequestType, definition.resolvedResponseType] as [
+        Type,
+        Type,
+      ]
       const call = client.makeBidiStreamRequest(
         `/${full}/${name}`,
         (message: Message) => Buffer.from(input.encode(input.fromObject(message)).finish()),
-        (bytes) => output.toObject(output.decode(bytes), { longs: String, enums: String, bytes: String }),
+        (bytes) =>
+          withoutDefaults(
+            output.toObject(output.decode(bytes), { longs: String, enums: String, bytes: String }),
+          ),
       )
       const emitter = new EventEmitter()
       call.on('data', (answer) => emitter.emit('answer', answer))
       call.on('error', ({ code, details }: ServiceError) => emitter.emit('answer', { code, error: details }))
       call.write(first)
       if (!definition.requestStream) call.end()
-      return { send: (message) => void call.write(message), next: readAnswers(emitter), close: () => call.cancel() }
+      return {
+        send: (message) => void call.write(message),
+        next: readAnswers(emitter),
+        close: () => call.cancel(),
+      }
     },
     close: () => client.close(),
   }

@@ -166,8 +166,11 @@ const ids = ['cluster_id', 'member_id', 'raft_term']
 
 /** Leaves out what must differ: ids of members, remaining times, and the order of sets. */
 function normalize(method: string, answer: Message): Message {
-  const plain: Message = JSON.parse(JSON.stringify(answer, (name, value) => (ids.includes(name) ? undefined : value)))
-  if (method === 'Lease/LeaseTimeToLive' && plain['TTL'] > 0) plain['TTL'] = plain['grantedTTL'] - plain['TTL'] < 3_000
+  const plain: Message = JSON.parse(
+    JSON.stringify(answer, (name, value) => (ids.includes(name) ? undefined : value)),
+  )
+  if (method === 'Lease/LeaseTimeToLive' && plain['TTL'] > 0)
+    plain['TTL'] = plain['grantedTTL'] - plain['TTL'] < 3_000
   plain['keys']?.sort()
   plain['leases']?.sort((a: Message, b: Message) => (a['ID'] < b['ID'] ? -1 : 1))
   return plain

@@ -20,7 +20,8 @@ const files = [
 
 export function readEtcdDefinitions(): Root {
   const root = new protobuf.Root()
-  for (const file of files) protobuf.parse(readFileSync(`${peers.etcdSources}/${file}`, 'utf8'), root, { keepCase: true })
+  for (const file of files)
+    protobuf.parse(readFileSync(`${peers.etcdSources}/${file}`, 'utf8'), root, { keepCase: true })
   return root
 }
 
@@ -44,9 +45,13 @@ export async function startEtcd(): Promise<{ readonly url: string } & AsyncDispo
     'log-level': 'fatal',
   }
   const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
-  const child = spawn(peers.etcd, args, { stdio: ['ignore', 'ignore', 'inherit'] })
+  const child = spawn(peers.etcd, args, { stdio: 'ignore' })
   const exit = once(child, 'exit')
-  const isHealthy = () => fetch(`${url}/health`).then(({ ok }) => ok, () => false)
+  const isHealthy = () =>
+    fetch(`${url}/health`).then(
+      ({ ok }) => ok,
+      () => false,
+    )
   await waitUntil(async () => child.exitCode !== null || (await isHealthy()))
   return {
     url,

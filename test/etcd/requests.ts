@@ -32,6 +32,7 @@ export class Requests {
     const kinds: [weight: number, make: () => [string, Message]][] = [
       [24, () => ['KV/Put', this.put()]],
       [24, () => ['KV/Range', this.#range()]],
+      [1, () => ['KV/Txn', { success: [{ request_range: { key: this.#key(), revision: '-1' } }] }]],
       [6, () => ['KV/DeleteRange', this.#delete()]],
       [30, () => ['KV/Txn', this.#transaction(0)]],
       [1, () => ['KV/Compact', { revision: `${this.#revision()}`, physical: true }]],
@@ -90,6 +91,13 @@ export class Requests {
     }
   }
 
+  /** Avoids two known differences, which would hide others in the same transaction. */
+  #innerRange(): Message {
+    const { revision = '0', ...range } = this.#range()
+    const order = range['sort_target'] && range['limit'] ? { sort_order: 'ASCEND' } : {}
+    return { ...order, ...range, revision: `${Math.max(0, revision)}` }
+  }
+
   #delete(): Message {
     return { ...(this.#chance(0.6) ? { key: this.#key() } : this.#keyRange()), prev_kv: this.#chance(0.5) }
   }
@@ -98,12 +106,18 @@ export class Requests {
     const operation = (): Message => {
       const kind = this.#random.below(depth < 2 ? 10 : 8)
       if (kind < 3) return { request_put: this.put() }
-      if (kind < 7) return { request_range: this.#range() }
-      return kind < 8 ? { request_delete_range: this.#delete() } : { request_txn: this.#transaction(depth + 1) }
+      if (kind < 7) return { request_range: this.#innerRange() }
+      return kind < 8
+        ? { request_delete_range: this.#delete() }
+        : { request_txn: this.#transaction(depth + 1) }
     }
     const some = (make: () => Message, most: number): Message[] =>
       Array.from({ length: this.#chance(0.002) ? 129 : this.#random.below(most + 1) }, make)
-    return { compare: some(() => this.#comparison(), 2), success: some(operation, 3), failure: some(operation, 2) }
+    return {
+      compare: some(() => this.#comparison(), 2),
+      success: some(operation, 3),
+      failure: some(operation, 2),
+    }
   }
 
   #comparison(): Message {
@@ -167,7 +181,16 @@ export class Requests {
     const { compacted, present } = this.#revisions
     const recent = Math.max(compacted, present - this.#random.below(8))
     const any = compacted + this.#random.below(present - compacted + 1)
-    return this.#pick(recent, recent, recent, any, any, present, compacted, this.#pick(-1, compacted - 1, present + 1))
+    return this.#pick(
+      recent,
+      recent,
+      recent,
+      any,
+      any,
+      present,
+      compacted,
+      this.#pick(-1, compacted - 1, present + 1),
+    )
   }
 
   #pick<T>(...items: T[]): T {

@@ -20,5 +20,7 @@ export const peers = {
 /** Returns the line that says what to install; `null` if all of these are there. */
 export function findMissing(...names: (keyof typeof peers)[]): string | null {
   const missing = names.filter((name) => !existsSync(peers[name]))
-  return missing.length === 0 ? null : `It needs ${missing.join(' and ')}: run scripts/install-peers.sh as root.`
+  return missing.length === 0
+    ? null
+    : `It needs ${missing.join(' and ')}: run scripts/install-peers.sh as root.`
 }

@@ -122,7 +122,15 @@ export async function openApp<M extends Machine>(
   endLines(app)
   const backlog = new Backlog()
   const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
-  const grpc = new GrpcServer({ calls: node.calls, admission, turns, backlog, log: app.log, unreadMs, checkConnection })
+  const grpc = new GrpcServer({
+    calls: node.calls,
+    admission,
+    turns,
+    backlog,
+    log: app.log,
+    unreadMs,
+    checkConnection,
+  })
   app.server.on('http2', (socket: Socket) => grpc.serve(socket))
   app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
   closeConnectionsAtEnd(app, node, port)

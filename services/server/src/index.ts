@@ -2,14 +2,13 @@ export type { Identity } from '@quorate/client'
 export { main } from '@quorate/command-line'
 // These two modules add fields to the types of Fastify, which the published declarations would otherwise lack.
 export type {} from './access/audit.ts'
+export { writeAudit } from './access/audit.ts'
 export type {} from './access/authenticate.ts'
 export type { Identities, TokenOptions } from './access/identities.ts'
 export { checkUnrestricted, type PrefixRule, Scope } from './access/prefixes.ts'
 export { allow, checkRole, type Role } from './access/rules.ts'
-export { writeAudit } from './access/audit.ts'
-export { readBackup } from './backup.ts'
-export { type Calls, type RpcCall, RpcError, type RpcInterface, type RpcMetadata, type RpcMethod } from './rpc/calls.ts'
 export type { AccessOptions, ServiceRoutes } from './app.ts'
+export { readBackup } from './backup.ts'
 export { limitGarbage } from './bounds/garbage.ts'
 export { conditionOf, tagOf } from './conditions.ts'
 export { defineService, type Query, query, type ServiceDefinition } from './derived/define-service.ts'
@@ -26,6 +25,14 @@ export { logQuorum } from './operator-messages.ts'
 export { openOperatorSocket } from './operator-socket.ts'
 export type { Polls } from './polls.ts'
 export { interruption, type ServiceProgram, serve, serveCommand } from './program.ts'
+export {
+  type Calls,
+  type RpcCall,
+  RpcError,
+  type RpcInterface,
+  type RpcMetadata,
+  type RpcMethod,
+} from './rpc/calls.ts'
 export {
   type Describes,
   events,

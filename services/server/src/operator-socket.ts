@@ -28,7 +28,10 @@ export async function openOperatorSocket(
   const socket = createServer((connection) => {
     trust(connection)
     // An error closes the socket, and concerns only its client.
-    servePlain(server, connection.on('error', () => {}))
+    servePlain(
+      server,
+      connection.on('error', () => {}),
+    )
     // A connection that sends nothing would keep the process alive.
     connection.unref().once('data', () => connection.ref())
   })

@@ -35,7 +35,11 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
     const found = await handle.stat()
     if (found.isDirectory()) throw new Damage('it is a directory, not a backup of a replica', chooseAnother)
     const { size } = found
-    return { ...(await checkBackup(handle, await findEnd(handle, size), work)), diskBytes: size, close: () => handle.close() }
+    return {
+      ...(await checkBackup(handle, await findEnd(handle, size), work)),
+      diskBytes: size,
+      close: () => handle.close(),
+    }
   } catch (error) {
     await handle.close()
     if (error instanceof Damage)

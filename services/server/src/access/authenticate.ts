@@ -96,7 +96,8 @@ export class Admission {
       return { identity: operator, isDeliberate: true, ...lasting }
     const presented: Presented | null =
       token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
-    const isCurrent = presented !== null && needsCurrentState(node, mayChange, presented) && (await catchUp(node))
+    const isCurrent =
+      presented !== null && needsCurrentState(node, mayChange, presented) && (await catchUp(node))
     const identity = presented === null ? undefined : identify(node, presented)
     if (presented !== null && identity !== undefined) {
       const watch: Admitted['watch'] = (end) => {

@@ -26,7 +26,13 @@ export const findClient = ({ raw }: FastifyRequest): string => connections.get(r
  *
  * @param unreadMs how long a client may read nothing of an answer, in milliseconds
  */
-export function boundClients(app: FastifyInstance, turns: Turns, backlog: Backlog, metrics: Registry, unreadMs: number): void {
+export function boundClients(
+  app: FastifyInstance,
+  turns: Turns,
+  backlog: Backlog,
+  metrics: Registry,
+  unreadMs: number,
+): void {
   const { server } = app
   addGauges(metrics, 'quorate_', {
     backlog_bytes: ['Unread requests and answers that this node keeps', () => backlog.bytes],

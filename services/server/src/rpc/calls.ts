@@ -88,7 +88,11 @@ export class Calls {
     this.#quota = new Quota(
       () => limits().streamsPerClientMax,
       (client, most) =>
-        new RequestError(429, 'too-many-streams', `'${client}' already has ${most} waiting calls and streams here`),
+        new RequestError(
+          429,
+          'too-many-streams',
+          `'${client}' already has ${most} waiting calls and streams here`,
+        ),
     )
   }
 

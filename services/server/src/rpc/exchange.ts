@@ -1,7 +1,7 @@
 // The messages of one gRPC call. Each is a flag for compression, four bytes of length, and its content. The status of
 // the call follows the last answer, in the trailers.
 
-import { type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2'
+import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Backlog, Holder } from '../bounds/backlog.ts'
 import { partLength } from '../bounds/parts.ts'
 import { RpcError } from './calls.ts'
@@ -30,7 +30,12 @@ export class Exchange implements Holder {
   /** The status of the call, once it is known. */
   #trailers: OutgoingHttpHeaders | null = null
 
-  constructor(stream: ServerHttp2Stream, connection: { readonly client: string }, backlog: Backlog, bytesMax: number) {
+  constructor(
+    stream: ServerHttp2Stream,
+    connection: { readonly client: string },
+    backlog: Backlog,
+    bytesMax: number,
+  ) {
     this.#stream = stream
     this.#connection = connection
     this.#backlog = backlog
@@ -98,7 +103,9 @@ export class Exchange implements Holder {
   }
 
   fail({ code, message }: RpcError): void {
-    const escaped = message.slice(0, 1_000).replace(/[^ -$&-~]+/g, (text) => Buffer.from(text).toString('hex').replace(/../g, '%$&'))
+    const escaped = message
+      .slice(0, 1_000)
+      .replace(/[^ -$&-~]+/g, (text) => Buffer.from(text).toString('hex').replace(/../g, '%$&'))
     this.#close({ 'grpc-status': code, 'grpc-message': escaped }, null)
   }
 

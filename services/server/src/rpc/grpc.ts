@@ -3,8 +3,8 @@
 // The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's turn, and the
 // bytes that it keeps count in the node's backlog. `node:http2` needs half the processor time of a gRPC library.
 
-import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
 import type { ServerHttp2Stream } from 'node:http2'
+import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
 import type { FastifyBaseLogger } from 'fastify'
 import { writeAudit } from '../access/audit.ts'
@@ -89,7 +89,10 @@ export class GrpcServer {
   #accept(connection: Connection, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     // An error closes the stream, and concerns only its client.
     stream.on('error', () => {})
-    if (headers[':method'] !== 'POST' || !/^application\/grpc(\+proto)?$/.test(headers['content-type'] ?? '')) {
+    if (
+      headers[':method'] !== 'POST' ||
+      !/^application\/grpc(\+proto)?$/.test(headers['content-type'] ?? '')
+    ) {
       this.#noteRefusal(connection)
       stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
       return
@@ -103,7 +106,9 @@ export class GrpcServer {
       this.#run(connection, exchange, headers, served).catch((error) => {
         const explained = error instanceof RpcError ? error : served.explain(error, headers)
         if (explained === null) this.#options.log.error(error)
-        exchange.fail(explained ?? new RpcError('internal', 'Internal error. The log of this node has the details'))
+        exchange.fail(
+          explained ?? new RpcError('internal', 'Internal error. The log of this node has the details'),
+        )
       })
     })
   }
@@ -125,7 +130,9 @@ export class GrpcServer {
     if ('answer' in method) {
       const bytes = await exchange.readOnly()
       const response = await turns.call(client, 'handle', () => method.answer(decode(bytes), call))
-      return turns.call(client, 'encode', () => exchange.finish(exchange.isOver ? null : method.encode(response)))
+      return turns.call(client, 'encode', () =>
+        exchange.finish(exchange.isOver ? null : method.encode(response)),
+      )
     }
     async function* requests(): AsyncIterable<never> {
       for (let bytes = await exchange.read(); bytes !== null; bytes = await exchange.read())
@@ -159,7 +166,12 @@ export class GrpcServer {
     const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`)
     const { identity, watch } = await admission.admit(socket, token, true)
     const call = calls.begin(identity, (facts) =>
-      writeAudit(log, identity.name, `requests ${path}`, { from: address, method: 'gRPC', url: path, body: facts }),
+      writeAudit(log, identity.name, `requests ${path}`, {
+        from: address,
+        method: 'gRPC',
+        url: path,
+        body: facts,
+      }),
     )
     const cutOff = (error: Error): void => {
       exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
@@ -176,12 +188,14 @@ export class GrpcServer {
   /** Each call counts as refused until it has an identity. So many calls at once need a connection that has had one. */
   #noteRefusal(connection: Connection): void {
     connection.refusals += 1
-    if (connection.refusals > refusalsMax + (connection.isKnown ? callsMax.known : 0)) connection.session.close()
+    if (connection.refusals > refusalsMax + (connection.isKnown ? callsMax.known : 0))
+      connection.session.close()
   }
 
   #endStalled(): void {
     const beforeMs = performance.now() - this.#options.unreadMs
     for (const exchange of this.#exchanges) if (exchange.stalledSinceMs < beforeMs) exchange.disconnect()
-    for (const { isKnown, openedMs, session } of this.#connections) if (!isKnown && openedMs < beforeMs) session.destroy()
+    for (const { isKnown, openedMs, session } of this.#connections)
+      if (!isKnown && openedMs < beforeMs) session.destroy()
   }
 }

@@ -1,7 +1,7 @@
 // The routes for the authority and for client certificates, and the refusal of requests that should have used TLS.
 
-import type { Socket } from 'node:net'
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
+import type { Socket } from 'node:net'
 import { z } from 'zod'
 import { checkProven } from '../access/authenticate.ts'
 import { credentialFields, identityInfo, identityName, readPermissions } from '../access/routes.ts'

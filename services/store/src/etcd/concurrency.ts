@@ -7,7 +7,17 @@ import type { KeyValue, RangeQuery, RangeResult } from '../machine/reads.ts'
 import { type Key, type KeyRange, keyBytes, oneKey, withPrefix } from '../machine/state.ts'
 import { type Comparison, type Operation, only, type TransactionResult } from '../machine/transactions.ts'
 import { etcdError, explain } from './errors.ts'
-import { type Bytes, type Etcd, type Int64, type Methods, showKeyValue, toBytes, toKey, toLease, toNumber } from './messages.ts'
+import {
+  type Bytes,
+  type Etcd,
+  type Int64,
+  type Methods,
+  showKeyValue,
+  toBytes,
+  toKey,
+  toLease,
+  toNumber,
+} from './messages.ts'
 import { follow } from './waiting.ts'
 
 interface Contest {
@@ -52,23 +62,34 @@ class Contests {
   /** Puts the contender's key. A key that exists keeps its place, and gets the value unless that is `null`. */
   async enter(contest: Contest, value: Uint8Array | null): Promise<Entry> {
     const { store } = this.#etcd
-    const lease = toLease(contest.lease) ?? (await store.grant(this.#identity, { id: null, ttlMs: defaultTtlMs })).id
+    const lease =
+      toLease(contest.lease) ?? (await store.grant(this.#identity, { id: null, ttlMs: defaultTtlMs })).id
     const key = below(contest).from + lease.toString(16)
     const put: Operation = { type: 'put', key, value: value ?? new Uint8Array(), lease }
     const read: Operation = { type: 'range', range: oneKey(key) }
     const { revision, succeeded, results } = await this.#run(wasCreatedAt(key, 0), [put], [read])
     if (succeeded) return { key, lease, createRevision: revision, revision }
     const { createRevision, value: old } = (results[0] as RangeResult).keys[0] as KeyValue
-    if (value !== null && Buffer.compare(old, value) !== 0) await this.proclaim(key, createRevision, value, lease)
+    if (value !== null && Buffer.compare(old, value) !== 0)
+      await this.proclaim(key, createRevision, value, lease)
     return { key, lease, createRevision, revision }
   }
 
   /** Waits until no older key is left. Returns the revision at which that holds. Gives the place up if it fails. */
   async awaitTurn(range: KeyRange, { key, createRevision }: Entry, call: RpcCall): Promise<number> {
-    const filter = { createRevision: [0, createRevision], modRevision: [0, Number.POSITIVE_INFINITY] } as const
+    const filter = {
+      createRevision: [0, createRevision],
+      modRevision: [0, Number.POSITIVE_INFINITY],
+    } as const
     try {
       for (;;) {
-        const { keys, revision } = await this.read({ range, filter, sortBy: 'createRevision', isDescending: true, limit: 2 })
+        const { keys, revision } = await this.read({
+          range,
+          filter,
+          sortBy: 'createRevision',
+          isDescending: true,
+          limit: 2,
+        })
         const [own, older] = keys
         if (own?.key !== key) throw failure('mutex: session is expired')
         if (older === undefined) return revision
@@ -84,17 +105,23 @@ class Contests {
   }
 
   async proclaim(key: Key, createRevision: number, value: Uint8Array, lease: bigint | null): Promise<number> {
-    const { succeeded, revision } = await this.#run(wasCreatedAt(key, createRevision), [{ type: 'put', key, value, lease }])
+    const { succeeded, revision } = await this.#run(wasCreatedAt(key, createRevision), [
+      { type: 'put', key, value, lease },
+    ])
     if (!succeeded) throw failure('election: not leader')
     return revision
   }
 
   async resign(key: Key, createRevision: number): Promise<number> {
-    return (await this.#run(wasCreatedAt(key, createRevision), [{ type: 'delete', range: oneKey(key) }])).revision
+    return (await this.#run(wasCreatedAt(key, createRevision), [{ type: 'delete', range: oneKey(key) }]))
+      .revision
   }
 
   async read(query: RangeQuery): Promise<RangeResult & { readonly revision: number }> {
-    const { results, revision } = await this.#etcd.store.transact(this.#identity, only({ type: 'range', ...query }))
+    const { results, revision } = await this.#etcd.store.transact(
+      this.#identity,
+      only({ type: 'range', ...query }),
+    )
     return { ...(results[0] as RangeResult), revision }
   }
 
@@ -103,7 +130,11 @@ class Contests {
   }
 
   /** In these services, etcd reports the errors of the store with the code Unknown. */
-  async #run(comparisons: Comparison[], success: Operation[], otherwise: Operation[] = []): Promise<TransactionResult> {
+  async #run(
+    comparisons: Comparison[],
+    success: Operation[],
+    otherwise: Operation[] = [],
+  ): Promise<TransactionResult> {
     try {
       return await this.#etcd.store.transact(this.#identity, { comparisons, success, failure: otherwise })
     } catch (error) {
@@ -117,19 +148,29 @@ export const lockMethods = (etcd: Etcd): Methods => ({
     async answer(request: Contest, call) {
       const contests = new Contests(etcd, call)
       const entry = await contests.enter(request, null)
-      return { header: etcd.header(await contests.awaitTurn(below(request), entry, call)), key: keyBytes(entry.key) }
+      return {
+        header: etcd.header(await contests.awaitTurn(below(request), entry, call)),
+        key: keyBytes(entry.key),
+      }
     },
   },
   Unlock: {
     async answer({ key }: { readonly key: Bytes }, { identity }) {
       if (key.length === 0) throw failure(etcdError('emptyKey').message)
-      const { revision } = await etcd.store.transact(identity, only({ type: 'delete', range: oneKey(toKey(key)) }))
+      const { revision } = await etcd.store.transact(
+        identity,
+        only({ type: 'delete', range: oneKey(toKey(key)) }),
+      )
       return { header: etcd.header(revision) }
     },
   },
 })
 
-function readLeaderKey({ leader }: { readonly leader: LeaderKey | null }): [key: Key, createRevision: number] {
+function readLeaderKey({
+  leader,
+}: {
+  readonly leader: LeaderKey | null
+}): [key: Key, createRevision: number] {
   if (leader === null) throw failure('"leader" field must be provided')
   return [toKey(leader.key), toNumber(leader.rev)]
 }
@@ -140,7 +181,12 @@ export const electionMethods = (etcd: Etcd): Methods => ({
       const contests = new Contests(etcd, call)
       const entry = await contests.enter(request, toBytes(request.value))
       await contests.awaitTurn(below(request), entry, call)
-      const leader = { name: toBytes(request.name), key: keyBytes(entry.key), rev: entry.createRevision, lease: `${entry.lease}` }
+      const leader = {
+        name: toBytes(request.name),
+        key: keyBytes(entry.key),
+        rev: entry.createRevision,
+        lease: `${entry.lease}`,
+      }
       return { header: etcd.header(entry.revision), leader }
     },
   },
@@ -148,7 +194,11 @@ export const electionMethods = (etcd: Etcd): Methods => ({
     async answer(request: { readonly leader: LeaderKey | null; readonly value: Bytes }, call) {
       const [key, createRevision] = readLeaderKey(request)
       const lease = toLease((request.leader as LeaderKey).lease)
-      return { header: etcd.header(await new Contests(etcd, call).proclaim(key, createRevision, toBytes(request.value), lease)) }
+      return {
+        header: etcd.header(
+          await new Contests(etcd, call).proclaim(key, createRevision, toBytes(request.value), lease),
+        ),
+      }
     },
   },
   Resign: {
@@ -166,13 +216,19 @@ export const electionMethods = (etcd: Etcd): Methods => ({
   Observe: {
     async *stream(requests: AsyncIterable<Pick<Contest, 'name'>>, call) {
       const signal = call.hold()
-      for await (const request of requests) yield* observe(etcd, new Contests(etcd, call), below(request), signal)
+      for await (const request of requests)
+        yield* observe(etcd, new Contests(etcd, call), below(request), signal)
     },
   },
 })
 
 /** Yields each leader, and each value that it proclaims. */
-async function* observe(etcd: Etcd, contests: Contests, range: KeyRange, signal: AbortSignal): AsyncIterable<object> {
+async function* observe(
+  etcd: Etcd,
+  contests: Contests,
+  range: KeyRange,
+  signal: AbortSignal,
+): AsyncIterable<object> {
   for (;;) {
     const { keys, revision } = await contests.readLeader(range)
     const [leader] = keys

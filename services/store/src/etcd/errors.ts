@@ -48,7 +48,8 @@ export function explain(error: unknown, metadata: RpcMetadata): RpcError | null 
     return name === undefined ? new RpcError('invalidArgument', error.message) : etcdError(name)
   }
   if (error instanceof RequestError) return explainRefusal(error, metadata)
-  if (!(error instanceof QuorateError) || error.code === 'CommandFailed' || error.code === 'BadOption') return null
+  if (!(error instanceof QuorateError) || error.code === 'CommandFailed' || error.code === 'BadOption')
+    return null
   if (error.code === 'Overloaded') return etcdError('tooManyRequests')
   if (error.code === 'Unserializable') return new RpcError('invalidArgument', error.message)
   if (error.code === 'NoQuorum' && error.outcome !== 'unknown') return withoutMajority(metadata)
@@ -67,4 +68,6 @@ function explainRefusal({ status, code, message }: RequestError, metadata: RpcMe
 
 /** After `no leader`, etcd's client gives up its watches. After a timeout, it resumes them at another node. */
 const withoutMajority = (metadata: RpcMetadata): RpcError =>
-  etcdError((metadata['hasleader'] ?? metadata['grpc-metadata-hasleader']) === 'true' ? 'noLeader' : 'timedOut')
+  etcdError(
+    (metadata['hasleader'] ?? metadata['grpc-metadata-hasleader']) === 'true' ? 'noLeader' : 'timedOut',
+  )

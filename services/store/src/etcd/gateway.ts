@@ -11,7 +11,18 @@ import { etcdVersion } from './maintenance.ts'
 import type { EtcdMethod } from './service.ts'
 
 /** HTTP statuses by the codes of gRPC. All others have 500. */
-const statuses: Readonly<Record<number, number>> = { 1: 499, 3: 400, 5: 404, 7: 403, 8: 429, 9: 400, 11: 400, 12: 501, 14: 503, 16: 401 }
+const statuses: Readonly<Record<number, number>> = {
+  1: 499,
+  3: 400,
+  5: 404,
+  7: 403,
+  8: 429,
+  9: 400,
+  11: 400,
+  12: 501,
+  14: 503,
+  16: 401,
+}
 
 /** Returns the paths of a method, such as `/v3/lease/grant` for `Lease/LeaseGrant`. */
 export function findPaths(service: string, method: string): string[] {
@@ -44,20 +55,30 @@ export function gatewayRoutes(
   const bodyLimit = Math.ceil(requestBytesLimit * 1.5)
   for (const method of methods)
     for (const path of findPaths(method.service, method.name)) {
-      const rule = method.isPublic ? { ...allow(null), bodyLimit: 4_096 } : { ...allow('reader', 'scoped'), bodyLimit }
+      const rule = method.isPublic
+        ? { ...allow(null), bodyLimit: 4_096 }
+        : { ...allow('reader', 'scoped'), bodyLimit }
       app.post(path, { schema, ...rule }, (request, reply) => answer(node, method, request, reply))
     }
   app.post('/v3/*', { schema, ...allow('reader', 'nameless') }, ({ url }) => refuseUnknown(url))
   const [major, minor] = etcdVersion.split('.')
-  app.get('/version', { schema, ...allow(null) }, () => ({ etcdserver: etcdVersion, etcdcluster: `${major}.${minor}.0` }))
+  app.get('/version', { schema, ...allow(null) }, () => ({
+    etcdserver: etcdVersion,
+    etcdcluster: `${major}.${minor}.0`,
+  }))
   app.get('/health', { schema, ...allow(null) }, async (_, reply) =>
-    node.replica.status.primary ? { health: 'true', reason: '' } : reply.code(503).send({ health: 'false', reason: 'RAFT NO LEADER' }),
+    node.replica.status.primary
+      ? { health: 'true', reason: '' }
+      : reply.code(503).send({ health: 'false', reason: 'RAFT NO LEADER' }),
   )
 }
 
 function describe(error: unknown, request: FastifyRequest): RpcError {
   const { statusCode = 500, message } = error as FastifyError
-  const known = explain(statusCode < 500 ? new RequestError(400, 'bad-request', message) : error, request.headers)
+  const known = explain(
+    statusCode < 500 ? new RequestError(400, 'bad-request', message) : error,
+    request.headers,
+  )
   if (known === null) request.log.error(error)
   return known ?? new RpcError('internal', 'Internal error. The log of this node has the details')
 }
@@ -72,7 +93,8 @@ async function answer(node: StoreNode, method: EtcdMethod, request: FastifyReque
   )
   reply.raw.once('close', call.end)
   if (reply.raw.destroyed) call.end()
-  if ('answer' in method) return toJson(method.output, (await method.answer(requests[0] as never, call)) as object)
+  if ('answer' in method)
+    return toJson(method.output, (await method.answer(requests[0] as never, call)) as object)
   const lines = streamLines(method, requests, call, request)
   return reply.type('application/json').send(Readable.from(lines, { objectMode: false, highWaterMark: 0 }))
 }

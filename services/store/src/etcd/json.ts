@@ -12,7 +12,8 @@ export const fromJson = (type: Type, json: unknown): unknown => type.fromObject(
 const depthMax = 64
 
 function readFields(type: Type, json: unknown, depth: number): object {
-  if (typeof json !== 'object' || json === null || Array.isArray(json) || depth > depthMax) refuse(type.name, json)
+  if (typeof json !== 'object' || json === null || Array.isArray(json) || depth > depthMax)
+    refuse(type.name, json)
   const fields: Record<string, unknown> = {}
   for (const field of type.fieldsArray) {
     const given = Reflect.get(json, field.name) ?? Reflect.get(json, protobuf.util.camelCase(field.name))
@@ -29,15 +30,21 @@ function readValue(field: Field, value: unknown, depth: number): unknown {
   const { name, type, resolvedType: resolved } = field
   if (resolved instanceof protobuf.Type) return readFields(resolved, value, depth + 1)
   const text = typeof value === 'string' ? value : null
-  if (resolved instanceof protobuf.Enum && (Object.hasOwn(resolved.values, text ?? '') || Number.isInteger(value))) return value
+  if (
+    resolved instanceof protobuf.Enum &&
+    (Object.hasOwn(resolved.values, text ?? '') || Number.isInteger(value))
+  )
+    return value
   if (type === 'bytes' && text !== null && /^[\w+/-]*={0,2}$/.test(text)) return Buffer.from(text, 'base64')
-  if (is64Bits(field) && (Number.isSafeInteger(value) || (text !== null && fitsInto64Bits(text, type)))) return value
+  if (is64Bits(field) && (Number.isSafeInteger(value) || (text !== null && fitsInto64Bits(text, type))))
+    return value
   if ((type === 'bool' && typeof value === 'boolean') || (type === 'string' && text !== null)) return value
   return refuse(name, value)
 }
 
 const fitsInto64Bits = (text: string, type: string): boolean =>
-  /^-?\d{1,20}$/.test(text) && (type === 'int64' ? BigInt.asIntN : BigInt.asUintN)(64, BigInt(text)) === BigInt(text)
+  /^-?\d{1,20}$/.test(text) &&
+  (type === 'int64' ? BigInt.asIntN : BigInt.asUintN)(64, BigInt(text)) === BigInt(text)
 
 function refuse(name: string, value: unknown): never {
   const shown = typeof value === 'object' ? typeof value : `${value}`.slice(0, 100)
@@ -57,13 +64,16 @@ export function parseObjects(body: string): unknown[] {
       ;[text, copied] = ['', at + 1]
     } else if (character === '-' || (character >= '0' && character <= '9')) {
       const [number] = /^-?[\d.eE+]*/.exec(body.slice(at, at + 40)) as [string]
-      if (/^-?\d{16,}$/.test(number)) [text, copied] = [`${text}${body.slice(copied, at)}"${number}"`, at + number.length]
+      if (/^-?\d{16,}$/.test(number))
+        [text, copied] = [`${text}${body.slice(copied, at)}"${number}"`, at + number.length]
       at += number.length - 1
     }
   }
   const rest = (text + body.slice(copied)).trim()
   try {
-    return (rest === '' && texts.length > 0 ? texts : [...texts, rest || '{}']).map((each) => JSON.parse(each))
+    return (rest === '' && texts.length > 0 ? texts : [...texts, rest || '{}']).map((each) =>
+      JSON.parse(each),
+    )
   } catch (error) {
     throw new RpcError('invalidArgument', `The body must be JSON: ${(error as Error).message}`)
   }
@@ -80,8 +90,10 @@ export function toJson(type: Type, message: object): object {
   const json: Record<string, unknown> = {}
   for (const field of type.fieldsArray) {
     const value = Reflect.get(message, field.name)
-    if (!value || value === '0' && is64Bits(field) || value.length === 0) continue
-    json[field.name] = field.repeated ? value.map((each: unknown) => showValue(field, each)) : showValue(field, value)
+    if (!value || (value === '0' && is64Bits(field)) || value.length === 0) continue
+    json[field.name] = field.repeated
+      ? value.map((each: unknown) => showValue(field, each))
+      : showValue(field, value)
   }
   return json
 }
@@ -90,6 +102,7 @@ function showValue(field: Field, value: unknown): unknown {
   const { resolvedType: resolved } = field
   if (resolved instanceof protobuf.Type) return toJson(resolved, value as object)
   if (resolved instanceof protobuf.Enum) return resolved.valuesById[value as number]
-  if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
+  if (value instanceof Uint8Array)
+    return Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
   return is64Bits(field) ? `${value}` : value
 }

@@ -4,7 +4,13 @@ import { type RpcCall, RpcError } from '@quorate/server'
 import type { Config } from '../machine/config.ts'
 import type { RangeQuery } from '../machine/reads.ts'
 import { contains, type Key, type KeyRange } from '../machine/state.ts'
-import type { Comparison, Operation, OperationResult, Transaction, TransactionResult } from '../machine/transactions.ts'
+import type {
+  Comparison,
+  Operation,
+  OperationResult,
+  Transaction,
+  TransactionResult,
+} from '../machine/transactions.ts'
 import { etcdError } from './errors.ts'
 import {
   type Bytes,
@@ -66,7 +72,8 @@ export function kvMethods(etcd: Etcd): Methods {
   const transact = async (request: TxnRequest, { identity }: RpcCall): Promise<TransactionResult> => {
     const transaction = readRequest(request, store.node.state.config)
     const operations = [...request.success, ...request.failure]
-    const stale = operations.length > 0 && operations.every(({ request_range }) => request_range?.serializable)
+    const stale =
+      operations.length > 0 && operations.every(({ request_range }) => request_range?.serializable)
     return store.transact(identity, transaction, { stale })
   }
   const single = (field: keyof RequestOp) => ({
@@ -103,9 +110,12 @@ function readRequest(request: TxnRequest, { operationsMax, keysPerRequestMax }: 
   const readTransaction = ({ compare, success, failure }: TxnRequest, most: number): Transaction => {
     const count = Math.max(compare.length, success.length, failure.length)
     total += compare.length + success.length + failure.length
-    if (count > most || total > Math.max(keysPerRequestMax, 3 * operationsMax)) throw etcdError('tooManyOperations')
+    if (count > most || total > Math.max(keysPerRequestMax, 3 * operationsMax))
+      throw etcdError('tooManyOperations')
     const readOperation = (each: RequestOp): Operation =>
-      each.request_txn ? { type: 'transaction', ...readTransaction(each.request_txn, most - count) } : readStep(each)
+      each.request_txn
+        ? { type: 'transaction', ...readTransaction(each.request_txn, most - count) }
+        : readStep(each)
     return {
       comparisons: compare.map(readComparison),
       success: success.map(readOperation),
@@ -122,14 +132,24 @@ function checkKey<Fields extends { readonly key: Bytes }>(fields: Fields): Field
   return fields
 }
 
-function readStep({ request_range: range, request_put: put, request_delete_range: removal }: RequestOp): Operation {
+function readStep({
+  request_range: range,
+  request_put: put,
+  request_delete_range: removal,
+}: RequestOp): Operation {
   if (range) return { type: 'range', ...readQuery(checkKey(range)) }
   if (removal) return { type: 'delete', range: toRange(checkKey(removal)), withPrevious: removal.prev_kv }
   if (!put) throw etcdError('keyNotFound')
   const [key, lease] = [toKey(checkKey(put).key), toLease(put.lease)]
   if (put.ignore_value && put.value.length > 0) throw etcdError('valueProvided')
   if (put.ignore_lease && lease !== null) throw etcdError('leaseProvided')
-  return { type: 'put', key, value: put.ignore_value ? 'keep' : toBytes(put.value), lease: put.ignore_lease ? 'keep' : lease, withPrevious: put.prev_kv }
+  return {
+    type: 'put',
+    key,
+    value: put.ignore_value ? 'keep' : toBytes(put.value),
+    lease: put.ignore_lease ? 'keep' : lease,
+    withPrevious: put.prev_kv,
+  }
 }
 
 const sortTargets = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const
@@ -221,7 +241,8 @@ function showBranch(etcd: Etcd, request: TxnRequest, { succeeded, results }: Tra
 
 /** @param isInner whether the result is part of a transaction's answer. Its header then has only the revision */
 function showResult(etcd: Etcd, request: RequestOp, result: OperationResult, isInner: boolean): object {
-  if (result.type === 'transaction') return { header: {}, ...showBranch(etcd, request.request_txn as TxnRequest, result) }
+  if (result.type === 'transaction')
+    return { header: {}, ...showBranch(etcd, request.request_txn as TxnRequest, result) }
   const header = isInner ? { revision: result.revision } : etcd.header(result.revision)
   if (result.type === 'put') return { header, prev_kv: result.previous && showKeyValue(result.previous) }
   if (result.type === 'delete')

@@ -52,7 +52,9 @@ export function leaseMethods({ store, header }: Etcd): Methods {
       },
     },
     LeaseRevoke: {
-      answer: async ({ ID }: LeaseRequest, { identity }) => ({ header: header(await store.revoke(identity, toBigInt(ID))) }),
+      answer: async ({ ID }: LeaseRequest, { identity }) => ({
+        header: header(await store.revoke(identity, toBigInt(ID))),
+      }),
     },
     LeaseKeepAlive: {
       // A client renews all its leases on one stream. One after the other, a few hundred would need too long.

@@ -45,7 +45,8 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
       async answer({ action, alarm }: { readonly action: number; readonly alarm: number }, call) {
         const wasFull = await node.read(isFull)
         const isChange = action !== actions.list && alarm !== alarms.none
-        if (isChange && alarm !== alarms.noSpace) throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
+        if (isChange && alarm !== alarms.noSpace)
+          throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
         if (isChange) {
           call.audit({ isRaised: action === actions.raise })
           await store.setAlarm(call.identity, action === actions.raise)
@@ -65,8 +66,19 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
           ...(isFull(state) ? [`memberID:${node.nodeid} alarm:NOSPACE `] : []),
         ]
         return {
-          ...{ header: header(state.revision), version: etcdVersion, dbSize: state.bytes, dbSizeInUse: state.bytes },
-          ...{ raftIndex: committed, raftAppliedIndex: applied, raftTerm: 1, errors, isLearner: role !== 'voter' },
+          ...{
+            header: header(state.revision),
+            version: etcdVersion,
+            dbSize: state.bytes,
+            dbSizeInUse: state.bytes,
+          },
+          ...{
+            raftIndex: committed,
+            raftAppliedIndex: applied,
+            raftTerm: 1,
+            errors,
+            isLearner: role !== 'voter',
+          },
           // Every node with a majority accepts writes, also while the group has no leader for its background work.
           leader: primary ? (leader?.nodeid ?? node.nodeid) : 0,
         }
@@ -74,7 +86,10 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
     },
     Defragment: { answer: () => ({ header: header(node.state.revision) }) },
     Hash: { answer: (_, { identity }) => hash(identity, 0) },
-    HashKV: { answer: ({ revision }: { readonly revision: Int64 }, { identity }) => hash(identity, toNumber(revision)) },
+    HashKV: {
+      answer: ({ revision }: { readonly revision: Int64 }, { identity }) =>
+        hash(identity, toNumber(revision)),
+    },
     Snapshot: {
       async *stream(_, call) {
         call.audit()
@@ -90,7 +105,10 @@ function* hashKeys(state: StoreState, revision: number): Work<number> {
   let cost = 0
   for (const found of scan(state, { from: '' }, positionAt(revision + 1))) {
     if (found !== undefined)
-      hash.update(`${[found.key.length, found.value.length, found.modRevision]}`).update(keyBytes(found.key)).update(found.value)
+      hash
+        .update(`${[found.key.length, found.value.length, found.modRevision]}`)
+        .update(keyBytes(found.key))
+        .update(found.value)
     cost += 1_000 + (found?.value.length ?? 0)
     if (cost < 500_000) continue
     cost = 0
@@ -109,7 +127,8 @@ async function* asSnapshot(backup: AsyncIterable<Buffer>): AsyncIterable<Buffer>
   for await (const block of backup) {
     hash.update(block)
     size += block.length
-    for (let start = 0; start < block.length; start += blobBytes) yield block.subarray(start, start + blobBytes)
+    for (let start = 0; start < block.length; start += blobBytes)
+      yield block.subarray(start, start + blobBytes)
   }
   const padding = Buffer.alloc((512 - (size % 512)) % 512)
   yield Buffer.concat([padding, hash.update(padding).digest()])

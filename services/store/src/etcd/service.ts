@@ -83,5 +83,8 @@ const alternatives: readonly (readonly [RegExp, string])[] = [
 
 function refuseUnknown(path: string): never {
   const [, advice = 'See "quorate --help"'] = alternatives.find(([pattern]) => pattern.test(path)) ?? []
-  throw new RpcError('unimplemented', `This is Quorate, which does not implement ${path.slice(0, 200)}. ${advice}`)
+  throw new RpcError(
+    'unimplemented',
+    `This is Quorate, which does not implement ${path.slice(0, 200)}. ${advice}`,
+  )
 }

@@ -6,7 +6,16 @@ import { sizeOfChange } from '../machine/changes.ts'
 import { KeyScope } from '../server/key-scope.ts'
 import type { KeyEvent, Watch } from '../server/watches.ts'
 import { etcdError } from './errors.ts'
-import { type Etcd, type Int64, type Methods, type RangeFields, showKeyValue, toBigInt, toNumber, toRange } from './messages.ts'
+import {
+  type Etcd,
+  type Int64,
+  type Methods,
+  type RangeFields,
+  showKeyValue,
+  toBigInt,
+  toNumber,
+  toRange,
+} from './messages.ts'
 import { Bell, Reader } from './waiting.ts'
 
 interface CreateRequest extends RangeFields {
@@ -48,10 +57,14 @@ const progressMs = 5_000
 export function watchMethods(etcd: Etcd): Methods {
   const quota = new Quota(
     () => etcd.store.node.limits.pollsPerClientMax,
-    (client, most) => new RequestError(429, 'too-many-watches', `'${client}' already has ${most} watches here`),
+    (client, most) =>
+      new RequestError(429, 'too-many-watches', `'${client}' already has ${most} watches here`),
   )
   return {
-    Watch: { stream: (requests: AsyncIterable<WatchRequest>, call) => new WatchStream(etcd, quota, call).run(requests) },
+    Watch: {
+      stream: (requests: AsyncIterable<WatchRequest>, call) =>
+        new WatchStream(etcd, quota, call).run(requests),
+    },
   }
 }
 
@@ -110,8 +123,12 @@ class WatchStream {
     const { identity } = this.#call
     // Without this, a client that comes from another node could be told of an older revision than it has seen.
     await store.node.barrier()
-    const refuse = (reason: string) => this.#answer(noWatch, { created: true, canceled: true, cancel_reason: reason })
-    const range = toRange({ key: request.key.length === 0 ? Uint8Array.of(0) : request.key, range_end: request.range_end })
+    const refuse = (reason: string) =>
+      this.#answer(noWatch, { created: true, canceled: true, cancel_reason: reason })
+    const range = toRange({
+      key: request.key.length === 0 ? Uint8Array.of(0) : request.key,
+      range_end: request.range_end,
+    })
     if (!new KeyScope(identity).covers(range)) return refuse(describe(etcdError('permissionDenied')))
     if (range.below !== undefined && range.from >= range.below) return refuse('mvcc: watcher range is empty')
     const id = toBigInt(request.watch_id) || this.#chooseId()
@@ -123,7 +140,14 @@ class WatchStream {
       this.#bell.ring()
     }
     const watcher: Watcher = {
-      ...{ id, from, giveBack, isQuiet: true, wantsProgress: request.progress_notify, mayFragment: request.fragment },
+      ...{
+        id,
+        from,
+        giveBack,
+        isQuiet: true,
+        wantsProgress: request.progress_notify,
+        mayFragment: request.fragment,
+      },
       watch: store.watches.open({ ranges: [range], from, withPrevious: request.prev_kv, wake }),
       isWanted: selectEvents(request.filters),
     }
@@ -144,12 +168,20 @@ class WatchStream {
     if (news === null) return
     if (news.type === 'compacted') {
       this.#remove(watcher)
-      yield { header: this.#etcd.header(0), watch_id: `${id}`, canceled: true, compact_revision: news.compacted }
+      yield {
+        header: this.#etcd.header(0),
+        watch_id: `${id}`,
+        canceled: true,
+        compact_revision: news.compacted,
+      }
       return
     }
     this.#due.add(watcher)
     const { requestBytesMax, answerBytesMax } = this.#etcd.store.watches.state.config
-    const parts = split(news.events.filter(watcher.isWanted), watcher.mayFragment ? requestBytesMax : answerBytesMax)
+    const parts = split(
+      news.events.filter(watcher.isWanted),
+      watcher.mayFragment ? requestBytesMax : answerBytesMax,
+    )
     if (parts.length > 1 && !watcher.mayFragment) {
       this.#remove(watcher)
       const reason = `One revision has more than ${answerBytesMax} bytes of events. Watch with fragments`
@@ -164,7 +196,8 @@ class WatchStream {
 
   /** A notice of progress promises that all events up to its revision were sent. So it waits for them. */
   *#reportProgress(): Iterable<object> {
-    const isUpToDate = ({ watch, from }: Watcher): boolean => (watch.progress ?? Number.NEGATIVE_INFINITY) >= from - 1
+    const isUpToDate = ({ watch, from }: Watcher): boolean =>
+      (watch.progress ?? Number.NEGATIVE_INFINITY) >= from - 1
     if (this.#owesProgress && this.#due.size === 0 && [...this.#watchers.values()].every(isUpToDate)) {
       this.#owesProgress = false
       yield this.#answer(noWatch, {})

@@ -161,7 +161,8 @@ class Dice {
         type: 'put',
         key: this.key(),
         value: Uint8Array.of(this.below(4)),
-        withPrevious: true, lease: this.pick(null, 1n, -2n),
+        withPrevious: true,
+        lease: this.pick(null, 1n, -2n),
       }
     }
     const some = <T>(make: () => T, most: number): T[] => Array.from({ length: this.below(most + 1) }, make)

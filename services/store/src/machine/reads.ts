@@ -172,7 +172,12 @@ export class Room {
  *
  * @throws {Rejection} `too-large`: the answer is full, or there are too many keys to sort
  */
-export function* readRange(state: StoreState, query: RangeQuery, before: Position, room: Room): Work<RangeResult> {
+export function* readRange(
+  state: StoreState,
+  query: RangeQuery,
+  before: Position,
+  room: Room,
+): Work<RangeResult> {
   const total = yield* count(state, query.range, before)
   if (query.only === 'count' || total === 0) return { keys: [], hasMore: false, count: total }
   const { range, limit, sortBy = 'key', isDescending = false, filter } = query
@@ -187,7 +192,8 @@ export function* readRange(state: StoreState, query: RangeQuery, before: Positio
     if (++steps % stepsPerPause === 0) yield
     if (each === undefined || !passes(each, filter)) continue
     const mayEnd = limit !== undefined && sortBy === 'key' && keys.length > 0
-    if (keys.length === limit || (mayEnd && !room.tryTake(each, withValue))) return { keys, hasMore: true, count: total }
+    if (keys.length === limit || (mayEnd && !room.tryTake(each, withValue)))
+      return { keys, hasMore: true, count: total }
     keys.push(mayEnd ? each : room.take(each, withValue))
   }
   return { keys, hasMore: false, count: total }
@@ -205,7 +211,10 @@ function* sort(
     if (each !== undefined && passes(each, filter)) keys.push(each)
     if (keys.length > limit + Math.max(limit / 4, stepsPerPause)) keys.sort(order).length = limit + 1
     if (keys.length > sortedMax)
-      reject('too-large', `At most ${sortedMax} keys can be sorted by anything but their names. Set a lower limit`)
+      reject(
+        'too-large',
+        `At most ${sortedMax} keys can be sorted by anything but their names. Set a lower limit`,
+      )
     if (++steps % stepsPerPause === 0) yield
   }
   return keys.sort(order)

@@ -32,14 +32,19 @@ export class KeyScope {
 
   /** Returns whether the range lies within one prefix. It does not matter which keys exist. */
   covers({ from, below }: KeyRange): boolean {
-    const endsInTime = (own: KeyRange): boolean => own.below === undefined || (below !== undefined && below <= own.below)
+    const endsInTime = (own: KeyRange): boolean =>
+      own.below === undefined || (below !== undefined && below <= own.below)
     return this.#ranges.some((own) => contains(own, from) && endsInTime(own))
   }
 
   /** @throws {RequestError} `forbidden`: see `covers` */
   check(range: KeyRange): void {
     if (this.covers(range)) return
-    throw new RequestError(403, 'forbidden', `'${this.#name}' may not use all keys of the range from ${showKey(range.from)}`)
+    throw new RequestError(
+      403,
+      'forbidden',
+      `'${this.#name}' may not use all keys of the range from ${showKey(range.from)}`,
+    )
   }
 
   /** Returns the permitted parts of the keys with a prefix, in order. */

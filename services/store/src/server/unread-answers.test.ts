@@ -21,7 +21,13 @@ interface Context {
 const test = suite<Context>('unread answers')
 
 const put = ({ submit }: StoreReplica, key: string, value: string): Promise<unknown> =>
-  submit.put({ key, value: Buffer.from(value), condition: 'any', ttlMs: null, caller: { name: 'ann', hasShare: false } })
+  submit.put({
+    key,
+    value: Buffer.from(value),
+    condition: 'any',
+    ttlMs: null,
+    caller: { name: 'ann', hasShare: false },
+  })
 
 /** Opens a node that holds more data than the buffers of a connection can take. */
 async function open(): Promise<Context> {

@@ -50,7 +50,10 @@ test('a slow watcher receives every value, in order', async ({ visitor }) => {
   const watched = visitor.watch(1, '')
   await watched.next()
   for (const _ of versions) await visitor.askQuietly(1, 'PUT /keys/big', { value: 'x'.repeat(100_000) })
-  equal((await changesTo(watched, 101)).map(({ data }) => data.version), versions)
+  equal(
+    (await changesTo(watched, 101)).map(({ data }) => data.version),
+    versions,
+  )
 })
 
 test('a watch continues after any revision that is not compacted', async ({ group, visitor }) => {
@@ -87,7 +90,10 @@ test('a watcher receives the changes that its replica has missed during a partit
   equal(changes.map(({ change, data }) => `${change} ${data.key}`).sort(), ['delete gone', 'put new'])
 })
 
-test('after `force`, no revision is used again, and each watch must start over', async ({ group, visitor }) => {
+test('after `force`, no revision is used again, and each watch must start over', async ({
+  group,
+  visitor,
+}) => {
   const [first, second] = [group.node(1).replica, group.node(2).replica]
   const caller = { name: 'ann', hasShare: false }
   const put = ({ submit }: StoreReplica) =>

@@ -173,7 +173,9 @@ export class Watch {
       count += 1
       if (!this.concerns(change.key)) continue
       const before =
-        this.#options.withPrevious && modRevision > oldest ? readPrevious(state, change) : undefined
+        this.#options.withPrevious && modRevision > oldest
+          ? readBefore(state, change, modRevision)
+          : undefined
       events.push({ ...change, modRevision, before })
       bytes += sizeOf(change) + (before === undefined ? 0 : sizeOf(before))
     }
@@ -185,6 +187,13 @@ export class Watch {
     this.#status = status
     this.#noteIdle(this, status === 'idle')
   }
+}
+
+/** Returns the key as it was at the revision before. A transaction may have put it, and then deleted it. */
+function readBefore(state: StoreState, change: Change, revision: number): KeyValue | undefined {
+  let found = readPrevious(state, change)
+  while (found?.modRevision === revision) found = readPrevious(state, found)
+  return found
 }
 
 const sizeOf = ({ key, value }: Change): number => 50 + key.length + (value?.length ?? 0)
