@@ -1,0 +1,140 @@
+// etcd's own command line against three nodes in this process.
+
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { DevGroup, openOperatorSocket } from '@quorate/server'
+import { type Services, service } from 'quorate'
+import { suite } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { findMissing, peers } from '../support/peers.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+
+const tests = suite('etcdctl')
+const missing = findMissing('etcdctl')
+if (missing !== null) console.log(`"etcdctl" is skipped. ${missing}`)
+const test = missing === null ? tests : tests.skip
+
+const folder = temporaryFolder('etcdctl')
+let group: DevGroup<Services>
+let env: NodeJS.ProcessEnv
+
+tests.before(async () => {
+  group = await DevGroup.open(service, { insecure: false, log: null, limits: { deadlineMs: hangLimitMs } })
+  await group.createToken('root', { role: 'operator', token: 'secret' })
+  const timeout = `${hangLimitMs}ms`
+  env = {
+    ETCDCTL_ENDPOINTS: [1, 2, 3].map((nodeid) => group.url(nodeid)).join(),
+    ...{ ETCDCTL_USER: 'root:secret', ETCDCTL_DIAL_TIMEOUT: timeout, ETCDCTL_COMMAND_TIMEOUT: timeout },
+  }
+})
+tests.after(() => group.close())
+
+/** Returns the output of a program, and then its errors. */
+const run = (program: string, args: readonly string[], input = '', more = {}): Promise<string> =>
+  new Promise((resolve) =>
+    execFile(program, args, { env: { ...env, ...more } }, (_, out, errors) => resolve(`${out}${errors}`.trim())).stdin?.end(input),
+  )
+
+const etcdctl = (args: string, input?: string, more?: object) => run(peers.etcdctl, args.split(' '), input, more)
+
+/** Starts a command that runs until it is interrupted. */
+function start(args: string) {
+  const child = spawn(peers.etcdctl, args.split(' '), { env })
+  const exit = once(child, 'exit')
+  let output = ''
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (bytes) => {
+      output += bytes
+    })
+  return {
+    output: () => output,
+    async shows(expected: RegExp): Promise<void> {
+      await waitUntil(() => expected.test(output) || child.exitCode !== null)
+      match(output, expected)
+    },
+    async stop(): Promise<void> {
+      child.kill('SIGINT')
+      await exit
+    },
+  }
+}
+
+const countKeys = (prefix: string): number =>
+  [...group.node(1).replica.state.store.keys.prefix(prefix)].length
+
+test('put, get, txn, del, watch and compaction', async () => {
+  const watch = start('watch --prefix a/ --rev 1')
+  is(await etcdctl('put a/1 one'), 'OK')
+  match(await etcdctl('txn', 'value("a/1") = "one"\n\nput a/2 two\n\nput a/2 wrong\n\n'), /^SUCCESS/)
+  is(await etcdctl('get --prefix a/'), 'a/1\none\na/2\ntwo')
+  is(await etcdctl('del a/1'), '1')
+  await watch.shows(/^PUT\na\/1\none\nPUT\na\/2\ntwo\nDELETE\na\/1\n/)
+  await watch.stop()
+  is(await etcdctl('get a/1 --rev 2'), 'a/1\none')
+  is(await etcdctl('compaction 4'), 'compacted revision 4')
+  match(await etcdctl('get a/1 --rev 2'), /Error: etcdserver: mvcc: required revision has been compacted/)
+  match(await etcdctl('watch a/1 --rev 2'), /required revision has been compacted/)
+})
+
+test('leases', async () => {
+  const [, id] = /^lease (\w+) granted with TTL\(600s\)/.exec(await etcdctl('lease grant 600')) ?? []
+  await etcdctl(`put leased x --lease ${id}`)
+  is(await etcdctl(`lease keep-alive --once ${id}`), `lease ${id} keepalived with TTL(600)`)
+  match(await etcdctl(`lease timetolive --keys ${id}`), /remaining\(\d+s\), attached keys\(\[leased\]\)/)
+  is(await etcdctl('lease list'), `found 1 leases\n${id}`)
+  is(await etcdctl(`lease revoke ${id}`), `lease ${id} revoked`)
+  is(await etcdctl('get leased'), '')
+})
+
+test('a lock and an election pass to the next contender', async () => {
+  for (const command of ['lock --ttl 600 m', 'elect e value']) {
+    const name = command.startsWith('lock') ? 'm/' : 'e/'
+    const first = start(command)
+    await first.shows(new RegExp(`^${name}`))
+    const second = start(command)
+    await waitUntil(() => countKeys(name) === 2)
+    is(second.output(), '')
+    await first.stop()
+    await second.shows(new RegExp(`^${name}`))
+    await second.stop()
+  }
+})
+
+test('members, status, health, hashes, alarms and defragmentation', async () => {
+  equal((await etcdctl('member list')).match(/http:\S+(?=,)/g), env['ETCDCTL_ENDPOINTS']?.split(','))
+  is((await etcdctl('endpoint status')).match(/, 3\.5\.16, /g)?.length, 3)
+  is((await etcdctl('endpoint health')).match(/is healthy/g)?.length, 3)
+  await Promise.all(group.nodes.map(({ replica }) => replica.barrier()))
+  equal([...new Set((await etcdctl('endpoint hashkv')).match(/(?<=, )\d+/g))].length, 1)
+  is((await etcdctl('defrag')).match(/Finished/g)?.length, 3)
+  is(await etcdctl('alarm list'), '')
+  await group.node(1).replica.part('store').submit.setAlarm(true)
+  match(await etcdctl('alarm list'), /alarm:NOSPACE/)
+  match(await etcdctl('put a b'), /Error: etcdserver: mvcc: database space exceeded/)
+  match(await etcdctl('alarm disarm'), /alarm:NOSPACE/)
+  is(await etcdctl('put a b'), 'OK')
+  match(await etcdctl('user list'), /Unimplemented.*"quorate token"/)
+})
+
+test('root needs no token at the socket, and quorate restore reads the snapshot', async () => {
+  const [socket, file, dir] = ['socket', 'snapshot.db', 'restored'].map((name) => join(folder, name)) as [string, string, string]
+  await using _ = await openOperatorSocket(group.node(1).app, socket)
+  match(await etcdctl(`snapshot save ${file}`, '', { ETCDCTL_ENDPOINTS: `unix://${socket}`, ETCDCTL_USER: '' }), /^Snapshot saved/)
+  const quorate = (...args: string[]) => run(process.execPath, [...process.execArgv, 'services/quorate/src/main.ts', ...args], '', process.env)
+  match(await quorate('restore', file, dir, '--node', '1'), /new group id/)
+  match(await quorate('replay', dir, '--json'), '"a/2"')
+})
+
+test('a wrong password, no user and a foreign prefix are refused', async () => {
+  await group.createToken('ann', { role: 'client', prefixes: { keys: ['ann/'] }, token: 'hers' })
+  const as = (user: string, args: string) => etcdctl(args, '', { ETCDCTL_USER: user })
+  match(await as('root:hers', 'get a'), /Error: etcdserver: authentication failed/)
+  match(await as('', 'get a'), /Error: etcdserver: user name is empty/)
+  match(await as('ann:hers', 'get --prefix a'), /Error: etcdserver: permission denied/)
+  match(await as('ann:hers', 'watch a'), /permission denied/)
+  is(await as('ann:hers', 'put ann/a x'), 'OK')
+})
+
+tests.run()
