@@ -76,6 +76,7 @@ export function unitOf(name: string): Pick<Row, 'unit' | 'better'> {
 export const systems = {
   inside: 'ours, within the program',
   http: 'ours, over HTTP',
+  grpc: "ours, with etcd's client",
   etcd: 'etcd',
   zookeeper: 'ZooKeeper',
   volatile: 'ours without a disk, within the program',

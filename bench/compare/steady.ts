@@ -17,7 +17,7 @@ import { Stores } from './stores.ts'
 /** All figures of one trial, in which each system is measured once. */
 export type Trial = Readonly<Record<SystemName, Figures>> & { readonly raw: Raw }
 
-const lockServices = ['http', 'etcd', 'zookeeper'] as const
+const lockServices = ['http', 'grpc', 'etcd', 'zookeeper'] as const
 
 /** @param peer command that runs the compiled `peer.c` */
 export async function steadyTrials(
@@ -46,6 +46,7 @@ export async function steadyTrials(
   const programs: Readonly<Record<SystemName, LineProgram>> = {
     inside: durable.node(1),
     http: await connect(own, 'quorate'),
+    grpc: await connect(own, 'grpc'),
     etcd: etcdClient,
     zookeeper: zookeeperClient,
     volatile: volatile.node(1),

@@ -5,7 +5,7 @@
 import { eventually } from '../eventually.ts'
 import { type Commands, serveCommands } from '../line-program.ts'
 import type { LockClient, StoreClient, System } from './client.ts'
-import { etcdClients } from './etcd.ts'
+import { etcdClients, grpcClients } from './etcd.ts'
 import { fill, handOver, load, uncontended, untilRecovered, untilUpToDate } from './loads.ts'
 import { quorateClients } from './quorate.ts'
 import { zookeeperClients } from './zookeeper.ts'
@@ -14,6 +14,7 @@ const systems: Readonly<Record<string, System>> = {
   etcd: etcdClients,
   zookeeper: zookeeperClients,
   quorate: quorateClients,
+  grpc: grpcClients,
 }
 
 const [name = '', ...addresses] = process.argv.slice(2)

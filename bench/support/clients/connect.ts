@@ -8,7 +8,7 @@ const program = new URL('client-process.ts', import.meta.url)
 /** Resolves when the client has found the leader of the system. */
 export async function connect(
   cluster: BenchCluster,
-  system: 'etcd' | 'zookeeper' | 'quorate',
+  system: 'etcd' | 'zookeeper' | 'quorate' | 'grpc',
 ): Promise<LineProgram> {
   const addresses = cluster.servers.map(({ address }) => address)
   const client = new LineProgram(cluster.client, sourceCommand(program, system, ...addresses))

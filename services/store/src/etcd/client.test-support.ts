@@ -1,0 +1,76 @@
+// A bare client of gRPC, with which tests can also misbehave.
+
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from 'node:http2'
+import type { Method, Type } from 'protobufjs'
+import { readProtocol } from './protocol.ts'
+
+// biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.
+export type Message = any
+
+export class Call {
+  readonly stream: ClientHttp2Stream
+  readonly #method: Method
+  readonly #chunks: AsyncIterator<Buffer>
+  #bytes: Buffer = Buffer.alloc(0)
+  #error = 'reset'
+
+  constructor(session: ClientHttp2Session, name: string, metadata: OutgoingHttpHeaders) {
+    const [service = '', method = ''] = name.split('/')
+    const definition = readProtocol().lookupService(service)
+    this.#method = definition.methods[method] as Method
+    const path = `/${definition.fullName.slice(1)}/${method}`
+    this.stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...metadata })
+    const noteStatus = (headers: OutgoingHttpHeaders): void => {
+      if ('grpc-status' in headers) this.#error = decodeURIComponent(`${headers['grpc-message'] ?? 'ended'}`)
+    }
+    this.stream.on('response', noteStatus).on('trailers', noteStatus)
+    this.#chunks = this.stream.on('error', () => {})[Symbol.asyncIterator]()
+  }
+
+  /** @param request its bytes are Buffers, or text in base64 */
+  send(request: object): this {
+    const type = this.#method.resolvedRequestType as Type
+    const bytes = type.encode(type.fromObject(request)).finish()
+    const head = Buffer.alloc(5)
+    head.writeUInt32BE(bytes.length, 1)
+    this.stream.write(Buffer.concat([head, bytes]))
+    if (!this.#method.requestStream) this.stream.end()
+    return this
+  }
+
+  /** Returns the next answer, or `{ error }` at the end. The client reads nothing between two calls. */
+  async next(): Promise<Message> {
+    while (this.#bytes.length < 5 || this.#bytes.length < 5 + this.#bytes.readUInt32BE(1)) {
+      const { done, value } = await this.#chunks.next().catch(() => ({ done: true, value: null }))
+      if (done) return { error: this.#error }
+      this.#bytes = Buffer.concat([this.#bytes, value])
+    }
+    const [type, end] = [this.#method.resolvedResponseType as Type, 5 + this.#bytes.readUInt32BE(1)]
+    const message = type.decode(this.#bytes.subarray(5, end))
+    this.#bytes = this.#bytes.subarray(end)
+    return type.toObject(message, { longs: Number })
+  }
+}
+
+export class GrpcClient implements Disposable {
+  readonly session: ClientHttp2Session
+  readonly #metadata: OutgoingHttpHeaders
+
+  constructor(url: string, metadata: OutgoingHttpHeaders = {}) {
+    this.session = connect(url, { maxSessionMemory: 1_000 }).on('error', () => {})
+    this.#metadata = metadata
+  }
+
+  /** @param method such as `KV/Put` */
+  open(method: string): Call {
+    return new Call(this.session, method, this.#metadata)
+  }
+
+  ask(method: string, request: object = {}): Promise<Message> {
+    return this.open(method).send(request).next()
+  }
+
+  [Symbol.dispose](): void {
+    this.session.destroy()
+  }
+}
