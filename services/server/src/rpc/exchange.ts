@@ -85,14 +85,14 @@ export class Exchange implements Holder {
   async write(message: Uint8Array): Promise<void> {
     const frame = this.#frame(message)
     // Only after a whole part does the node notice that the client reads.
-    for (let start = 0; frame !== null && start < frame.length && this.#isOpen; start += partLength) {
+    for (let start = 0; frame !== null && start < frame.length && this.isOpen; start += partLength) {
       this.#keepUnsent(frame.length)
       await new Promise<void>((resolve) => {
         this.#written = resolve
         this.#stream.write(frame.subarray(start, start + partLength), () => resolve())
       })
     }
-    if (this.#isOpen) this.#keepUnsent(0)
+    if (this.isOpen) this.#keepUnsent(0)
   }
 
   /** Ends the call with success, perhaps after a last answer. */
@@ -116,7 +116,7 @@ export class Exchange implements Holder {
   }
 
   /** True while the call can send answers. */
-  get #isOpen(): boolean {
+  get isOpen(): boolean {
     return !this.isOver && !this.#stream.destroyed && !this.#stream.closed && this.#trailers === null
   }
 
@@ -153,7 +153,7 @@ export class Exchange implements Holder {
   /** Returns `null` if the call is over. Otherwise sends the headers, unless that has happened. */
   #frame(message: Uint8Array): Buffer | null {
     const stream = this.#stream
-    if (!this.#isOpen) return null
+    if (!this.isOpen) return null
     if (!stream.headersSent) {
       stream.respond(answerHeaders, { waitForTrailers: true })
       stream.once('wantTrailers', () => stream.sendTrailers(this.#trailers as OutgoingHttpHeaders))
@@ -167,7 +167,7 @@ export class Exchange implements Holder {
 
   #close(trailers: OutgoingHttpHeaders, last: Buffer | null): void {
     const stream = this.#stream
-    if (!this.#isOpen) return
+    if (!this.isOpen) return
     this.#trailers = trailers
     this.#chunks = []
     this.#chunkBytes = 0

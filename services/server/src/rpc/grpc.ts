@@ -129,7 +129,11 @@ export class GrpcServer {
     }
     if ('answer' in method) {
       const bytes = await exchange.readOnly()
-      const response = await turns.call(client, 'handle', () => method.answer(decode(bytes), call))
+      const response = await turns.call(client, 'handle', () => {
+        // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
+        if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
+        return method.answer(decode(bytes), call)
+      })
       return turns.call(client, 'encode', () =>
         exchange.finish(exchange.isOver ? null : method.encode(response)),
       )
@@ -142,7 +146,7 @@ export class GrpcServer {
     try {
       for (;;) {
         const { done, value } = await turns.call(client, 'begin', () => responses.next())
-        if (done || exchange.isOver) return exchange.finish(null)
+        if (done || !exchange.isOpen) return exchange.finish(null)
         await turns.call(client, 'encode', () => exchange.write(method.encode(value)))
       }
     } finally {
