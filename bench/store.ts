@@ -50,7 +50,9 @@ export const bench: Bench = {
       }
     }
     const [catchUpMs] = await Promise.all([catchUp(), write()])
-    const memory = await Promise.all([1, 2, 3].map((nodeid) => stores.node(nodeid).call<number>('memoryBytes')))
+    const memory = await Promise.all(
+      [1, 2, 3].map((nodeid) => stores.node(nodeid).call<number>('memoryBytes')),
+    )
     const rows = [
       row('catch_up_s', catchUpMs / 1_000, 's'),
       row('writes_meanwhile_per_s', writes / (catchUpMs / 1_000), '/s', 'higher'),

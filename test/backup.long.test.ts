@@ -39,7 +39,7 @@ async function serve({ nodes }: CorosyncCluster, name: string) {
     return { child, client, exit: once(child, 'exit') }
   })
   const clients = services.map(({ client }) => client)
-  await Promise.all(clients.map((client) => client.list('')))
+  await Promise.all(clients.map((client) => client.get('none')))
   return {
     clients,
     async [Symbol.asyncDispose]() {
@@ -109,7 +109,8 @@ test('the restored group has every write that was confirmed before the backup be
   )
   for (const client of group.clients)
     for (const [prefix, confirmed] of before) {
-      const found = new Map((await client.list(prefix)).map(({ key, value }) => [key, value]))
+      const found = new Map<string, string>()
+      for await (const { key, value } of client.list(prefix)) found.set(key, value)
       ok(found.size >= confirmed, `${prefix} has ${found.size} of ${confirmed} confirmed keys`)
       for (let count = 0; count < found.size; count++) is(found.get(`${prefix}${count}`), padded(count))
     }

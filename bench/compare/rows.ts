@@ -49,7 +49,9 @@ function ratios(trials: readonly Trial[]): Row[] {
     overEtcd('inside', 'read_64_per_s'),
     overEtcd('http', 'read_64_per_s'),
     overEtcd('http', 'hand_over_us'),
-    ...(['write_64_per_s', 'write_1_p50_us', 'read_64_per_s', 'hand_over_us'] as const).map((name) => overEtcd('grpc', name)),
+    ...(['write_64_per_s', 'write_1_p50_us', 'read_64_per_s', 'hand_over_us'] as const).map((name) =>
+      overEtcd('grpc', name),
+    ),
     overEtcd('http', 'fail_over_ms'),
     overEtcd('http', 'catch_up_s'),
     ...own.map(overRoundTrip),

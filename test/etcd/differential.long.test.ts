@@ -29,9 +29,16 @@ async function playTheirs(seed: number, count: number): Promise<Exchange[]> {
 /** Returns the facts of a definition that reach the wire or the gateway. */
 function describe(each: ReflectionObject): unknown {
   if (each instanceof protobuf.Enum) return { ...each.values }
-  if (each instanceof protobuf.Method) return [each.requestType, each.responseType, each.requestStream, each.responseStream]
+  if (each instanceof protobuf.Method)
+    return [each.requestType, each.responseType, each.requestStream, each.responseStream]
   if (!(each instanceof protobuf.Type)) return null
-  const fields = each.fieldsArray.map(({ id, name, type, repeated, partOf }) => [id, name, type, repeated, partOf?.name])
+  const fields = each.fieldsArray.map(({ id, name, type, repeated, partOf }) => [
+    id,
+    name,
+    type,
+    repeated,
+    partOf?.name,
+  ])
   return fields.sort(([a], [b]) => Number(a) - Number(b))
 }
 
@@ -49,14 +56,16 @@ test("our messages and methods have the names, numbers and types of etcd's", () 
 })
 
 test('random requests show only the known kinds of differences', async () => {
-  if (process.env['QUORATE_ETCD_RECORD'] === '1') writeRecording(await playTheirs(recorded.seed, recorded.count))
+  if (process.env['QUORATE_ETCD_RECORD'] === '1')
+    writeRecording(await playTheirs(recorded.seed, recorded.count))
   const counts: Record<string, number> = {}
   for (let seed = 1; seed <= requests / requestsPerSeed; seed++) {
     const [theirs, ours] = await Promise.all([
       playTheirs(seed, requestsPerSeed),
       playOurs(readEtcdDefinitions(), seed, requestsPerSeed),
     ])
-    for (const [kind, count] of Object.entries(countDifferences(theirs, ours))) counts[kind] = (counts[kind] ?? 0) + count
+    for (const [kind, count] of Object.entries(countDifferences(theirs, ours)))
+      counts[kind] = (counts[kind] ?? 0) + count
     console.log(`${seed * requestsPerSeed} requests:`, counts)
   }
 })

@@ -34,10 +34,13 @@ tests.after(() => group.close())
 /** Returns the output of a program, and then its errors. */
 const run = (program: string, args: readonly string[], input = '', more = {}): Promise<string> =>
   new Promise((resolve) =>
-    execFile(program, args, { env: { ...env, ...more } }, (_, out, errors) => resolve(`${out}${errors}`.trim())).stdin?.end(input),
+    execFile(program, args, { env: { ...env, ...more } }, (_, out, errors) =>
+      resolve(`${out}${errors}`.trim()),
+    ).stdin?.end(input),
   )
 
-const etcdctl = (args: string, input?: string, more?: object) => run(peers.etcdctl, args.split(' '), input, more)
+const etcdctl = (args: string, input?: string, more?: object) =>
+  run(peers.etcdctl, args.split(' '), input, more)
 
 /** Starts a command that runs until it is interrupted. */
 function start(args: string) {
@@ -119,10 +122,18 @@ test('members, status, health, hashes, alarms and defragmentation', async () => 
 })
 
 test('root needs no token at the socket, and quorate restore reads the snapshot', async () => {
-  const [socket, file, dir] = ['socket', 'snapshot.db', 'restored'].map((name) => join(folder, name)) as [string, string, string]
+  const [socket, file, dir] = ['socket', 'snapshot.db', 'restored'].map((name) => join(folder, name)) as [
+    string,
+    string,
+    string,
+  ]
   await using _ = await openOperatorSocket(group.node(1).app, socket)
-  match(await etcdctl(`snapshot save ${file}`, '', { ETCDCTL_ENDPOINTS: `unix://${socket}`, ETCDCTL_USER: '' }), /^Snapshot saved/)
-  const quorate = (...args: string[]) => run(process.execPath, [...process.execArgv, 'services/quorate/src/main.ts', ...args], '', process.env)
+  match(
+    await etcdctl(`snapshot save ${file}`, '', { ETCDCTL_ENDPOINTS: `unix://${socket}`, ETCDCTL_USER: '' }),
+    /^Snapshot saved/,
+  )
+  const quorate = (...args: string[]) =>
+    run(process.execPath, [...process.execArgv, 'services/quorate/src/main.ts', ...args], '', process.env)
   match(await quorate('restore', file, dir, '--node', '1'), /new group id/)
   match(await quorate('replay', dir, '--json'), '"a/2"')
 })

@@ -109,7 +109,9 @@ export class Hosts implements AsyncDisposable {
 
   #tryQuorate(args: readonly string[]) {
     const env = { ...process.env, QUORATE_OPERATOR: this.file('node1.socket') }
-    return this.#cluster.node(1).exec(process.execPath, [...quorate, ...args], { env, timeoutMs: hangLimitMs })
+    return this.#cluster
+      .node(1)
+      .exec(process.execPath, [...quorate, ...args], { env, timeoutMs: hangLimitMs })
   }
 
   #untilReady(): Promise<void> {

@@ -22,13 +22,24 @@ function start(program: string, options: Readonly<Record<string, string | number
 const tryKubectl = (args: string, input?: object) =>
   hosts.clientHost.exec(
     peers.kubectl,
-    ['--kubeconfig', hosts.file('kubeconfig'), '--cache-dir', hosts.file('cache'), '--request-timeout=20s', ...args.split(' ')],
+    [
+      '--kubeconfig',
+      hosts.file('kubeconfig'),
+      '--cache-dir',
+      hosts.file('cache'),
+      '--request-timeout=20s',
+      ...args.split(' '),
+    ],
     { timeoutMs: 120_000, ...(input && { input: JSON.stringify(input) }) },
   )
 
 async function kubectl(args: string, input?: object): Promise<string> {
   const { code, stdout, stderr } = await tryKubectl(args, input)
-  is(code, 0, `kubectl ${args}: ${stderr}\n${readFileSync(hosts.file('kubernetes.log'), 'utf8').slice(-3_000)}`)
+  is(
+    code,
+    0,
+    `kubectl ${args}: ${stderr}\n${readFileSync(hosts.file('kubernetes.log'), 'utf8').slice(-3_000)}`,
+  )
   return stdout
 }
 
@@ -96,12 +107,27 @@ test('objects are created, changed, listed in pages, watched and deleted', async
   await kubectl('create -f -', configMap('b'))
   await kubectl('label configmap a colour=red')
   await kubectl('delete configmap b')
-  const watched = await kubectl(`get --raw ${maps}?watch=1&timeoutSeconds=2&fieldSelector=metadata.name=b&resourceVersion=${firstVersion}`)
-  equal(watched.trim().split('\n').map((line) => JSON.parse(line).type), ['ADDED', 'DELETED'])
+  const watched = await kubectl(
+    `get --raw ${maps}?watch=1&timeoutSeconds=2&fieldSelector=metadata.name=b&resourceVersion=${firstVersion}`,
+  )
+  equal(
+    watched
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line).type),
+    ['ADDED', 'DELETED'],
+  )
   match(await kubectl('get configmaps --chunk-size=2 -o name'), /^configmap\/a\n(.*\n)?configmap\/large\n$/)
-  match((await tryKubectl('replace -f -', configMap('a', { late: '' }, { resourceVersion: firstVersion }))).stderr, /Conflict/)
+  match(
+    (await tryKubectl('replace -f -', configMap('a', { late: '' }, { resourceVersion: firstVersion })))
+      .stderr,
+    /Conflict/,
+  )
   const initial = 'sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true'
-  match(await kubectl(`get --raw ${maps}?watch=1&timeoutSeconds=3&fieldSelector=metadata.name=a&${initial}`), /ADDED.*\n.*BOOKMARK.*initial-events-end/)
+  match(
+    await kubectl(`get --raw ${maps}?watch=1&timeoutSeconds=3&fieldSelector=metadata.name=a&${initial}`),
+    /ADDED.*\n.*BOOKMARK.*initial-events-end/,
+  )
 })
 
 test('a deployment gets its pods while a host is dead, and they are collected after the host has returned', async () => {
@@ -118,13 +144,20 @@ test('a deployment gets its pods while a host is dead, and they are collected af
 })
 
 test('events expire, old versions are compacted, and the namespace can be deleted', async () => {
-  const event = { apiVersion: 'v1', kind: 'Event', metadata: { name: 'e' }, involvedObject: { namespace: 'shop' } }
+  const event = {
+    apiVersion: 'v1',
+    kind: 'Event',
+    metadata: { name: 'e' },
+    involvedObject: { namespace: 'shop' },
+  }
   await kubectl('create -f -', event)
   await untilCount('events', 0)
   const old = `get --raw ${maps}?resourceVersionMatch=Exact&resourceVersion=${firstVersion}&limit=1`
   await until('the old version is gone', async () => /Expired|too old/.test((await tryKubectl(old)).stderr))
   await kubectl('delete namespace shop --wait=false')
-  await until('the namespace is gone', async () => /NotFound/.test((await tryKubectl('get namespace shop')).stderr))
+  await until('the namespace is gone', async () =>
+    /NotFound/.test((await tryKubectl('get namespace shop')).stderr),
+  )
   ok((await kubectl('get --raw /readyz')).startsWith('ok'))
 })
 

@@ -25,15 +25,27 @@ function start(member: number, token: string): void {
     ...{ scope: 'shop', namespace: '/patroni/', name: `db${member}` },
     restapi: { listen: `127.0.0.1:800${member}`, connect_address: `127.0.0.1:800${member}` },
     etcd3: {
-      ...{ hosts: hosts.urls.map((url) => new URL(url).host), protocol: 'https', cacert: hosts.file('ca.pem') },
+      ...{
+        hosts: hosts.urls.map((url) => new URL(url).host),
+        protocol: 'https',
+        cacert: hosts.file('ca.pem'),
+      },
       ...{ username: 'patroni', password: token },
     },
     bootstrap: { dcs: timeouts, initdb: ['no-sync', { auth: 'trust' }] },
     postgresql: {
-      ...{ listen: `127.0.0.1:500${member}`, connect_address: `127.0.0.1:500${member}`, bin_dir: peers.postgres },
+      ...{
+        listen: `127.0.0.1:500${member}`,
+        connect_address: `127.0.0.1:500${member}`,
+        bin_dir: peers.postgres,
+      },
       ...{ data_dir: `${folder}/data`, pgpass: `${folder}/pgpass` },
       authentication: { superuser: user('postgres'), replication: user('replicator') },
-      parameters: { unix_socket_directories: folder, dynamic_shared_memory_type: 'mmap', shared_buffers: '16MB' },
+      parameters: {
+        unix_socket_directories: folder,
+        dynamic_shared_memory_type: 'mmap',
+        shared_buffers: '16MB',
+      },
     },
   }
   writeFileSync(`${folder}/patroni.yml`, JSON.stringify(config))
@@ -54,13 +66,17 @@ async function sql(member: number, statement: string): Promise<string> {
 }
 
 const untilSql = (member: number, statement: string, expected: string): Promise<void> =>
-  until(`${statement} gives ${expected}`, async () => (await sql(member, statement)) === expected).catch((error) => {
-    throw new Error(`${error.message}\n${logOf(member).slice(-4_000)}`)
-  })
+  until(`${statement} gives ${expected}`, async () => (await sql(member, statement)) === expected).catch(
+    (error) => {
+      throw new Error(`${error.message}\n${logOf(member).slice(-4_000)}`)
+    },
+  )
 
 test('the first database leads, and the second follows it', async () => {
   hosts = await Hosts.start()
-  const token = (await hosts.quorate('token', 'create', 'patroni', '--role', 'client', '--keys', '/patroni/')).trim()
+  const token = (
+    await hosts.quorate('token', 'create', 'patroni', '--role', 'client', '--keys', '/patroni/')
+  ).trim()
   start(1, token)
   await until('db1 leads', async () => logOf(1).includes('the leader with the lock'))
   start(2, token)
@@ -81,12 +97,25 @@ test('the death of any one host causes no fail-over of the database', async () =
     not.match(logOf(1), /demot/i)
     await hosts.revive(nodeid)
   }
-  equal([await sql(1, 'select pg_postmaster_start_time()'), await sql(2, 'select pg_is_in_recovery()')], [startedAt, 't'])
+  equal(
+    [await sql(1, 'select pg_postmaster_start_time()'), await sql(2, 'select pg_is_in_recovery()')],
+    [startedAt, 't'],
+  )
 })
 
 test('after the death of the leader, its lease expires, and the other database takes over with all data', async () => {
   patronis.get(1)?.kill('SIGKILL')
-  const stop = ['-u', 'postgres', '--', `${peers.postgres}/pg_ctl`, 'stop', '-m', 'immediate', '-D', hosts.file('db1/data')]
+  const stop = [
+    '-u',
+    'postgres',
+    '--',
+    `${peers.postgres}/pg_ctl`,
+    'stop',
+    '-m',
+    'immediate',
+    '-D',
+    hosts.file('db1/data'),
+  ]
   is((await hosts.clientHost.exec('runuser', stop)).code, 0)
   await untilSql(2, 'insert into orders values (8)', 'INSERT 0 1')
   is(await sql(2, 'select sum(id) from orders'), '15')

@@ -10,4 +10,5 @@ const file = new URL('recording.json.gz', import.meta.url)
 
 export const readRecording = (): Exchange[] => JSON.parse(gunzipSync(readFileSync(file)).toString())
 
-export const writeRecording = (all: readonly Exchange[]): void => writeFileSync(file, gzipSync(JSON.stringify(all)))
+export const writeRecording = (all: readonly Exchange[]): void =>
+  writeFileSync(file, gzipSync(JSON.stringify(all)))

@@ -104,6 +104,8 @@ const samples: Readonly<Record<string, string>> = {
   timeZone: 'UTC',
   path: '[]',
   publicKey: `${generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' })}`,
+  cursor: '1.',
+  keyBase64: '/w==',
 }
 const formats: Readonly<Record<string, string>> = {
   'date-time': '2100-01-01T00:00:00Z',
@@ -169,7 +171,7 @@ export function formatTarget(
   namesIn: 'path' | 'query' = 'path',
 ): string {
   const search: string[] = []
-  const filled = template.replaceAll(/\{(.*?)\}/g, (_, name) => {
+  const filled = template.replaceAll(/{(.*?)}/g, (_, name) => {
     if (namesIn === 'path') return encode(path[name])
     search.push(`name=${encode(path[name])}`)
     return '-'

@@ -293,15 +293,12 @@ export function Changes({
   path,
   revision,
   before,
-  select = (value) => value,
 }: {
   readonly path: readonly string[]
   /** Shows only entries before this index. Default: all. */
   readonly before?: number
   /** The list is fetched again whenever this value changes. */
   readonly revision: unknown
-  /** Selects what to compare within the part. Default: all of it. */
-  select?(value: unknown): unknown
 }): JSX.Element {
   const refusal = refusalOf('operator')
   const query = new URLSearchParams({
@@ -318,7 +315,7 @@ export function Changes({
         {data.changes.map((change) => (
           <li key={change.index}>
             <ChangeTitle change={change} path={path} />
-            <Difference before={select(change.before)} after={select(change.after)} />
+            <Difference before={change.before} after={change.after} />
           </li>
         ))}
       </ol>
@@ -363,7 +360,13 @@ function authorOf(record: LogRecord | undefined): string {
 }
 
 /** The lines that differ between two values, with some lines around them. */
-function Difference({ before, after }: { readonly before: unknown; readonly after: unknown }): JSX.Element {
+export function Difference({
+  before,
+  after,
+}: {
+  readonly before: unknown
+  readonly after: unknown
+}): JSX.Element {
   const lines = differingLines(before, after)
   if (lines === null) return <p class="hint">The values are too different to compare them here.</p>
   if (lines.length === 0) return <p class="hint">The value stayed the same.</p>

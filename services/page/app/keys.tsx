@@ -5,7 +5,6 @@ import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
 import {
-  Changes,
   Conflict,
   EditorForm,
   Moment,
@@ -29,20 +28,24 @@ import {
   useCommand,
   useEvents,
 } from './group.ts'
+import { countBytes, History } from './key-history.tsx'
 import { foldersOf, type KeyRow, rowsOf } from './key-tree.ts'
 import { applyEdit, withLineFeeds } from './line-ends.ts'
 import { Rows } from './rows.tsx'
 
 export function Keys(): JSX.Element {
   const name = subject.value
-  const known = useKeys()
+  const [text, setText] = useState('')
+  const listing = useKeys(text)
   const details =
     route.value[0] === 'new-key' ? (
       <NewKey key={name} folder={name} />
     ) : name === '' ? null : (
-      <KeyView key={name} name={name} version={known?.get(name)?.version} />
+      <KeyView key={name} name={name} version={listing.known?.get(name)?.version} />
     )
-  return <Split back="#/keys" list={<KeyTree known={known} />} details={details} />
+  return (
+    <Split back="#/keys" list={<KeyTree {...listing} text={text} onSearch={setText} />} details={details} />
+  )
 }
 
 interface Known {
@@ -51,38 +54,73 @@ interface Known {
   readonly preview: string
 }
 
+interface Listing {
+  /** `null` until the keys have arrived. */
+  readonly known: ReadonlyMap<string, Known> | null
+  /** True if the store is too large for the page. The search then selects keys by their beginning. */
+  readonly isLarge: boolean
+  /** True if `known` has only the first keys, and does not follow their changes. */
+  readonly isCut: boolean
+}
+
 const previewLength = 100
 const updateMs = 500
 
-/** Returns all keys, and follows their changes. Returns `null` until all keys have arrived. */
-function useKeys(): ReadonlyMap<string, Known> | null {
-  const [known, setKnown] = useState<ReadonlyMap<string, Known> | null>(null)
-  const arriving = useRef(new Map<string, Known>())
+/** The page reads no further key after this many, or after this many characters of their values. */
+const listed = { keysMax: 10_000, lengthMax: 32_000_000 }
+
+/** Returns all keys, and follows their changes. In a large store, returns only keys that begin with `text`. */
+function useKeys(text: string): Listing {
+  const [known, setKnown] = useState<Listing['known']>(null)
+  const [isLarge, setIsLarge] = useState(false)
+  const [cutPrefix, setCutPrefix] = useState<string | null>(null)
+  const prefix = isLarge ? text : ''
+  const isCut = cutPrefix === prefix
+  const arriving = useRef({ keys: new Map<string, Known>(), length: 0, isCurrent: false })
   const timer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
-  useEvents('watch?prefix=', {
+  const update = (): void => {
+    timer.current = undefined
+    setKnown(new Map(arriving.current.keys))
+  }
+  useEvents(isCut ? null : `watch?prefix=${encodeURIComponent(prefix)}`, {
     open() {
       // The page continues to show the old list until this stream has sent all keys.
       clearTimeout(timer.current)
       timer.current = undefined
-      arriving.current = new Map()
+      arriving.current = { keys: new Map(), length: 0, isCurrent: false }
+      setCutPrefix(null)
     },
-    event(name, { key, value, version }: KeyValue) {
-      if (name === 'put') arriving.current.set(key, { version, preview: value.slice(0, previewLength) })
-      if (name === 'delete') arriving.current.delete(key)
+    event(name, { key, value, encoding, version }: KeyValue) {
+      const stream = arriving.current
+      const isFull = (): boolean => stream.keys.size > listed.keysMax || stream.length > listed.lengthMax
+      if (isFull()) return
+      if (name === 'put') {
+        stream.keys.set(key, { version, preview: encoding ? 'binary' : value.slice(0, previewLength) })
+        if (!stream.isCurrent) stream.length += value.length
+      }
+      if (name === 'delete') stream.keys.delete(key)
       // `current` means that the node has sent all changes so far.
-      if (name === 'current')
-        timer.current ??= setTimeout(() => {
-          timer.current = undefined
-          setKnown(new Map(arriving.current))
-        }, updateMs)
+      if (name === 'current') {
+        stream.isCurrent = true
+        timer.current ??= setTimeout(update, updateMs)
+      }
+      if (!isFull()) return
+      update()
+      setIsLarge(true)
+      setCutPrefix(prefix)
     },
   })
-  return known
+  return { known, isLarge, isCut }
 }
 
-function KeyTree({ known }: { readonly known: ReadonlyMap<string, Known> | null }): JSX.Element {
+function KeyTree({
+  known,
+  isLarge,
+  isCut,
+  text,
+  onSearch,
+}: Listing & { readonly text: string; onSearch(text: string): void }): JSX.Element {
   const key = route.value[0] === 'keys' ? subject.value : ''
-  const [text, setText] = useState('')
   const [open, setOpen] = useState<ReadonlySet<string>>(new Set())
   const [cursor, setCursor] = useState<string | null>(null)
   useEffect(() => {
@@ -106,18 +144,28 @@ function KeyTree({ known }: { readonly known: ReadonlyMap<string, Known> | null 
   return (
     <>
       <div class="tools">
-        <Search label="Keys whose names contain" text={text} onInput={setText} />
+        <Search
+          label={`Keys whose names ${isLarge ? 'begin with' : 'contain'}`}
+          hint={isLarge ? 'Begins with' : 'Search'}
+          text={text}
+          onInput={onSearch}
+        />
         <RoleButton needs="client" onClick={() => show(linkToSubject('new-key', folder))}>
           New key
         </RoleButton>
       </div>
+      {isCut && (
+        <p class="hint">
+          These are only the first keys, and the list is not updated. Search for the beginning of a key.
+        </p>
+      )}
       {known && (
         <Rows
           label="Keys"
           empty={
             text === ''
               ? `${isRestricted.value ? 'No key has one of your prefixes' : 'The store is empty'}. Create the first key.`
-              : `No key contains “${text}”.`
+              : `No key ${isLarge ? 'begins with' : 'contains'} “${text}”.`
           }
           items={rows}
           keyOf={idOf}
@@ -145,8 +193,6 @@ const idOf = ({ path, folder }: KeyRow): string => `${folder === null ? 'key' : 
 
 const pathOf = (key: string): string => `keys/${encodeURIComponent(key)}`
 
-const statePathOf = (key: string): readonly string[] => ['store', 'entries', key]
-
 function KeyView({
   name,
   version,
@@ -157,24 +203,43 @@ function KeyView({
   const [saves, setSaves] = useState(0)
   const { data: entry, error } = useAnswer<KeyValue>(pathOf(name), `${version} ${saves} ${leaseNews.value}`)
   const isMissing = error?.code === 'not-found'
+  const onSaved = (): void => setSaves((count) => count + 1)
+  const Value = entry?.encoding === undefined ? Editor : BinaryValue
   return (
     <>
       <header>
         <h2>{name}</h2>
       </header>
       {isMissing ? <p>There is no such key at present.</p> : <Problem error={error} />}
-      {entry && !isMissing && <Editor key={name} entry={entry} onSaved={() => setSaves(saves + 1)} />}
-      {!isRestricted.value && (
-        <>
-          <h3>History</h3>
-          <Changes
-            path={statePathOf(name)}
-            revision={`${version} ${saves}`}
-            select={(value) => (value as KeyValue | undefined)?.value}
-          />
-        </>
-      )}
+      {entry && !isMissing && <Value key={name} entry={entry} onSaved={onSaved} />}
+      <h3>History</h3>
+      <History name={name} revision={`${entry?.version} ${isMissing} ${saves}`} onReverted={onSaved} />
     </>
+  )
+}
+
+/** A text field would destroy a value that is not UTF-8. */
+function BinaryValue({ entry, onSaved }: { readonly entry: KeyValue; onSaved(): void }): JSX.Element {
+  const { key, value, version } = entry
+  const { run, error, isRunning } = useCommand()
+  const remove = async (): Promise<void> => {
+    const headers = { 'if-match': `"${version}"` }
+    if (await run(pathOf(key), { method: 'DELETE', headers }, `Deleted ${key}.`)) onSaved()
+  }
+  return (
+    <div class="editor">
+      <p>
+        The value is not text. Read it with <code>quorate kv get</code>, and change it with{' '}
+        <code>quorate kv put</code>.
+      </p>
+      <p class="hint">
+        Version {version}, {bytes(countBytes(value))}
+      </p>
+      <Problem error={error} />
+      <footer>
+        <SureButton action="Delete" subject={key} class="danger last" disabled={isRunning} onSure={remove} />
+      </footer>
+    </div>
   )
 }
 

@@ -15,7 +15,7 @@ import {
   ProgramError,
 } from '@quorate/command-line'
 import { readNodeOptions } from '@quorate/command-line/nodes'
-import { addConnectionOptions } from './connection.ts'
+import { addConnectionOptions, collect } from './connection.ts'
 import type { Io } from './io.ts'
 
 /**
@@ -111,6 +111,9 @@ const expand = (word: string): string =>
     .replace(/["']/g, '')
     .replace(/\$\{?(\w+)\}?/g, (_, name: string) => process.env[name] ?? '')
 
+/** The store may have a million keys. */
+const keysMax = 5_000
+
 /** Returns the locks, keys or jobs that begin with `prefix`, or nothing for commands that need no such names. */
 async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: string): Promise<string[]> {
   const names: string[] = []
@@ -122,7 +125,7 @@ async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: 
   }
   if (parent?.name() === 'kv') {
     await using client = new StoreClient(hasty)
-    for (const { key } of await client.list(prefix)) names.push(key)
+    for (const { key } of await collect(client.list(prefix), keysMax)) names.push(key)
   }
   if (parent?.name() === 'job') {
     await using client = new JobClient(hasty)

@@ -1,12 +1,14 @@
 // The web page in a real browser, on three nodes of this process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Status } from '@quorate/client'
+import { decodeValue, type Status, StoreClient } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
 import type { Route } from 'playwright-core'
 import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../../test/support/wait-until.ts'
+import { putKey } from './kv/keys.test-support.ts'
 import { type PageContext, pageSuite } from './page.test-support.ts'
+import { patience } from './program.test-support.ts'
 import { service } from './serve.ts'
 
 const { suite, test } = pageSuite('the web page')
@@ -29,8 +31,18 @@ async function hold({ group }: PageContext, name: string, ...locks: readonly str
   return session
 }
 
-const put = ({ group }: PageContext, key: string, value: string): Promise<unknown> =>
-  group.node(2).replica.part('store').submit.put({ key, value, condition: 'any', ttlMs: null })
+const put = (
+  { group }: PageContext,
+  key: string,
+  value: string | Uint8Array,
+  ttlMs?: number,
+): Promise<unknown> => putKey(group.node(2).replica.part('store'), key, value, ttlMs)
+
+async function get({ group }: PageContext, key: string): Promise<string | Uint8Array | null> {
+  await using client = new StoreClient({ urls: [group.url(1)], ...patience })
+  const found = await client.get(key)
+  return found && decodeValue(found)
+}
 
 test('the overview shows the message of /status, and all nodes', async ({ group, show }) => {
   const page = await show('overview')
@@ -54,11 +66,30 @@ test('the editor of a key asks before it overwrites a change that somebody else 
   await page.getByRole('button', { name: 'Keep my text' }).click()
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText('Saved app/size.').waitFor()
-  is(context.group.node(1).replica.state.store.entries.get('app/size')?.value, 'large')
+  is(await get(context, 'app/size'), 'large')
   // The history has all three values.
   await page.locator('.changes li').nth(2).waitFor()
   const differences = await page.locator('.difference').allTextContents()
   equal(differences.slice(0, 3), ['-medium\n+large\n', '-small\n+medium\n', '+small\n'])
+})
+
+test('the history says who has changed a key, and each change can be reverted', async (context) => {
+  const bytes = Uint8Array.of(0xff, 0)
+  for (const value of [bytes, 'text']) await put(context, 'reverted', value)
+  const page = await context.show('keys/reverted')
+  const changes = page.locator('.changes li')
+  const revert = async (place: number, count: number): Promise<unknown> => {
+    for (const _ of ['ask', 'confirm']) await changes.nth(place).getByRole('button').click()
+    await changes.nth(count - 1).waitFor()
+    return get(context, 'reverted')
+  }
+  match((await changes.first().textContent()) ?? '', 'changed by ann')
+  equal(await revert(0, 3), bytes)
+  // The editor would save the base64 of these bytes as text.
+  await page.getByText('The value is not text').waitFor()
+  is(await page.getByRole('button', { name: 'Save' }).count(), 0)
+  is(await revert(2, 4), null)
+  equal(await revert(0, 5), bytes)
 })
 
 test('the editor keeps the carriage returns of a value, and the dots and slashes of its key', async (context) => {
@@ -70,8 +101,7 @@ test('the editor keeps the carriage returns of a value, and the dots and slashes
   await field.pressSequentially('xy\nz')
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText(`Saved ${key}.`).waitFor()
-  const { entries } = context.group.node(1).replica.part('store').state
-  is(entries.get(key)?.value, 'xy\r\nza\r\nb\r\n')
+  is(await get(context, key), 'xy\r\nza\r\nb\r\n')
 })
 
 test('a lock named .. can be seen, although browsers remove these dots from a path', async (context) => {
@@ -82,8 +112,7 @@ test('a lock named .. can be seen, although browsers remove these dots from a pa
 })
 
 test('the editor keeps text that the user types while a key is saved or its lease is renewed', async (context) => {
-  const { submit } = context.group.node(2).replica.part('store')
-  await submit.put({ key: 'typed', value: '1', condition: 'any', ttlMs: 3_000_000 })
+  await put(context, 'typed', '1', 3_000_000)
   const page = await context.show('keys/typed')
   const field = page.getByLabel('Value', { exact: true })
   await field.fill('12')
@@ -100,7 +129,7 @@ test('the editor keeps text that the user types while a key is saved or its leas
   is(await field.inputValue(), '123')
   // The user's own change is no conflict.
   await page.getByRole('button', { name: 'Save' }).click()
-  await waitUntil(() => context.group.node(1).replica.state.store.entries.get('typed')?.value === '123')
+  await waitUntil(async () => (await get(context, 'typed')) === '123')
 })
 
 test('a new key is sent once, even if Ctrl+S is pressed twice', async (context) => {
@@ -156,13 +185,14 @@ test('the list of keys stays complete while the page moves to another node', asy
 })
 
 test('the page shows that somebody else has renewed a lease', async ({ group, show }) => {
-  const { submit } = group.node(2).replica.part('store')
-  await submit.put({ key: 'leased', value: '1', condition: 'any', ttlMs: 3_000_000 })
+  const store = group.node(2).replica.part('store')
+  await putKey(store, 'leased', '1', 3_000_000)
   const page = await show('keys/leased')
   const seconds = async (): Promise<number> => Number(await page.getByLabel('expires after').inputValue())
   // The page may show 3,001 seconds: it counts from the time of its last status, which can be older than the key.
   is((await seconds()) < 4_000, true)
-  await submit.renew({ key: 'leased', condition: 'any', ttlMs: 6_000_000 })
+  const caller = { name: 'ann', hasShare: false }
+  await store.submit.renew({ key: 'leased', condition: 'any', ttlMs: 6_000_000, caller })
   await waitUntil(async () => (await seconds()) > 4_000)
   is((await seconds()) > 4_000, true)
 })
@@ -181,10 +211,15 @@ test('a request that no node has answered is repeated', async (context) => {
 })
 
 test('the state can be seen as it was before a change', async (context) => {
-  await put(context, 'app/color', 'red')
-  const index = context.group.node(2).replica.status.applied
-  await put(context, 'app/color', 'blue')
-  const page = await context.show(`log/${index}/store/entries/app%2Fcolor/value`)
+  const { replica } = context.group.node(2)
+  const paint = (description: string) =>
+    replica
+      .part('jobs')
+      .submit.put({ name: 'app/color', spec: { handler: 'none', description }, condition: 'any', by: 'ann' })
+  await paint('red')
+  const index = replica.status.applied
+  await paint('blue')
+  const page = await context.show(`log/${index}/jobs/jobs/app%2Fcolor/spec/description`)
   await page.locator('.part pre').getByText('red').first().waitFor()
   await page.getByLabel('Entry after').click()
   await page.locator('.part pre').getByText('blue').first().waitFor()
@@ -193,7 +228,7 @@ test('the state can be seen as it was before a change', async (context) => {
 test('a key can be selected in the state tree even if it has the same name as the row "Show more …"', async (context) => {
   await put(context, 'Show more …', 'x')
   const index = context.group.node(2).replica.status.applied
-  const page = await context.show(`log/${index}/store/entries/none`)
+  const page = await context.show(`log/${index}/store/keys/none`)
   await page.getByRole('treeitem', { name: 'Show more …' }).click()
   await page.getByRole('heading', { name: 'Show more …' }).waitFor()
 })
@@ -269,8 +304,7 @@ test('the editor shows how long a lease lasts, even after the clocks were set', 
   const { now } = Date
   Date.now = () => now() + 3_600_000
   try {
-    const { submit } = context.group.node(2).replica.part('store')
-    await submit.put({ key: 'leased', value: 'x', condition: 'any', ttlMs: 3_000_000 })
+    await put(context, 'leased', 'x', 3_000_000)
     const page = await context.show('keys/leased')
     const seconds = Number(await page.getByLabel('expires after').inputValue())
     is(seconds > 1 && seconds < 4_000, true, `${seconds} s`)
@@ -340,6 +374,25 @@ test('no tab is wider than a phone', async ({ show }) => {
   }
 })
 
+test('if the store is too large for the page, a search finds keys by their beginning', async ({
+  group,
+  show,
+}) => {
+  await using client = new StoreClient({ urls: [group.url(1)], ...patience })
+  await client.putAll(Array.from({ length: 10_000 }, (_, place) => ({ key: `many/${place}`, value: '' })))
+  await client.put('the-last', '')
+  const page = await show('keys')
+  const [hint, last] = [
+    page.getByText('These are only the first'),
+    page.getByRole('treeitem', { name: 'the-last' }),
+  ]
+  await hint.waitFor()
+  is(await last.count(), 0)
+  await page.getByPlaceholder('Begins with').fill('the-')
+  await last.waitFor()
+  is(await hint.count(), 0)
+})
+
 test('the page asks for a token, and says what the role of this token does not permit', async (context) => {
   const { show } = context
   await context.group.close()
@@ -372,7 +425,7 @@ test('an identity with prefixes is offered only what it may use, and none of its
   })
   const [store, jobs] = [group.node(1).service.part('store'), group.node(1).service.part('jobs')]
   for (const name of ['shop/size', 'foreign']) {
-    await store.submit.put({ key: name, value: '1', condition: 'any', ttlMs: null })
+    await putKey(store, name, '1')
     await jobs.submit.put({ name, spec: { command: 'true', every: '1h' }, condition: 'any', by: 'ann' })
   }
   const page = await show('overview')

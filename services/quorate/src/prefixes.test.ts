@@ -124,7 +124,7 @@ test('keys, jobs and runs count to the share of their client', async () => {
   await ask('twin', 'POST', '/jobs/app/free/runs')
   const { store, jobs } = await group.node(1).replica.read((state) => state)
   const { jobs: count, openRuns } = jobs.accounts.get('twin') ?? {}
-  equal([store.accounts.get('twin')?.keys, count, openRuns, jobs.accounts.has('root')], [1, 1, 1, false])
+  equal([store.accounts.has('twin'), count, openRuns, jobs.accounts.has('root')], [true, 1, 1, false])
   not.match((await ask('twin', 'GET', '/keys')).text, 'account')
 })
 

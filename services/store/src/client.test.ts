@@ -1,11 +1,12 @@
 // The client library, against three nodes in this process.
 
-import { EventEmitter, once } from 'node:events'
+import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { type KeyChange, ServiceError, StoreClient } from '@quorate/client'
+import { decodeValue, type KeyChange, ServiceError, StoreClient } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { defaultConfig } from './machine/config.ts'
 import { type Context as GroupContext, openNodes } from './server/three-nodes.test-support.ts'
 
 interface Context extends GroupContext {
@@ -30,12 +31,30 @@ const codeOf = (call: Promise<unknown>): Promise<unknown> =>
     (error) => error instanceof ServiceError && error.code,
   )
 
+async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = []
+  for await (const item of items) all.push(item)
+  return all
+}
+
+/** Returns the changes up to the next `current`, as lines. */
+async function readNews(watch: AsyncGenerator<KeyChange>): Promise<string[]> {
+  const lines: string[] = []
+  for (;;) {
+    const change: KeyChange = (await watch.next()).value
+    if (change.type === 'current') return lines
+    lines.push(`${change.version} ${change.key} ${change.type === 'put' ? change.value : 'deleted'}`)
+  }
+}
+
+const large = 'x'.repeat(300_000)
+
 test('a key is put, read, listed and deleted', async ({ client }) => {
   is(await client.get('a/b ?'), null)
   const version = await client.put('a/b ?', 'é')
   await client.put('b', 'x', { ttlMs: 600_000 })
   const entry = { key: 'a/b ?', value: 'é', version, expiresAtMs: null }
-  equal([await client.get('a/b ?'), await client.list('a/')], [entry, [entry]])
+  equal([await client.get('a/b ?'), await collect(client.list('a/'))], [entry, [entry]])
   ok(((await client.get('b'))?.expiresAtMs ?? 0) > 0)
   equal([await client.delete('b'), await client.delete('b')], [true, false])
 })
@@ -48,80 +67,103 @@ test('a change is refused if its condition does not hold', async ({ client }) =>
   is(await codeOf(client.delete('a', { condition: version })), 'version-mismatch')
 })
 
-test('a watch continues on another node, and reports what was deleted meanwhile', async ({
+test('all pages of a list show one revision, and keys that are not UTF-8 stay apart', async ({ client }) => {
+  const names = ['/g==', '/w==']
+  await client.putAll([
+    ...['a', 'b'].map((key) => ({ key, value: large })),
+    ...names.map((keyBase64) => ({ key: '?', keyBase64, value: large })),
+  ])
+  const list = client.list()
+  await list.next()
+  await client.put('c', 'later')
+  equal(
+    (await collect(list)).map(({ key, keyBase64 }) => [key, keyBase64]),
+    [['b', undefined], ...names.map((name) => ['\ufffd', name])],
+  )
+  const overtaken = client.list()
+  await overtaken.next()
+  await client.delete('c')
+  equal([await client.compact(), await client.compact(), await codeOf(overtaken.next())], [4, 4, 'compacted'])
+})
+
+test('the history of a key has each change, over several pages, until it is compacted', async ({
+  client,
+}) => {
+  const bytes = Uint8Array.of(0xff, 0)
+  for (const value of [large, large, bytes]) await client.put('a/b', value)
+  await client.delete('a/b')
+  await client.put('a/b', '')
+  const changes = await collect(client.history('a/b'))
+  equal(
+    changes.map(({ version, value, encoding, created }) => [
+      version,
+      value && decodeValue({ value, encoding }),
+      created,
+    ]),
+    [
+      [6, '', true],
+      [5, null, false],
+      [4, bytes, false],
+      [3, large, false],
+      [2, large, true],
+    ],
+  )
+  ok(changes.every(({ by, timeMs }) => by === 'anybody' && Math.abs(Date.now() - timeMs) < 3_600_000))
+  await client.compact(4)
+  is((await collect(client.history('a/b'))).length, 3)
+})
+
+test('a prefix with more keys than one request may change is deleted in parts', async ({ client, group }) => {
+  const contents = ['a', 'a/1', 'a/2', 'a/3', 'a0'].map((key) => ({ key, value: '' }))
+  await client.putAll(contents)
+  await group.node(1).replica.submit.configure({ ...defaultConfig, keysPerRequestMax: 2 })
+  is(await codeOf(client.putAll(contents)), 'too-large')
+  is(await codeOf(client.deletePrefix('')), 'bad-request')
+  is(await client.deletePrefix('a/'), 3)
+  equal([(await collect(client.list())).map(({ key }) => key), await client.put('b', '')], [['a', 'a0'], 5])
+})
+
+test('a watch continues on another node without a gap', async ({ client, group }) => {
+  const end = new AbortController()
+  const watch = client.watch('a/', end.signal)
+  for (const key of ['a/1', 'a/2', 'b']) await client.put(key, 'x')
+  equal(await readNews(watch), ['2 a/1 x', '3 a/2 x'])
+  await group.crash(1)
+  for (const value of 'yz') await client.put('a/1', value)
+  await client.delete('a/1')
+  equal(await readNews(watch), ['5 a/1 y', '6 a/1 z', '7 a/1 deleted'])
+  end.abort('enough')
+  is(await watch.next().catch((reason) => reason), 'enough')
+})
+
+test('a watch starts over after a compaction, and reports what was deleted meanwhile', async ({
   client,
   group,
 }) => {
-  const end = new AbortController()
-  const watched = client.watch('a/', end.signal)
-  const next = async (): Promise<KeyChange | undefined> => (await watched.next()).value
-  const seen = async (): Promise<KeyChange[]> => {
-    const changes: KeyChange[] = []
-    for (let change = await next(); change !== undefined && change.type !== 'current'; change = await next())
-      changes.push(change)
-    return changes
-  }
-  for (const key of ['a/1', 'a/2', 'b']) await client.put(key, 'x')
-  const [first, second] = await seen()
-  equal(
-    [first, second],
-    [
-      { type: 'put', key: 'a/1', value: 'x', version: 1 },
-      { type: 'put', key: 'a/2', value: 'x', version: 2 },
-    ],
-  )
-  // The watch uses node 1. Delete a key before the watch continues on another node.
-  const { replica } = group.node(2)
+  const watch = client.watch('a/', new AbortController().signal)
+  for (const key of ['a/1', 'a/2']) await client.put(key, 'x')
+  await readNews(watch)
   await group.crash(1)
-  await replica.submit.delete({ key: 'a/1', condition: 'any', caller: { name: 'ann', hasShare: false } })
-  equal(await seen(), [
-    { type: 'put', key: 'a/2', value: 'x', version: 2 },
-    { type: 'delete', key: 'a/1' },
-  ])
-  end.abort('enough')
-  is(await watched.next().catch((reason) => reason), 'enough')
+  await client.delete('a/1')
+  await client.compact(await client.put('b', 'x'))
+  equal(await readNews(watch), ['3 a/2 x', '5 a/1 deleted'])
+  await watch.return(undefined)
 })
 
-test('a watch reports a deletion even after a connection without events', async () => {
-  // After a stream without events, the client's function `follow` yields an event `missed`, which has no key. The watch
-  // must not mistake this missing key for the key "undefined".
-  const key = 'undefined'
-  const change = `event: put\ndata: {"key":"${key}","value":"x","version":1}\n\n`
-  const current = 'event: current\ndata: {"revision":2}\n\n'
-  const streams = [change + current, ':\n\n', current]
-  await using site = createServer(({ url }, response) => {
-    const isWatch = url?.startsWith('/watch')
-    response.setHeader('content-type', isWatch ? 'text/event-stream' : 'application/json')
-    response.end(isWatch ? streams.shift() : '{}')
-  }).listen(0, '127.0.0.1')
-  await once(site, 'listening')
-  await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
-  const types: string[] = []
-  for await (const { type } of client.watch('', new AbortController().signal))
-    if (types.push(type) === 4) break
-  equal(types, ['put', 'current', 'delete', 'current'])
-})
-
-test('a watch receives all keys even if its caller is slow', async () => {
-  const put = (key: string): string =>
-    `event: put\ndata: ${JSON.stringify({ key, value: 'x'.repeat(60_000), version: 1 })}\n\n`
-  const sent = new EventEmitter()
-  // These changes are too long for the buffers of a connection.
-  const changes = [...Array.from({ length: 500 }, () => put('a')), put('b')].join('')
-  await using site = createServer(({ url }, response) => {
-    const isWatch = url?.startsWith('/watch')
-    response.setHeader('content-type', isWatch ? 'text/event-stream' : 'application/json')
-    if (isWatch) response.write(changes, () => sent.emit('all'))
-    else response.end('{}')
-  }).listen(0, '127.0.0.1')
-  await once(site, 'listening')
-  await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
-  const isSent = once(sent, 'all')
-  for await (const change of client.watch('', new AbortController().signal)) {
-    // The client must read ahead: after some seconds, a node disconnects clients that have not read everything.
-    await isSent
-    if (change.type === 'put' && change.key === 'b') break
+test('a watch reports a transaction once, even if a stream ends in the middle of it', async () => {
+  const put = (key: string, version: number): string =>
+    `event: put\ndata: ${JSON.stringify({ key, value: 'x', version })}\n\n`
+  const streams: Record<string, string> = {
+    '/watch?prefix=&after=1': put('a', 2) + put('b', 3),
+    '/watch?prefix=&after=2': `${put('b', 3)}${put('c', 3)}event: current\ndata: {"revision":3}\n\n`,
   }
+  await using site = createServer(({ url = '' }, response) => {
+    response.setHeader('content-type', url in streams ? 'text/event-stream' : 'application/json')
+    response.end(streams[url] ?? '{"revision":1,"keys":[],"cursor":null}')
+  }).listen(0, '127.0.0.1')
+  await once(site, 'listening')
+  await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
+  equal(await readNews(client.watch('', new AbortController().signal)), ['2 a x', '3 b x', '3 c x'])
 })
 
 test('a call fails with `unavailable` if no node answers', async ({ group }) => {

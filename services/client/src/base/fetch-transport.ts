@@ -24,7 +24,13 @@ function send(
   signal: AbortSignal,
 ): Promise<Reply | NoAnswer> {
   // A redirect would turn a command into a GET, whose success would count as that of the command.
-  const options = { ...message, body: body ?? null, signal, cache: 'no-store', redirect: 'manual' } as const
+  const options = {
+    ...message,
+    body: (body ?? null) as string | Uint8Array<ArrayBuffer> | null,
+    signal,
+    cache: 'no-store',
+    redirect: 'manual',
+  } as const
   // This throws at once if a header is not valid. Such a request must not count as one without an answer.
   const request = new Request(root + path, options)
   return fetch(request).then(

@@ -30,7 +30,7 @@ export interface Attempt {
   readonly path: string
   /** The names must be in lower case. */
   readonly headers?: Readonly<Record<string, string>> | undefined
-  /** An object is sent as JSON. A string is sent as it is: as plain text, unless `headers` has a `content-type`. */
+  /** Bytes and strings are sent as they are, and other objects as JSON. `headers` may have another `content-type`. */
   readonly body?: object | string | undefined
   /** How long to wait for the answer, and then for each further part of it, in milliseconds. */
   readonly answerMs: number
@@ -111,13 +111,14 @@ export class Node {
   }
 
   #encode({ method, path, headers, body }: Attempt): Message {
-    const isText = typeof body === 'string'
-    const type = body !== undefined && { 'content-type': isText ? 'text/plain' : 'application/json' }
+    const isRaw = typeof body === 'string' || body instanceof Uint8Array
+    const rawType = typeof body === 'string' ? 'text/plain' : 'application/octet-stream'
+    const type = body !== undefined && { 'content-type': isRaw ? rawType : 'application/json' }
     return {
       method,
       path: protectNames(path),
       headers: { ...this.#headers, ...type, ...headers },
-      body: isText || body === undefined ? body : encodeJson(body),
+      body: isRaw || body === undefined ? body : encodeJson(body),
     }
   }
 

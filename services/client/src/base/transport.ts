@@ -22,7 +22,7 @@ export interface Message {
   /** Path with its query. It is appended to the node's URL. */
   readonly path: string
   readonly headers: Readonly<Record<string, string>>
-  readonly body: string | undefined
+  readonly body: string | Uint8Array | undefined
 }
 
 /** A request in flight. */

@@ -65,7 +65,7 @@ export function kvCommands(program: Command, io: Io): void {
     .argument('[prefix]', 'only keys that begin with this', '')
     .action((prefix, { json }, self) =>
       withClient(StoreClient, self, io, async (client) => {
-        for (const found of await client.list(prefix))
+        for await (const found of client.list(prefix))
           await io.out(json ? JSON.stringify(found) : lineOf(found))
       }),
     )

@@ -9,6 +9,7 @@ import { openStorage } from '@quorate/storage'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { note, smallLog, TestFolder } from '../../../../test/support/ledger.ts'
+import { putKey } from '../kv/keys.test-support.ts'
 import { finish } from '../program.test-support.ts'
 import { service } from '../serve.ts'
 
@@ -138,9 +139,9 @@ test('without --machine, replay uses the machine of quorate serve', async () => 
     storage: await openStorage({ path: own }),
     log: null,
   })
-  await node.replica.part('store').submit.put({ key: 'a', value: '1', condition: 'any', ttlMs: null })
+  await putKey(node.replica.part('store'), 'a', '1')
   await node.close()
-  match(await done('replay', own), /entries: Map\(1\) \{ 'a' => \{ value: '1', version: 1/)
+  match(await done('replay', own), /keys: Map\(1\) \{ 'a' =>/)
   const other = await finish('replay', full)
   is(other.code, 2)
   match(other.problems[0] ?? '', /machine 'ledger'.*--machine/)

@@ -75,7 +75,11 @@ const storeCalls: Calls<StoreClient> = {
     await first(client.watch('none', tools.signal))
   },
   get: ({ store, text }) => store.get(text('key')),
-  list: ({ store, text }) => store.list(text('prefix')),
+  list: ({ store, text }) => first(store.list(text('prefix'))),
+  history: ({ store, text }) => first(store.history(text('key'))),
+  putAll: ({ store, text }) => store.putAll([{ key: text('key'), value: text('value') }]),
+  deletePrefix: ({ store, text }) => store.deletePrefix(text('prefix')),
+  compact: ({ store, number }) => store.compact(number('revision', 1)),
   watch: ({ store, text, signal }) => first(store.watch(text('prefix'), signal)),
   put: ({ store, text, number }) =>
     store.put(text('key'), text('value'), {

@@ -175,6 +175,7 @@ const plainTexts = new Set([
   ...['id', 'owner', 'value', 'party', 'description', 'tag', 'output', 'message'].map(
     (name) => `body.${name}`,
   ),
+  'body.keys.value',
   'path.id',
   'path.name',
   'body',

@@ -40,13 +40,17 @@ const trips: Readonly<Record<string, Trip>> = {
     const watch = store.watch(key, new AbortController().signal)
     const { value: change } = await watch.next()
     await watch.return(undefined)
-    const found = [(await store.get(key))?.key, (await store.list(key))[0]?.key, change.key]
+    const found = [(await store.get(key))?.key, (await collect(store.list(key)))[0]?.key, change.key]
     return [...found, (await store.delete(key)) && key]
   },
   async value(value, { store }) {
     const key = stage.newName()
     await store.put(key, value)
-    return [(await store.get(key))?.value, (await store.list(key))[0]?.value, await shell(['kv', 'get', key])]
+    return [
+      (await store.get(key))?.value,
+      (await collect(store.list(key)))[0]?.value,
+      await shell(['kv', 'get', key]),
+    ]
   },
   async 'value from the standard input'(input, { store }) {
     const key = stage.newName()

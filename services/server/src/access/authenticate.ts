@@ -92,8 +92,7 @@ export class Admission {
    */
   async admit(socket: Socket, token: string | undefined, mayChange: boolean): Promise<Admitted> {
     const node = this.#node
-    if (operatorConnections.has(socket))
-      return { identity: operator, isDeliberate: true, ...lasting }
+    if (operatorConnections.has(socket)) return { identity: operator, isDeliberate: true, ...lasting }
     const presented: Presented | null =
       token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
     const isCurrent =
@@ -104,7 +103,8 @@ export class Admission {
         this.#open.set(end, presented)
         return () => void this.#open.delete(end)
       }
-      const checkAgain = () => (identify(node, presented) === undefined ? refuse(node, presented, true) : undefined)
+      const checkAgain = () =>
+        identify(node, presented) === undefined ? refuse(node, presented, true) : undefined
       // A foreign web page has no token. But a browser sends its client certificate by itself.
       return { identity, isDeliberate: presented.kind === 'token', checkAgain, watch }
     }
@@ -133,13 +133,19 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
   // A client can delay its request until after a revocation: it can hold back the body, or send it behind a long poll.
   // The hooks of a route follow those of the application, in which a request waits for its turn.
   app.addHook('onRoute', (route) => {
-    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => done(checks.get(request)?.()))
+    route.preHandler = [route.preHandler ?? []]
+      .flat()
+      .concat((request, _, done) => done(checks.get(request)?.()))
   })
   app.addHook('onRequest', async (request, { raw: response }) => {
     const { role = 'operator', outlastsCredential } = request.routeOptions.config
     if (role === null || request.is404) return
     const { socket, headers, method } = request
-    const { identity, isDeliberate, checkAgain, watch } = await admission.admit(socket, readToken(headers.authorization), method !== 'GET')
+    const { identity, isDeliberate, checkAgain, watch } = await admission.admit(
+      socket,
+      readToken(headers.authorization),
+      method !== 'GET',
+    )
     checks.set(request, checkAgain)
     if (!outlastsCredential && watch !== lasting.watch && !socket.destroyed) {
       const stop = watch(() => response.destroy())

@@ -1,4 +1,4 @@
-// Parts of a machine's state, found by the names on the way to them, such as `['store', 'entries', 'app/size']`.
+// Parts of a machine's state, found by the names on the way to them, such as `['store', 'keys', 'app/size']`.
 
 import type { StatePart } from '@quorate/client'
 import { Table } from '@quorate/core'
@@ -7,7 +7,7 @@ import { asJson } from '@quorate/core/tools'
 /** Stands for a part that does not exist. */
 export const nothing = Symbol('nothing')
 
-/** Values are shortened to this many characters. A single value of our services is never that long. */
+/** Values are shortened to this many characters. */
 export const valueLengthMax = 200_000
 
 const previewLengthMax = 200

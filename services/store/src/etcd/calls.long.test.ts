@@ -23,7 +23,10 @@ test.after.each(async ({ group, client }) => {
   await group.close()
 })
 
-test('a slow watcher is held back, and gets its progress only after all its events', async ({ group, client }) => {
+test('a slow watcher is held back, and gets its progress only after all its events', async ({
+  group,
+  client,
+}) => {
   using slow = new GrpcClient(group.url(2))
   const watch = slow.open('Watch/Watch').send({ create_request: { key } })
   await watch.next()
@@ -32,12 +35,16 @@ test('a slow watcher is held back, and gets its progress only after all its even
   const [, backlog] = /backlog_bytes (\d+)/.exec(await group.node(2).service.metrics.metrics()) ?? []
   ok(Number(backlog) < 500_000, backlog)
   watch.send({ progress_request: {} })
-  for (let revision = 2; revision <= 21; revision++) is((await watch.next()).events[0].kv.mod_revision, revision)
+  for (let revision = 2; revision <= 21; revision++)
+    is((await watch.next()).events[0].kv.mod_revision, revision)
   const { header, watch_id } = await watch.next()
   equal([header.revision, watch_id], [21, -1])
 })
 
-test('a watcher that a compaction has overtaken is cancelled, and misses nothing before that', async ({ group, client }) => {
+test('a watcher that a compaction has overtaken is cancelled, and misses nothing before that', async ({
+  group,
+  client,
+}) => {
   using slow = new GrpcClient(group.url(1))
   const watch = slow.open('Watch/Watch').send({ create_request: { key } })
   await watch.next()
@@ -45,11 +52,15 @@ test('a watcher that a compaction has overtaken is cancelled, and misses nothing
   await client.ask('KV/Compact', { revision: 11 })
   await waitUntil(() => group.node(1).replica.state.intact === 11)
   let answer = await watch.next()
-  for (let revision = 2; !answer.canceled; answer = await watch.next()) is(answer.events[0].kv.mod_revision, revision++)
+  for (let revision = 2; !answer.canceled; answer = await watch.next())
+    is(answer.events[0].kv.mod_revision, revision++)
   is(answer.compact_revision, 11)
 })
 
-test('a lock waits for the older contender, and a client that leaves gives up its place', async ({ group, client }) => {
+test('a lock waits for the older contender, and a client that leaves gives up its place', async ({
+  group,
+  client,
+}) => {
   const { replica } = group.node(1)
   const lock = (lease: number) => client.open('Lock/Lock').send({ name: key, lease })
   for (const ID of [1, 2, 3]) await client.ask('Lease/LeaseGrant', { ID, TTL: 600 })
@@ -88,7 +99,9 @@ test('a large page ends early, and a large range without a limit is refused', as
   is((await client.ask('KV/Range', { ...all, keys_only: true })).kvs.length, 3)
 })
 
-test('requests that are too large or malformed are refused, and the connection continues', async ({ client }) => {
+test('requests that are too large or malformed are refused, and the connection continues', async ({
+  client,
+}) => {
   const put = (size: number) => client.ask('KV/Put', { key, value: Buffer.alloc(size) })
   is((await put(1_600_000)).error, 'etcdserver: request is too large')
   match((await put(3_000_000)).error, /larger than max/)
@@ -105,14 +118,24 @@ test('requests that are too large or malformed are refused, and the connection c
 })
 
 test('the gateway keeps all digits of a lease, and refuses a misspelt target', async ({ group }) => {
-  const post = async (path: string, body: string) => (await fetch(`${group.url(1)}/v3/${path}`, { method: 'POST', body })).text()
-  match(await post('lease/grant', '{"ID": 9007199254740993, "TTL": 60, "retry": null}'), '"ID":"9007199254740993"')
+  const post = async (path: string, body: string) =>
+    (await fetch(`${group.url(1)}/v3/${path}`, { method: 'POST', body })).text()
+  match(
+    await post('lease/grant', '{"ID": 9007199254740993, "TTL": 60, "retry": null}'),
+    '"ID":"9007199254740993"',
+  )
   match(await post('kv/put', '{"key": "YQ==", "ignoreValue": true}'), '"error":"etcdserver: key not found"')
-  match(await post('kv/txn', '{"compare": [{"key": "YQ==", "target": "VALUES"}]}'), 'invalid value for target')
+  match(
+    await post('kv/txn', '{"compare": [{"key": "YQ==", "target": "VALUES"}]}'),
+    'invalid value for target',
+  )
   match(await post('auth/user/add', '{}'), 'quorate token')
 })
 
-test('unread answers cost a client its connection, and not the node its memory', async ({ group, client }) => {
+test('unread answers cost a client its connection, and not the node its memory', async ({
+  group,
+  client,
+}) => {
   await client.ask('KV/Put', { key, value: Buffer.alloc(1_000_000) })
   using greedy = new GrpcClient(group.url(1))
   for (let count = 0; count < 60; count++) greedy.open('KV/Range').send({ key })
@@ -123,7 +146,11 @@ test('unread answers cost a client its connection, and not the node its memory',
 test('streams end when their node loses its majority, or shuts down', async () => {
   const { group } = await openNodes({ limits: { deadlineMs: 3_000 } })
   await using _ = group
-  const clients = [new GrpcClient(group.url(1), { hasleader: 'true' }), new GrpcClient(group.url(1)), new GrpcClient(group.url(2))]
+  const clients = [
+    new GrpcClient(group.url(1), { hasleader: 'true' }),
+    new GrpcClient(group.url(1)),
+    new GrpcClient(group.url(2)),
+  ]
   const watches = clients.map((client) => client.open('Watch/Watch').send({ create_request: { key } }))
   for (const watch of watches) is((await watch.next()).created, true)
   group.network.partition([[1], [2, 3]])

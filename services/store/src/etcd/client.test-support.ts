@@ -1,6 +1,11 @@
 // A bare client of gRPC, with which tests can also misbehave.
 
-import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from 'node:http2'
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect,
+  type OutgoingHttpHeaders,
+} from 'node:http2'
 import type { Method, Type } from 'protobufjs'
 import { readProtocol } from './protocol.ts'
 
@@ -19,7 +24,12 @@ export class Call {
     const definition = readProtocol().lookupService(service)
     this.#method = definition.methods[method] as Method
     const path = `/${definition.fullName.slice(1)}/${method}`
-    this.stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...metadata })
+    this.stream = session.request({
+      ':method': 'POST',
+      ':path': path,
+      'content-type': 'application/grpc',
+      ...metadata,
+    })
     const noteStatus = (headers: OutgoingHttpHeaders): void => {
       if ('grpc-status' in headers) this.#error = decodeURIComponent(`${headers['grpc-message'] ?? 'ended'}`)
     }

@@ -17,7 +17,10 @@ const beyond = { key: base64('ann/'), range_end: base64('z') }
 
 /** For each method, requests that concern foreign keys or leases, and what a restricted operator must get. */
 const cases: Readonly<Record<string, readonly [requests: object[], expected: RegExp]>> = {
-  'KV/Range': [[{ key }, beyond, { ...beyond, count_only: true }, { key: base64('ann/'), range_end: 'AA==' }], /denied/],
+  'KV/Range': [
+    [{ key }, beyond, { ...beyond, count_only: true }, { key: base64('ann/'), range_end: 'AA==' }],
+    /denied/,
+  ],
   'KV/Put': [[{ key }, { key: own, lease: 7 }], /denied|lease not found/],
   'KV/DeleteRange': [[{ key }, beyond], /denied/],
   'KV/Txn': [
@@ -67,7 +70,12 @@ test.before(async (context) => {
 test.after(({ group }) => group.close())
 
 /** Returns the first answer of each interface, as text. */
-async function askBoth(url: string, token: string | null, method: string, request: object): Promise<string[]> {
+async function askBoth(
+  url: string,
+  token: string | null,
+  method: string,
+  request: object,
+): Promise<string[]> {
   using client = new GrpcClient(url, token === null ? {} : { token })
   const [path] = findPaths(...(method.split('/') as [string, string]))
   const headers = token === null ? {} : { authorization: token }
@@ -80,12 +88,18 @@ async function askBoth(url: string, token: string | null, method: string, reques
 
 test('each method has a case', () => {
   const packages = readProtocol().nestedArray as protobuf.Namespace[]
-  const services = packages.flatMap(({ nestedArray }) => nestedArray).filter((each) => each instanceof protobuf.Service)
-  const methods = services.flatMap(({ name, methods }) => Object.keys(methods).map((method) => `${name}/${method}`))
+  const services = packages
+    .flatMap(({ nestedArray }) => nestedArray)
+    .filter((each) => each instanceof protobuf.Service)
+  const methods = services.flatMap(({ name, methods }) =>
+    Object.keys(methods).map((method) => `${name}/${method}`),
+  )
   equal(methods.sort(), Object.keys(cases).sort())
 })
 
-test('foreign keys and leases stay hidden and unchanged, and nobody gets in without a valid token', async ({ group }) => {
+test('foreign keys and leases stay hidden and unchanged, and nobody gets in without a valid token', async ({
+  group,
+}) => {
   const before = await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]])
   for (const [method, [requests, expected]] of Object.entries(cases))
     for (const request of requests) {
@@ -94,16 +108,22 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
         not.match(answer, new RegExp(`${key}|${base64('hidden')}|"Buffer"`))
       }
       if (method === 'Auth/Authenticate' || request !== requests[0]) continue
-      for (const [token, refusal] of [[null, 'user name is empty'], ['old', 'invalid auth token']] as const)
-        for (const answer of await askBoth(group.url(1), token, method, request)) match(answer, refusal, `${method}: ${answer}`)
+      for (const [token, refusal] of [
+        [null, 'user name is empty'],
+        ['old', 'invalid auth token'],
+      ] as const)
+        for (const answer of await askBoth(group.url(1), token, method, request))
+          match(answer, refusal, `${method}: ${answer}`)
     }
   equal(await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]]), before)
 })
 
 test('a reader changes nothing', async ({ group }) => {
-  const changing = /Put|Delete|Compact|Grant|Revoke|KeepAlive|Alarm|Hash|Snapshot|Lock|Campaign|Proclaim|Resign/
+  const changing =
+    /Put|Delete|Compact|Grant|Revoke|KeepAlive|Alarm|Hash|Snapshot|Lock|Campaign|Proclaim|Resign/
   for (const [method, [[request = {}]]] of Object.entries(cases).filter(([method]) => changing.test(method)))
-    for (const answer of await askBoth(group.url(1), 'reader', method, request)) match(answer, 'denied', `${method}: ${answer}`)
+    for (const answer of await askBoth(group.url(1), 'reader', method, request))
+      match(answer, 'denied', `${method}: ${answer}`)
 })
 
 test('a revocation ends a watch', async ({ group }) => {

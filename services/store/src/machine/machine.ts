@@ -8,7 +8,7 @@ import { type Config, config } from './config.ts'
 import { expire, grant, keepAlive, revoke } from './leases.ts'
 import { put, remove, renew } from './single-keys.ts'
 import { initialState, rejections, type State } from './state.ts'
-import { transact } from './transactions.ts'
+import { deleteFirst, transact } from './transactions.ts'
 
 /** `onMembership` alone would not do: timers fire before it, and a busy group's revision also rises between two views. */
 const inHistory =
@@ -27,6 +27,7 @@ export const store = defineMachine({
   onMembership: (state, _, ctx) => noticeNewHistory(state, ctx),
   reducers: {
     transact: inHistory(transact),
+    deleteFirst: inHistory(deleteFirst),
     put: inHistory(put),
     delete: inHistory(remove),
     renew,

@@ -18,7 +18,7 @@ import {
 export type Work<Result> = Generator<undefined, Result, void>
 
 /** Entries that a read looks at between two pauses. */
-const stepsPerPause = 500
+export const stepsPerPause = 500
 
 /** Highest number of keys that a read sorts. Sorting cannot pause. */
 const sortedMax = 100_000
@@ -151,7 +151,7 @@ export class Room {
   }
 
   /** Returns false, and takes nothing, if the key does not fit. The first key always fits. */
-  tryTake(found: KeyValue, withValue = true): boolean {
+  tryTake(found: Change, withValue = true): boolean {
     const bytes = sizeOfChange(withValue ? found : { key: found.key, value: null })
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) return false
     this.#bytes += bytes

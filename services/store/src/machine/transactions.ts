@@ -179,6 +179,18 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
   return { base, ...run(prepare(state, input, input.caller), perform) }
 }
 
+/** Deletes the first keys of a range, as many as one request may change. */
+export function deleteFirst(
+  state: State,
+  { range: { from, below }, caller }: { readonly range: KeyRange; readonly caller: Caller },
+  ctx: Context,
+): { deleted: number; remaining: number } {
+  const revision = new Revision(state, ctx, caller.name)
+  const keys = [...state.keys.range({ from, below, limit: state.config.keysPerRequestMax })]
+  for (const [key] of keys) revision.delete(key)
+  return { deleted: keys.length, remaining: state.keys.count({ from, below }) }
+}
+
 /** Like `transact`, for a transaction without puts and deletions. */
 export const inspect = (state: StoreState, input: TransactionInput): TransactionOutcome => ({
   base: state.revision,

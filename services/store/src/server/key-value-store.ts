@@ -7,7 +7,7 @@ import { keyBytesMax } from '../machine/config.ts'
 import { expiryOf, findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
 import type { store } from '../machine/machine.ts'
 import type { Work } from '../machine/reads.ts'
-import { isOneKey, type Key, oneKey, reject, type StoreState } from '../machine/state.ts'
+import { isOneKey, type Key, type KeyRange, oneKey, reject, type StoreState } from '../machine/state.ts'
 import {
   inspect,
   nested,
@@ -68,6 +68,17 @@ export class KeyValueStore {
     }
     const outcome = await this.#submit(isLarge, () => (submit ?? node.submit).transact(input))
     return (await this.finish(readResult(node.state, transaction, outcome))) ?? refuseLate(node.state)
+  }
+
+  /** Deletes the first keys of a range, as many as one request may change. */
+  async deleteFirst(
+    identity: Identity,
+    range: KeyRange,
+    submit: Commands<typeof store>,
+  ): Promise<{ deleted: number; remaining: number }> {
+    checkRole(identity, 'client')
+    new KeyScope(identity).check(range)
+    return this.#submit(true, () => submit.deleteFirst({ range, caller: callerOf(identity) }))
   }
 
   async grant(identity: Identity, lease: Omit<GrantInput, 'caller'>): Promise<LeaseOutcome> {

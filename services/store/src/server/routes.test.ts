@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
+import type { KeyPage } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -62,17 +63,19 @@ test('the keys with a prefix are listed in order', async ({ visitor }) => {
   )
 })
 
-test('a list of any length is JSON and ends with a line feed', async ({ group, visitor }) => {
-  for (let key = 0; key < 35; key++)
+test('a page ends at its limit, or when it is large', async ({ group, visitor }) => {
+  for (let key = 0; key < 10; key++)
     await visitor.askQuietly(1, `PUT /keys/${key}`, { value: '.'.repeat(60_000) })
-  for (const [prefix, count] of [
-    ['none', 0],
-    ['', 35],
-  ] as const) {
-    const text = await (await fetch(`${group.url(1)}/keys?prefix=${prefix}`)).text()
-    match(text, /\]\}\n$/)
-    is(JSON.parse(text).keys.length, count)
+  const sizes = []
+  for (const path of ['/keys?limit=3', '/keys', '/keys?prefix=1&limit=1']) {
+    const { keys, cursor } = (await (await fetch(`${group.url(1)}${path}`)).json()) as KeyPage
+    sizes.push([keys.length, cursor !== null])
   }
+  equal(sizes, [
+    [3, true],
+    [8, true],
+    [1, false],
+  ])
 })
 
 test('HEAD and GET send the same Content-Length, or both send none', async ({ group, visitor }) => {
@@ -122,7 +125,7 @@ test('HEAD is answered like GET, without the body', async ({ group, visitor }) =
     const response = await fetch(`${group.url(1)}${path}`, { method: 'HEAD' })
     equal([response.status, await response.text()], [status, ''], path)
   }
-  const refused = await fetch(`${group.url(1)}/keys`, { method: 'POST' })
+  const refused = await fetch(`${group.url(1)}/watch`, { method: 'POST' })
   equal([refused.status, refused.headers.get('allow')], [405, 'GET, HEAD'])
 })
 
@@ -187,7 +190,7 @@ test('an invalid request is refused, and the error says what is wrong', async ({
     [400, /If-None-Match must be/, 'DELETE /keys/a', { headers: { 'if-none-match': '"7"' } }],
     [413, /at most 1572864 bytes/, 'PUT /keys/a', { value: 'x'.repeat(1_572_865) }],
     [400, /unknown parameter ttl; known parameters: ttlMs$/, 'PUT /keys/a?ttl=1000'],
-    [400, /unknown parameter prefx; known parameters: stale, prefix$/, 'GET /keys?prefx=a'],
+    [400, /unknown parameter prefx; known parameters: stale, prefix, limit, cursor$/, 'GET /keys?prefx=a'],
     [400, /unknown parameter version$/, 'DELETE /keys/a?version=1'],
   ]
   for (const [status, message, request, question] of cases) {

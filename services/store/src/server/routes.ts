@@ -1,6 +1,5 @@
 // The plain HTTP interface of the configuration store, on one node.
 
-import type { KeyValue } from '@quorate/client'
 import {
   allow,
   answerRejections,
@@ -17,21 +16,17 @@ import type { FastifyRequest } from 'fastify'
 import { serveEtcd } from '../etcd/service.ts'
 import { checkRevision } from '../machine/compaction.ts'
 import { config, requestBytesLimit } from '../machine/config.ts'
-import { type KeyValue as StoredKey, scan } from '../machine/reads.ts'
-import { type DeleteInput, findExpiry, readKey } from '../machine/single-keys.ts'
-import {
-  encodeKey,
-  type KeyRange,
-  positionAt,
-  type RejectionCode,
-  type StoreState,
-} from '../machine/state.ts'
+import { type DeleteInput, readKey } from '../machine/single-keys.ts'
+import { encodeKey, type RejectionCode, reject } from '../machine/state.ts'
 import { callerOf, KeyScope } from './key-scope.ts'
 import { KeyValueStore, type StoreNode } from './key-value-store.ts'
-import { LongLists } from './long-lists.ts'
+import { manyKeysRoutes } from './many-keys.ts'
+import { readHistoryPage, readKeyPage, showEntry } from './pages.ts'
 import {
   changed,
   entry,
+  history,
+  historyQuery,
   keyPath,
   list,
   listQuery,
@@ -41,7 +36,6 @@ import {
   value,
   watchQuery,
 } from './schemas.ts'
-import { showText } from './texts.ts'
 import { WatchFeed } from './watch-feed.ts'
 
 const statuses: Readonly<Record<RejectionCode, number>> = {
@@ -66,9 +60,13 @@ export async function storeRoutes(app: Routes, node: StoreNode): Promise<void> {
     // A value has any content type, because `curl -d` announces a form.
     plain.removeAllContentTypeParsers()
     plain.addContentTypeParser('*', { parseAs: 'buffer' }, async (_: unknown, body: Buffer) => body)
-    readRoutes(plain, node)
+    readRoutes(plain, store)
     changeRoutes(plain, node)
     watchRoute(plain, store)
+  })
+  await app.register(async (json: Routes) => {
+    answerRejections(json, statuses)
+    manyKeysRoutes(json, store)
   })
   await serveEtcd(app, store)
   await node.shareConfig({
@@ -78,13 +76,8 @@ export async function storeRoutes(app: Routes, node: StoreNode): Promise<void> {
   })
 }
 
-const show = (state: StoreState, found: StoredKey): KeyValue => ({
-  ...showText(found.key, found.value),
-  version: found.modRevision,
-  expiresAtMs: findExpiry(state, found),
-})
-
-function readRoutes(app: Routes, node: StoreNode): void {
+function readRoutes(app: Routes, store: KeyValueStore): void {
+  const { node } = store
   app.get(
     '/keys/*',
     {
@@ -99,41 +92,43 @@ function readRoutes(app: Routes, node: StoreNode): void {
     async ({ params: { '*': key }, query }, reply) => {
       const found = await node.look(query.stale, (state) => {
         const stored = readKey(state, encodeKey(key))
-        return stored && show(state, stored)
+        return stored && showEntry(state, stored)
       })
       if (found === undefined) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
       return reply.header('etag', tagOf(found.version)).send(found)
     },
   )
 
-  const lists = new LongLists()
   app.get(
     '/keys',
     {
       schema: {
-        summary: 'Lists the keys that begin with a prefix, sorted by name',
+        summary: 'Returns a page of the keys that begin with a prefix, sorted by their bytes',
         querystring: listQuery,
         response: { 200: list, ...failures },
       },
       ...allow('reader', 'scoped'),
     },
-    async ({ query: { prefix, stale }, identity }, reply) =>
-      node.look(stale, (state) =>
-        lists.send(reply, listed(state, new KeyScope(identity).narrow(encodeKey(prefix)))),
-      ),
+    async ({ query, identity }) => {
+      const ranges = new KeyScope(identity).narrow(encodeKey(query.prefix))
+      return node.look(query.stale, (state) => store.finish(readKeyPage(state, ranges, query)))
+    },
   )
-}
 
-/** Yields the JSON of a list in pieces, so that a long one is encoded while the client reads it. */
-function* listed(state: StoreState, ranges: readonly KeyRange[]): Iterable<string> {
-  yield `{"revision":${state.revision},"keys":[`
-  let comma = ''
-  for (const range of ranges)
-    for (const found of scan(state, range, positionAt(state.revision + 1))) {
-      yield `${comma}${JSON.stringify(show(state, found as StoredKey))}`
-      comma = ','
-    }
-  yield ']}'
+  app.get(
+    '/history/*',
+    {
+      schema: {
+        summary: 'Returns a page of the changes of a key that were not compacted, the newest first',
+        params: keyPath,
+        querystring: historyQuery,
+        response: { 200: history, ...failures },
+      },
+      ...allow('reader', { keys: '*' }),
+    },
+    async ({ params: { '*': key }, query }) =>
+      node.look(query.stale, (state) => store.finish(readHistoryPage(state, encodeKey(key), query))),
+  )
 }
 
 const readTarget = ({
@@ -230,7 +225,13 @@ function watchRoute(app: Routes, store: KeyValueStore): void {
       const { prefix, after } = request.query
       // Without this read, a client that comes from another node could receive older values than it has already seen.
       await node.read((state) => {
-        if (after !== undefined && after !== state.revision) checkRevision(state, after + 1)
+        if (after === undefined || after === state.revision) return
+        if (after > state.revision)
+          reject(
+            'future-revision',
+            `after must be at most the store's revision ${state.revision} (got ${after})`,
+          )
+        checkRevision(state, after + 1)
       })
       const ranges = new KeyScope(request.identity).narrow(encodeKey(prefix))
       return node.streams.send(request, reply, (wake) => new WatchFeed(store, ranges, after, wake))

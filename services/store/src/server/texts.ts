@@ -1,19 +1,20 @@
 // Keys and values in JSON. Most are text, and appear as it is.
 
 import { isUtf8 } from 'node:buffer'
-import type { KeyValue } from '@quorate/client'
-import { type Key, keyBytes } from '../machine/state.ts'
+import type { KeyContent, KeyName } from '@quorate/client'
+import { encodeKey, type Key, keyBytes } from '../machine/state.ts'
 
-type Shown = Pick<KeyValue, 'key' | 'value' | 'encoding'>
-
-/** A value that is not UTF-8 appears in base64. A key that is not UTF-8 appears with replacement characters. */
-export function showText(key: Key): Pick<Shown, 'key'>
-export function showText(key: Key, value: Uint8Array): Shown
-export function showText(key: Key, value?: Uint8Array): Partial<Shown> {
-  const name = keyBytes(key).toString()
-  if (value === undefined) return { key: name }
-  const bytes = Buffer.from(value.buffer, value.byteOffset, value.length)
-  return isUtf8(bytes)
-    ? { key: name, value: bytes.toString() }
-    : { key: name, value: bytes.toString('base64'), encoding: 'base64' }
+export function showName(key: Key): KeyName {
+  const bytes = keyBytes(key)
+  return { key: bytes.toString(), ...(!isUtf8(bytes) && { keyBase64: bytes.toString('base64') }) }
 }
+
+export function showValue(value: Uint8Array): Pick<KeyContent, 'value' | 'encoding'> {
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.length)
+  return isUtf8(bytes) ? { value: bytes.toString() } : { value: bytes.toString('base64'), encoding: 'base64' }
+}
+
+export const readContent = ({ key, keyBase64, value, encoding }: KeyContent) => ({
+  key: encodeKey(keyBase64 === undefined ? key : Buffer.from(keyBase64, 'base64')),
+  value: Buffer.from(value, encoding),
+})

@@ -9,9 +9,9 @@ import { runInNewContext } from 'node:vm'
 import { MemoryNetwork } from '@quorate/core'
 import { type OpenNode, openNode } from '@quorate/server'
 import { suite } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { is } from 'uvu/assert'
 import type { StoreReplica, store } from '../machine/machine.ts'
-import { openNodes, patient, service } from './three-nodes.test-support.ts'
+import { patient, service } from './three-nodes.test-support.ts'
 
 interface Context {
   node: OpenNode<typeof store>
@@ -68,21 +68,12 @@ class Requests {
   }
 
   /** Sends a request and does not read the answer. */
-  async ask(
-    path: string,
-    headers = '',
-  ): Promise<{ readonly client: Socket; readonly response: ServerResponse }> {
+  async ask(path: string): Promise<{ readonly client: Socket; readonly response: ServerResponse }> {
     const client = connect(this.#port, '127.0.0.1').on('error', () => {})
     const asked = once(this.#server, 'request')
-    client.write(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n${headers}\r\n`)
+    client.write(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`)
     const [, response] = await asked
     return { client, response }
-  }
-
-  async status(path: string): Promise<number> {
-    const { status, body } = await fetch(`http://127.0.0.1:${this.#port}${path}`)
-    await body?.cancel()
-    return status
   }
 }
 
@@ -101,26 +92,15 @@ test('a client that does not read its answer is disconnected, but a client that 
   }
   const waits = await ask('/watch?prefix=none')
   await once(waits, 'timeout')
-  for (const path of ['/watch', '/keys']) await once(await ask(path), 'close')
+  await once(await ask('/watch'), 'close')
   is(waits.destroyed, false)
   waits.destroy()
 })
 
-test('a long list is sent in short parts', async ({ requests }) => {
-  const list = await requests.ask('/keys')
-  await untilStuck(list)
-  is(list.response.writableLength < 500_000, true)
-  list.client.destroy()
+test('a stream that is not read keeps no old state in memory', async ({ node: { replica }, requests }) => {
+  await untilStuck(await requests.ask('/watch'))
+  await untilForgotten(replica)
 })
-
-for (const [what, ask] of [
-  ['a stream that is not read', async (requests: Requests) => untilStuck(await requests.ask('/watch'))],
-  ['a list whose client has disconnected', (requests: Requests) => requests.status('/keys')],
-] as const)
-  test(`${what} keeps no old state in memory`, async ({ node: { replica }, requests }) => {
-    await ask(requests)
-    await untilForgotten(replica)
-  })
 
 /** Changes the state, and waits until the old one is no longer in memory. */
 async function untilForgotten(replica: StoreReplica): Promise<void> {
@@ -133,56 +113,5 @@ async function untilForgotten(replica: StoreReplica): Promise<void> {
     collectGarbage()
   }
 }
-
-test('clients that disconnect before their answer begins do not count towards the limit of long lists', async () => {
-  const { group } = await openNodes()
-  const { replica, app } = group.node(1)
-  for (let key = 0; key < 20; key++) await put(replica, `${key}`, '.'.repeat(60_000))
-  const requests = new Requests(app.server, Number(new URL(group.url(1)).port))
-  // Reads on this node wait until it receives messages again.
-  group.network.withhold(1)
-  for (let place = 0; place < 10; place++) {
-    const { client, response } = await requests.ask('/keys')
-    client.destroy()
-    await once(response, 'close')
-  }
-  group.network.release(1)
-  is(await requests.status('/keys'), 200)
-  await group.close()
-})
-
-test('the number of long lists is limited', async () => {
-  const context = await open()
-  const { requests } = context
-  const clients: Socket[] = []
-  for (let place = 0; place < 8; place++) clients.push((await requests.ask('/keys')).client)
-  while ((await requests.status('/keys?prefix=key/1')) !== 429) await sleep(5)
-  // Short answers do not count.
-  equal([await requests.status('/keys?prefix=key/11'), await requests.status('/healthz')], [200, 200])
-  for (const client of clients) client.destroy()
-  while ((await requests.status('/keys?prefix=key/1')) !== 200) await sleep(5)
-  await close(context)
-})
-
-test('a client that has all long lists loses its oldest to another client, until both have half', async () => {
-  const context = await open()
-  const { node, requests } = context
-  const ask = async (name: string): Promise<ServerResponse> => {
-    const { response } = await requests.ask('/keys', `authorization: Bearer ${name}\r\n`)
-    while (!response.headersSent) await sleep(5)
-    return response
-  }
-  const lists: ServerResponse[] = []
-  for (const [name, count] of Object.entries({ ann: 8, bob: 4 })) {
-    await node.service.identities.addToken(name, name, { role: 'reader' })
-    for (let place = 0; place < count; place++) lists.push(await ask(name))
-  }
-  equal([(await ask('ann')).statusCode, (await ask('bob')).statusCode], [429, 429])
-  equal(
-    lists.map(({ destroyed, statusCode }) => (destroyed ? 'ended' : statusCode)),
-    [...Array(4).fill('ended'), ...Array(8).fill(200)],
-  )
-  await close(context)
-})
 
 test.run()

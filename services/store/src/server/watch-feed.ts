@@ -5,7 +5,7 @@ import { type EventFeed, eventText } from '@quorate/server'
 import { scan, type Version } from '../machine/reads.ts'
 import { type KeyRange, positionAt } from '../machine/state.ts'
 import type { KeyValueStore } from './key-value-store.ts'
-import { showText } from './texts.ts'
+import { showName, showValue } from './texts.ts'
 import type { Watch } from './watches.ts'
 
 /** `next` adds no further key after this many characters, or after it has looked at this many entries. */
@@ -78,5 +78,5 @@ export class WatchFeed implements EventFeed {
 
 const formatChange = ({ key, value, modRevision: version }: Version): string =>
   value === null
-    ? eventText('delete', { ...showText(key), version })
-    : eventText('put', { ...showText(key, value), version })
+    ? eventText('delete', { ...showName(key), version })
+    : eventText('put', { ...showName(key), ...showValue(value), version })

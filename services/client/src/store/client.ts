@@ -1,0 +1,175 @@
+// The client of the configuration store. It uses the store only through HTTP.
+
+import type { ChangeOptions, Condition } from '../base/conditions.ts'
+import { headersOf, orNull } from '../base/conditions.ts'
+import { checkText, encodeName, encodeQuery } from '../base/encode.ts'
+import { resultOf, ServiceError } from '../base/errors.ts'
+import { askOnce } from '../base/exactly-once.ts'
+import type { ClientOptions, Request } from '../base/nodes.ts'
+import { Nodes } from '../base/nodes.ts'
+import type { KeyChange, KeyContent, KeyHistory, KeyPage, KeyRevision, KeyValue } from './answers.ts'
+import { type TrackedChanges, type TrackedKeys, trackKeys } from './track.ts'
+import { readPages, watchKeys } from './watch.ts'
+
+export interface PutOptions extends ChangeOptions {
+  /** Time until the key expires, in milliseconds. Default: it does not. */
+  readonly ttlMs?: number | undefined
+}
+
+/**
+ * A client of the configuration store. All its methods can throw a `ServiceError`. If a node fails, the client sends
+ * a change to the next one, and the group applies it only once.
+ *
+ * ```ts
+ * await using client = new StoreClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
+ * const version = await client.put('app/size', '10')
+ * await client.put('app/size', '20', { condition: version })
+ * ```
+ */
+export class StoreClient implements AsyncDisposable {
+  /** Separates the levels of a key, for `liveConfig`. */
+  readonly separator = '/'
+  readonly #nodes: Nodes
+  readonly #closing = new AbortController()
+
+  /** @throws {TypeError} an entry of `urls` is not a URL */
+  constructor({ urls, ...options }: ClientOptions) {
+    this.#nodes = new Nodes(urls, options)
+  }
+
+  /** Returns a key, or `null` if it does not exist. */
+  async get(key: string): Promise<KeyValue | null> {
+    return orNull(() => this.#read(pathOf(key)))
+  }
+
+  /**
+   * Yields the keys that begin with `prefix`, sorted by their bytes. All are from the same revision of the store.
+   *
+   * @throws {ServiceError} `compacted`: this revision was compacted before the last page was read
+   */
+  async *list(prefix = ''): AsyncGenerator<KeyValue, void> {
+    for await (const { keys } of readPages(this.#nodes, prefix)) yield* keys
+  }
+
+  /** Yields the changes of a key that were not compacted, the newest first. */
+  async *history(key: string): AsyncGenerator<KeyRevision, void> {
+    for (let before: number | null | undefined; before !== null; ) {
+      const page: KeyHistory = await this.#read(
+        `/history/${encodeName('key', key)}?${encodeQuery({ before })}`,
+      )
+      yield* page.changes
+      before = page.before
+    }
+  }
+
+  /**
+   * Sets the value of a key to a text or to bytes. Returns its new version.
+   *
+   * @throws {ServiceError} `version-mismatch`: the condition does not hold. `full`: the store is full
+   */
+  async put(key: string, value: string | Uint8Array, { condition, ttlMs }: PutOptions = {}): Promise<number> {
+    const path = `${pathOf(key)}${ttlMs === undefined ? '' : `?${encodeQuery({ ttlMs })}`}`
+    const body = value instanceof Uint8Array ? value : checkText('value', value)
+    return (await this.#change<{ version: number }>({ method: 'PUT', path, body }, condition)).version
+  }
+
+  /**
+   * Sets the values of several keys in one transaction, without a lifetime. Returns their new version.
+   *
+   * @throws {ServiceError} `too-large`: one request may not have so many keys or bytes. `full`: the store is full
+   */
+  async putAll(contents: readonly KeyContent[]): Promise<number> {
+    const keys = contents.map(({ key, keyBase64, value, encoding }) => ({ key, keyBase64, value, encoding }))
+    return (await this.#change<{ version: number }>({ method: 'POST', path: '/keys', body: { keys } }))
+      .version
+  }
+
+  /**
+   * Deletes a key. Returns false if it did not exist.
+   *
+   * @throws {ServiceError} `version-mismatch`: the condition does not hold
+   */
+  async delete(key: string, { condition }: ChangeOptions = {}): Promise<boolean> {
+    return (await orNull(() => this.#change({ method: 'DELETE', path: pathOf(key) }, condition))) !== null
+  }
+
+  /**
+   * Deletes the keys that begin with `prefix`, which must not be empty. Returns their number. If there are more than one
+   * request may change (by default 10,000), this takes several transactions.
+   */
+  async deletePrefix(prefix: string): Promise<number> {
+    const request = { method: 'DELETE', path: `/keys?prefix=${encodeName('prefix', prefix)}` } as const
+    for (let count = 0; ; ) {
+      const { deleted, remaining } = await this.#change<{ deleted: number; remaining: number }>(request)
+      count += deleted
+      if (remaining === 0) return count
+    }
+  }
+
+  /**
+   * Drops the history of all keys before a revision. Only an operator without restrictions may do this.
+   *
+   * @param revision default: the present one
+   * @returns the oldest revision that the store still has
+   */
+  async compact(revision?: number): Promise<number> {
+    const query = encodeQuery({ revision: revision ?? (await this.#read<KeyPage>('/keys?limit=1')).revision })
+    const request = { method: 'POST', path: `/compactions?${query}` } as const
+    try {
+      return (await this.#change<{ compacted: number }>(request)).compacted
+    } catch (error) {
+      if (error instanceof ServiceError && error.code === 'compacted')
+        return error.details['compacted'] as number
+      throw error
+    }
+  }
+
+  /**
+   * Yields the keys that begin with `prefix`, and then each of their changes once, in order. If its node fails, the watch
+   * continues on another one without a gap. Once it has started, it waits for a node without a time limit.
+   *
+   * If a compaction has dropped changes that the watch still needs, it starts over: it yields all keys again, and a
+   * deletion for each key that is gone. So a `Map` that follows the changes equals the store at each `current`.
+   *
+   * @throws {ServiceError} `unavailable`: no node could answer at the start, or the client was closed.
+   *   `too-many-streams`: no node has room for another watch
+   * @throws the signal's reason, when the signal fires
+   */
+  watch(prefix: string, signal: AbortSignal): AsyncGenerator<KeyChange> {
+    return watchKeys(this.#nodes, prefix, signal)
+  }
+
+  /**
+   * Like `watch`, in the form that `liveConfig` needs. Returns the present keys, and then calls `handler` with whole
+   * transactions. Leaves out keys that are not UTF-8. Closing the client ends it.
+   *
+   * @param failed called if the watch ends with an error after its start, for example because the token was revoked
+   */
+  track(
+    { prefix }: { readonly prefix: string },
+    handler: (changes: TrackedChanges) => void,
+    failed: (error: Error) => void,
+  ): Promise<TrackedKeys> {
+    const watch = (stop: AbortSignal) => this.watch(prefix, stop)
+    return trackKeys(watch, this.#closing.signal, handler, failed)
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new ServiceError('unavailable', 'The client was closed'))
+    this.#nodes.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #read<Result>(path: string): Promise<Result> {
+    return resultOf(await this.#nodes.ask(() => ({ method: 'GET', path })))
+  }
+
+  async #change<Result>(request: Request, condition: Condition = 'any'): Promise<Result> {
+    return resultOf(await askOnce(this.#nodes, { ...request, headers: headersOf(condition) }))
+  }
+}
+
+const pathOf = (key: string): string => `/keys/${encodeName('key', key)}`

@@ -1,0 +1,110 @@
+// The history of a key, from the store. Each change can be reverted.
+
+import { decodeValue, type KeyHistory, type KeyRevision } from '@quorate/client'
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { Difference, Moment, Problem, SureButton } from './components.tsx'
+import { bytes } from './format.ts'
+import { read, useAnswer, useCommand } from './group.ts'
+
+const shownAtFirst = 20
+
+export const countBytes = (base64: string): number => atob(base64).length
+
+/** Returns at least `count` changes, if the key has so many. */
+async function readChanges(path: string, count: number, signal: AbortSignal): Promise<KeyRevision[]> {
+  const changes: KeyRevision[] = []
+  for (let query: string | null = ''; query !== null && changes.length < count; ) {
+    const page: KeyHistory = await read(`${path}?limit=${shownAtFirst + 1}${query}`, signal)
+    changes.push(...page.changes)
+    query = page.before === null ? null : `&before=${page.before}`
+  }
+  return changes
+}
+
+export function History({
+  name,
+  revision,
+  onReverted,
+}: {
+  readonly name: string
+  /** The history is fetched again whenever this value changes. */
+  readonly revision: string
+  onReverted(): void
+}): JSX.Element {
+  const [shown, setShown] = useState(shownAtFirst)
+  const { run, error: refusal, isRunning } = useCommand()
+  const encoded = encodeURIComponent(name)
+  // The last change that is shown needs the one before it.
+  const { data: changes, error } = useAnswer(`history/${encoded}`, `${revision} ${shown}`, (path, signal) =>
+    readChanges(path, shown + 1, signal),
+  )
+  if (changes === undefined) return <Problem error={error} />
+
+  const restore = async ({ value, encoding }: Content): Promise<void> => {
+    const [last] = changes as [KeyRevision]
+    const headers = last.value === null ? { 'if-none-match': '*' } : { 'if-match': `"${last.version}"` }
+    const request =
+      value === null
+        ? ({ method: 'DELETE' } as const)
+        : ({ method: 'PUT', body: decodeValue({ value, encoding }) } as const)
+    await run(`keys/${encoded}`, { ...request, headers }, `Reverted ${name}.`)
+    onReverted()
+  }
+  return (
+    <>
+      <Problem error={refusal} />
+      <ol class="changes">
+        {changes.slice(0, shown).map((change, place) => {
+          const before = change.created ? absent : changes[place + 1]
+          const isInEffect = before?.value === changes[0]?.value && before?.encoding === changes[0]?.encoding
+          return (
+            <li key={change.version}>
+              <p>
+                Version {change.version}: <strong>{describe(change)}</strong>
+                {change.by !== null && ` by ${change.by}`}{' '}
+                {before !== undefined && !isInEffect && (
+                  <SureButton
+                    action="Revert"
+                    subject={`to the state before version ${change.version}`}
+                    disabled={isRunning}
+                    onSure={() => restore(before)}
+                  />
+                )}
+                <span class="time">
+                  <Moment ms={change.timeMs} />
+                </span>
+              </p>
+              {before?.encoding && change.encoding ? (
+                <p class="hint">{showContent(change)}</p>
+              ) : (
+                <Difference before={showContent(before ?? absent)} after={showContent(change)} />
+              )}
+            </li>
+          )
+        })}
+      </ol>
+      {changes.length > shown ? (
+        <button type="button" onClick={() => setShown(shown + shownAtFirst)}>
+          Show earlier changes
+        </button>
+      ) : (
+        <p class="hint">The store keeps no {changes.length > 0 && 'earlier '}change of this key.</p>
+      )}
+    </>
+  )
+}
+
+type Content = Pick<KeyRevision, 'value' | 'encoding'>
+
+const absent: Content = { value: null }
+
+function describe({ value, created, by }: KeyRevision): string {
+  if (value === null) return by === null ? 'expired' : 'deleted'
+  return created ? 'created' : 'changed'
+}
+
+function showContent({ value, encoding }: Content): string | undefined {
+  if (value === null) return undefined
+  return encoding === undefined ? value : `(${bytes(countBytes(value))} of binary data)`
+}

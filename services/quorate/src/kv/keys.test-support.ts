@@ -1,0 +1,18 @@
+// Changes the store without a request.
+
+import type { StoreReplica } from '@quorate/store'
+
+/** @param key in ASCII */
+export const putKey = (
+  { submit }: Pick<StoreReplica, 'submit'>,
+  key: string,
+  value: string | Uint8Array,
+  ttlMs: number | null = null,
+): Promise<unknown> =>
+  submit.put({
+    key,
+    value: Buffer.from(value),
+    condition: 'any',
+    ttlMs,
+    caller: { name: 'ann', hasShare: false },
+  })
