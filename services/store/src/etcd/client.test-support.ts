@@ -51,7 +51,7 @@ export class Call {
   /** Returns the next answer, or `{ error }` at the end. The client reads nothing between two calls. */
   async next(): Promise<Message> {
     while (this.#bytes.length < 5 || this.#bytes.length < 5 + this.#bytes.readUInt32BE(1)) {
-      const { done, value } = await this.#chunks.next().catch(() => ({ done: true, value: null }))
+      const { done, value } = await this.#chunks.next().catch(() => ({ done: true, value: null }) as const)
       if (done) return { error: this.#error }
       this.#bytes = Buffer.concat([this.#bytes, value])
     }
