@@ -18,7 +18,8 @@ f8f4002438e568f329276dc1010b1a474d83d25f5bfd87d9a71520324c9139a7 golang-etcd-ser
 end
 
 apt-get update --quiet
-DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends patroni postgresql python3-etcd
+DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends \
+  patroni postgresql python3-etcd python3-idna
 
 micromamba create --yes --quiet --prefix $peers/kubernetes --channel conda-forge \
   kubernetes-server=1.34.3 kubernetes-client=1.34.3

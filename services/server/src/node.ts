@@ -1,6 +1,5 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
-import type { Identity } from '@quorate/client'
 import { type ConfigMap, liveConfig, tuneReplica } from '@quorate/cmap-config'
 import {
   type DrainEnd,
@@ -164,7 +163,7 @@ async function open<M extends Machine>(
     load,
     polls,
     calls,
-    showStatus: (identity: Identity) => status.show(identity),
+    status: () => status.show({ prefixes: {} }),
     streams,
     metrics: new Registry(),
     map,

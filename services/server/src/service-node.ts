@@ -1,6 +1,6 @@
 // A node as the routes of its service see it.
 
-import type { Identity, Status } from '@quorate/client'
+import type { Status } from '@quorate/client'
 import { type ConfigMap, liveConfig, replicatedConfig } from '@quorate/cmap-config'
 import {
   type Commands,
@@ -38,7 +38,7 @@ export interface NodeHost {
   readonly load: Load
   readonly polls: Polls
   readonly calls: Calls
-  readonly showStatus: (identity: Identity) => Status
+  readonly status: () => Status
   readonly streams: EventStreams
   readonly metrics: Registry
   /** Configuration of this node; `null` if all settings have their default values. */
@@ -99,9 +99,9 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.replica.state
   }
 
-  /** Returns the group as this node sees it: the answer of /status. */
-  showStatus(identity: Identity): Status {
-    return this.#host.showStatus(identity)
+  /** The group as this node sees it: the answer of /status, without the names of effects. */
+  get status(): Status {
+    return this.#host.status()
   }
 
   /** Limits of this node's HTTP interface at present. */

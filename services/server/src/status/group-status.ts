@@ -57,7 +57,7 @@ export class GroupStatus {
   }
 
   /** Returns the present status. The keys of effects may contain names, so an identity with prefixes sees none. */
-  show({ prefixes }: Identity): Status {
+  show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
     const { self, group, nowMs, primary, voters, leader, leaseMs } = this.#replica.status
     const { view } = this.#reports
     const { parts } = this.#machine as { readonly parts?: object }

@@ -14,9 +14,11 @@ export const etcdVersion = '3.5.16'
 
 export const clusterMethods = ({ store: { node }, header }: Etcd): Methods => ({
   MemberList: {
-    async answer({ linearizable }: { readonly linearizable: boolean }, { identity }) {
+    // As in etcd. Patroni asks for the members before it authenticates.
+    isPublic: true,
+    async answer({ linearizable }: { readonly linearizable: boolean }) {
       if (linearizable) await node.barrier()
-      const members = node.showStatus(identity).nodes.map(({ node: ID, name, url, role }) => {
+      const members = node.status.nodes.map(({ node: ID, name, url, role }) => {
         // A node that only programs on its own host can reach advertises no URL.
         const reached = url ?? (ID === node.nodeid ? node.pageUrl : null)
         return { ID, name, clientURLs: reached === null ? [] : [reached], isLearner: role !== 'voter' }

@@ -107,7 +107,7 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
         match(answer, expected, `${method}: ${answer}`)
         not.match(answer, new RegExp(`${key}|${base64('hidden')}|"Buffer"`))
       }
-      if (method === 'Auth/Authenticate' || request !== requests[0]) continue
+      if (/Authenticate|MemberList/.test(method) || request !== requests[0]) continue
       for (const [token, refusal] of [
         [null, 'user name is empty'],
         ['old', 'invalid auth token'],
