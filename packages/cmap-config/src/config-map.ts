@@ -63,3 +63,26 @@ export interface ConfigMap extends AsyncDisposable {
   /** Ends all trackings and iterations. A second call waits for the first one. */
   close(): Promise<void>
 }
+
+/** A value as a `ConfigSource` has it. */
+export interface SourceValue {
+  readonly value: unknown
+}
+
+/** Changes of a `ConfigSource` that belong together. `value` is `undefined` if the key was deleted. */
+export interface SourceChanges {
+  readonly cause: CmapChanges['cause']
+  readonly differences: readonly { readonly key: string; readonly value: SourceValue | undefined }[]
+}
+
+/** The keys that `liveConfig` can follow: each `ConfigMap`, and `StoreClient` of `@quorate/client`. */
+export interface ConfigSource {
+  /** The character between the levels of a key. Default: a dot. */
+  readonly separator?: string
+  /** As in `ConfigMap`. The source calls `failed` if it can report no further changes. */
+  track(
+    keys: { readonly prefix: string },
+    handler: (changes: SourceChanges) => void,
+    failed: (error: Error) => void,
+  ): Promise<{ readonly entries: readonly (SourceValue & { readonly key: string })[]; stop(): void }>
+}

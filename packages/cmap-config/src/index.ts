@@ -27,6 +27,9 @@ export type {
   CmapEntry,
   CmapKeys,
   ConfigMap,
+  ConfigSource,
+  SourceChanges,
+  SourceValue,
   Tracking,
 } from './config-map.ts'
 export {

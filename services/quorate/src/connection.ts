@@ -47,7 +47,13 @@ interface Closable {
 export async function unlessAborted<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
   signal.throwIfAborted()
   const aborted = once(signal, 'abort').then(() => Promise.reject(signal.reason))
-  return Promise.race([work(), aborted])
+  try {
+    return await Promise.race([work(), aborted])
+  } catch (error) {
+    // The work may have noticed the signal first, and thrown an error of its own.
+    signal.throwIfAborted()
+    throw error
+  }
 }
 
 /**

@@ -2,8 +2,8 @@
 export interface Io {
   /** Prints a line of the result. Resolves when the output can take the next line. */
   out(line: string): Promise<void>
-  /** Prints stored text exactly as it is. Only a terminal gets a line feed that the text lacks at its end. */
-  write(text: string): Promise<void>
+  /** Prints stored data exactly as it is. Only a terminal gets a line feed that the data lacks at its end. */
+  write(data: string | Uint8Array): Promise<void>
   /** Reads the standard input to its end. */
   input(): Promise<Uint8Array>
   /** Asks the person at the terminal. Returns the first line of the answer, or '' at the end of the input. */

@@ -13,8 +13,8 @@ const { stdout, stderr } = process
 const ending = new AbortController()
 const { signal } = ending
 /** On a terminal, ends the last line, and replaces control characters: text can come from other users. */
-const textFor = ({ isTTY }: Pick<typeof stdout, 'isTTY'>, text: string): string =>
-  isTTY ? forTerminal(text).replace(/(?<=[^\n])$/, '\n') : text
+const textFor = ({ isTTY }: Pick<typeof stdout, 'isTTY'>, data: string | Uint8Array): string | Uint8Array =>
+  isTTY ? forTerminal(Buffer.from(data).toString()).replace(/(?<=[^\n])$/, '\n') : data
 /** Exit code if the output could not be written. */
 let unwritten: number | undefined
 stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
@@ -39,9 +39,9 @@ for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR
     ending.abort(name)
   })
 
-async function write(text: string): Promise<void> {
+async function write(data: string | Uint8Array): Promise<void> {
   signal.throwIfAborted()
-  if (!stdout.write(textFor(stdout, text)))
+  if (!stdout.write(textFor(stdout, data)))
     await once(stdout, 'drain', { signal }).catch(() => signal.throwIfAborted())
 }
 

@@ -30,6 +30,7 @@ export interface Running {
   readonly code: Promise<number>
   /** Returns the output as a pipe would receive it. */
   stdout(): string
+  bytes(): Buffer
   interrupt(): void
 }
 
@@ -46,9 +47,10 @@ export function start(
 ): Running {
   const controller = new AbortController()
   const [out, problems]: [string[], string[]] = [[], []]
-  let stdout = ''
-  const write = async (text: string): Promise<void> => {
-    stdout += text
+  const written: Buffer[] = []
+  const write = async (data: string | Uint8Array): Promise<void> => {
+    written.push(Buffer.from(data))
+    const text = `${written.at(-1)}`
     out.push(text.replace(/\n$/, ''))
     await printed()
   }
@@ -63,7 +65,15 @@ export function start(
     ignoredSignals: [],
     signal: controller.signal,
   })
-  return { out, problems, code, stdout: () => stdout, interrupt: () => controller.abort('SIGINT') }
+  const bytes = (): Buffer => Buffer.concat(written)
+  return {
+    out,
+    problems,
+    code,
+    bytes,
+    stdout: () => `${bytes()}`,
+    interrupt: () => controller.abort('SIGINT'),
+  }
 }
 
 export async function finish(...args: string[]) {

@@ -1,7 +1,22 @@
 // Text from and for people.
 
 import { isUtf8 } from 'node:buffer'
-import { plain } from '@quorate/command-line'
+import { readFile } from 'node:fs/promises'
+import { resolve } from 'node:path'
+import { ProgramError, plain } from '@quorate/command-line'
+import type { Io } from './io.ts'
+
+export const describeFile = (file: string): string => (file === '-' ? 'The standard input' : file)
+
+/** Reads a file, or the standard input for `-`. */
+export async function readFileOrInput(file: string, io: Io): Promise<Uint8Array> {
+  try {
+    return await (file === '-' ? io.input() : readFile(file))
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    throw new ProgramError(1, `There is no file ${resolve(file)}`)
+  }
+}
 
 /** Decodes UTF-8. @throws {Error} the data is something else, which decoding would change */
 export function decodeText(data: Uint8Array, subject: string, advice: string): string {

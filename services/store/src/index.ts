@@ -1,5 +1,7 @@
 // Public exports, for programs that run the store. Its client is in `@quorate/client`.
 
 export { type StoreReplica, store } from './machine/machine.ts'
-export type { StoreState } from './machine/state.ts'
+export { encodeKey, keyBytes, type StoreState, withPrefix } from './machine/state.ts'
 export { storeRoutes } from './server/routes.ts'
+export { keyContent } from './server/schemas.ts'
+export { showName, showValue } from './server/texts.ts'

@@ -1,12 +1,13 @@
 import { EventEmitter, once } from 'node:events'
 import { isDeepStrictEqual } from 'node:util'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import type { CmapChanges, CmapDifference, ConfigMap, Tracking } from '../config-map.ts'
+import type { ConfigSource, SourceChanges, Tracking } from '../config-map.ts'
 import { ConfigError, type ConfigProblem, describeProblems, reportNew, spellChecker } from './problems.ts'
 import { type Accepted, accept, firstReading, type Readings } from './schema.ts'
 
 export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
-  readonly map: Pick<ConfigMap, 'track'>
+  /** A `Cmap`, a `FileMap`, or a `StoreClient`. In the store, slashes take the place of dots. */
+  readonly map: ConfigSource
   /**
    * Section of the map, with or without the final dot: `service` stands for all keys that begin with `service.`, and
    * `''` for all keys.
@@ -43,8 +44,16 @@ export async function liveConfig<Schema extends StandardSchemaV1>(
     throw new TypeError(
       'liveConfig: the schema does not implement Standard Schema: it has no "~standard". Schemas of zod have it since version 3.24.',
     )
-  const prefix = options.prefix === '' || options.prefix.endsWith('.') ? options.prefix : `${options.prefix}.`
-  return LiveConfig.open({ map, prefix, schema: schema as StandardSchemaV1<unknown, Value>, invalid })
+  const { separator = '.' } = map
+  const prefix =
+    options.prefix === '' || options.prefix.endsWith(separator) ? options.prefix : options.prefix + separator
+  return LiveConfig.open({
+    map,
+    prefix,
+    separator,
+    schema: schema as StandardSchemaV1<unknown, Value>,
+    invalid,
+  })
 }
 
 function warn(problems: readonly ConfigProblem[]): void {
@@ -69,7 +78,7 @@ export interface ConfigDifference {
 
 /** Changes that are reported together, such as those of a reload. */
 export interface ConfigChange<T> {
-  readonly cause: CmapChanges['cause']
+  readonly cause: SourceChanges['cause']
   /** The whole configuration after the change. */
   readonly value: T
   /** The whole configuration before the change. */
@@ -77,12 +86,13 @@ export interface ConfigChange<T> {
   readonly differences: readonly ConfigDifference[]
 }
 
-type Settings<T> = Required<LiveConfigOptions<StandardSchemaV1<unknown, T>>>
+type Settings<T> = Required<LiveConfigOptions<StandardSchemaV1<unknown, T>>> & { readonly separator: string }
 
 /** See {@link liveConfig}. Closing it does not close the map. */
 export class LiveConfig<T> implements AsyncDisposable {
-  /** Prefix of the keys, with its final dot. */
+  /** Prefix of the keys, with its final dot or slash. */
   readonly prefix: string
+  readonly #separator: string
   readonly #schema: StandardSchemaV1<unknown, T>
   readonly #misspelt: ReturnType<typeof spellChecker>
   readonly #invalid: (problems: readonly ConfigProblem[]) => void
@@ -94,18 +104,21 @@ export class LiveConfig<T> implements AsyncDisposable {
    * Changes that were not evaluated yet. They are evaluated one after the other, so a slow schema never replaces a
    * newer value by an older one.
    */
-  readonly #pending: CmapChanges[] = []
-  #tracking: Tracking | undefined
+  readonly #pending: SourceChanges[] = []
+  #tracking: Pick<Tracking, 'stop'> | undefined
   /** `null` until the first evaluation has ended. */
   #current: Accepted<T> | null = null
   #problems: readonly ConfigProblem[] = []
+  /** Has one problem if the map can report no further changes. */
+  #failure: readonly ConfigProblem[] = []
   #evaluating = true
   #closed = false
 
-  private constructor({ prefix, schema, invalid }: Settings<T>) {
+  private constructor({ prefix, separator, schema, invalid }: Settings<T>) {
+    this.#separator = separator
     this.prefix = prefix
     this.#schema = schema
-    this.#misspelt = spellChecker(schema)
+    this.#misspelt = spellChecker(schema, separator)
     this.#invalid = invalid
   }
 
@@ -113,7 +126,11 @@ export class LiveConfig<T> implements AsyncDisposable {
   static async open<T>(settings: Settings<T>): Promise<LiveConfig<T>> {
     const config = new LiveConfig(settings)
     const { map, prefix } = settings
-    const tracking = await map.track({ prefix }, (changes) => config.#take(changes))
+    const tracking = await map.track(
+      { prefix },
+      (changes) => config.#take(changes),
+      (error) => config.#fail(error),
+    )
     config.#tracking = tracking
     try {
       config.#record(tracking.entries.map((entry) => ({ key: entry.key, value: entry })))
@@ -136,7 +153,7 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   /** Keys whose values are not used now, with the reasons. */
   get problems(): readonly ConfigProblem[] {
-    return this.#problems
+    return [...this.#problems, ...this.#failure]
   }
 
   /**
@@ -179,9 +196,16 @@ export class LiveConfig<T> implements AsyncDisposable {
     return this.close()
   }
 
-  #take(changes: CmapChanges): void {
+  #take(changes: SourceChanges): void {
     this.#pending.push(changes)
     if (!this.#evaluating) void this.#evaluatePending()
+  }
+
+  #fail({ message }: Error): void {
+    this.#failure = [
+      { key: this.prefix.slice(0, -1), value: undefined, reason: `it is no longer followed: ${message}` },
+    ]
+    reportNew([], this.#failure, this.#invalid)
   }
 
   async #evaluatePending(): Promise<void> {
@@ -196,7 +220,7 @@ export class LiveConfig<T> implements AsyncDisposable {
     this.#evaluating = false
   }
 
-  #record(differences: readonly Pick<CmapDifference, 'key' | 'value'>[]): void {
+  #record(differences: SourceChanges['differences']): void {
     for (const { key, value } of differences) {
       const path = key.slice(this.prefix.length)
       if (path === '') continue
@@ -207,7 +231,12 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   async #evaluate(): Promise<{ accepted: Accepted<T> | null; problems: ConfigProblem[] }> {
     const found = this.#found
-    const { accepted, refusals } = await accept(this.#schema, found, this.#current?.readings ?? null)
+    const { accepted, refusals } = await accept(
+      this.#schema,
+      found,
+      this.#current?.readings ?? null,
+      this.#separator,
+    )
     if (accepted !== null) deepFreeze(accepted.value)
     const reasons = new Map([...refusals, ...this.#misspelt(found.keys())])
     const problems = [...reasons].map(([path, reason]) => ({
@@ -218,7 +247,7 @@ export class LiveConfig<T> implements AsyncDisposable {
     return { accepted, problems }
   }
 
-  #adopt(cause: CmapChanges['cause'], accepted: Accepted<T>): void {
+  #adopt(cause: SourceChanges['cause'], accepted: Accepted<T>): void {
     const before = this.#current as Accepted<T>
     if (isDeepStrictEqual(accepted.value, before.value)) {
       this.#current = { ...accepted, value: before.value }

@@ -58,13 +58,17 @@ interface JsonSchema {
  * Returns a function that finds misspelt keys. Most schemas ignore such a key, so the default of the intended key would
  * apply silently. Unknown keys that resemble no known key are allowed, since they may belong to another program.
  */
-export function spellChecker(schema: StandardSchemaV1): (paths: Iterable<string>) => Refusals {
+export function spellChecker(
+  schema: StandardSchemaV1,
+  separator = '.',
+): (paths: Iterable<string>) => Refusals {
   const known = jsonSchemaOf(schema)
   return (paths) => {
     const refusals = new Map<string, string>()
     for (const path of paths) {
-      const meant = meantBy(path.split('.'), [known])
-      if (meant !== undefined) refusals.set(path, `there is no such key. Did you mean ${meant.join('.')}?`)
+      const meant = meantBy(path.split(separator), [known])
+      if (meant !== undefined)
+        refusals.set(path, `there is no such key. Did you mean ${meant.join(separator)}?`)
     }
     return refusals
   }

@@ -1,7 +1,7 @@
 // Turns entries of the map into a value of the schema. docs/configuration.md, "How values are read", has the rules.
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import type { CmapValue } from '../cmap/values.ts'
+import type { SourceValue } from '../config-map.ts'
 
 /** Values by their path below the prefix, such as `limits.batchMax`. */
 export type Readings = ReadonlyMap<string, unknown>
@@ -38,27 +38,30 @@ export async function accept<T>(
   schema: StandardSchemaV1<unknown, T>,
   found: Readings,
   last: Readings | null,
+  separator = '.',
 ): Promise<Evaluation<T>> {
+  const pathOf = ({ path = [] }: StandardSchemaV1.Issue): string =>
+    path.map((segment) => String(typeof segment === 'object' ? segment.key : segment)).join(separator)
   const refusals = new Map<string, string>()
   const readings = new Map(found)
   // `limits` cannot have a value of its own if there is `limits.batchMax`.
-  for (const [path, below] of levelsOf(found.keys()))
+  for (const [path, below] of levelsOf(found.keys(), separator))
     if (readings.delete(path))
       refusals.set(path, `it cannot have a value, because it is the section that contains ${below}`)
   const refused = new Map<string, Refused>()
   for (;;) {
-    const result = await validate(schema, readings)
+    const result = await validate(schema, nest(readings, separator))
     if (result.issues === undefined) return { accepted: { value: result.value, readings }, refusals }
     // Keep only the first issue of each path. A second call of `convert` for the same value could replace a conversion
     // before the schema has seen it.
     const issues = new Map(result.issues.toReversed().map((issue) => [pathOf(issue), issue]))
-    const converted = [...issues.values()].map((issue) => convert(issue, readings, refused))
+    const converted = [...issues].map(([path, issue]) => convert(path, issue, readings, refused))
     if (converted.includes(true)) continue
     // No conversion is left. Fall back to the last accepted values, unless the schema has refused these, too.
     const newlyRefused = new Set(result.issues.map(pathOf).filter((path) => !refusals.has(path)))
     for (const path of newlyRefused) {
       refusals.set(path, (refused.get(path) as Refused).reasons.slice(0, 2).join('; '))
-      fallBack(readings, path, last)
+      fallBack(readings, path, last, separator)
     }
     if (newlyRefused.size === 0 || refusals.has('')) return { accepted: null, refusals }
   }
@@ -67,10 +70,10 @@ export async function accept<T>(
 /** An error that the schema throws becomes an issue with the whole configuration. */
 async function validate<T>(
   schema: StandardSchemaV1<unknown, T>,
-  readings: Readings,
+  value: unknown,
 ): Promise<StandardSchemaV1.Result<T>> {
   try {
-    return await schema['~standard'].validate(nest(readings))
+    return await schema['~standard'].validate(value)
   } catch (error) {
     return { issues: [{ message: `the schema threw ${error}` }] }
   }
@@ -78,11 +81,11 @@ async function validate<T>(
 
 /** Replaces the refused value by its next conversion. Returns false if there is none. */
 function convert(
+  path: string,
   issue: StandardSchemaV1.Issue,
   readings: Map<string, unknown>,
   refused: Map<string, Refused>,
 ): boolean {
-  const path = pathOf(issue)
   const reading = readings.get(path)
   const { untried, reasons } = refused.get(path) ?? { untried: otherReadings(reading), reasons: [] }
   refused.set(path, { untried, reasons })
@@ -94,19 +97,20 @@ function convert(
 }
 
 /** Replaces the values at and below `path` by those that were accepted last. */
-function fallBack(readings: Map<string, unknown>, path: string, last: Readings | null): void {
+function fallBack(
+  readings: Map<string, unknown>,
+  path: string,
+  last: Readings | null,
+  separator: string,
+): void {
   const isConcerned = (other: string): boolean =>
-    path === '' || other === path || other.startsWith(`${path}.`)
+    path === '' || other === path || other.startsWith(path + separator)
   for (const other of [...readings.keys()].filter(isConcerned)) readings.delete(other)
   for (const [other, reading] of last ?? []) if (isConcerned(other)) readings.set(other, reading)
 }
 
-function pathOf({ path = [] }: StandardSchemaV1.Issue): string {
-  return path.map((segment) => String(typeof segment === 'object' ? segment.key : segment)).join('.')
-}
-
 /** Returns the value. A bigint becomes a number if it is a safe integer. */
-export function firstReading({ value }: CmapValue): unknown {
+export function firstReading<Entry extends SourceValue>({ value }: Entry): unknown {
   return typeof value === 'bigint' && isSafe(value) ? Number(value) : value
 }
 
@@ -145,10 +149,10 @@ type Level = Map<string, unknown>
  * Turns paths with dots into nested objects. A level whose names are 0, 1, … without a gap becomes an array, except for
  * the outermost level. No path may lie below another one: `a` and `a.b` cannot both be present.
  */
-export function nest(readings: Readings): Record<string, unknown> {
+export function nest(readings: Readings, separator = '.'): Record<string, unknown> {
   const root: Level = new Map()
   for (const [path, value] of readings) {
-    const segments = path.split('.')
+    const segments = path.split(separator)
     const name = segments.pop() as string
     segments.reduce(levelBelow, root).set(name, value)
   }
@@ -174,10 +178,10 @@ function toValue(level: Level): unknown {
 }
 
 /** Returns a map from each level to a path below it. The path `a.b.c` has the levels `a` and `a.b`. */
-export function levelsOf(paths: Iterable<string>): Map<string, string> {
+export function levelsOf(paths: Iterable<string>, separator = '.'): Map<string, string> {
   const levels = new Map<string, string>()
   for (const path of paths)
-    for (let dot = path.indexOf('.'); dot !== -1; dot = path.indexOf('.', dot + 1))
+    for (let dot = path.indexOf(separator); dot !== -1; dot = path.indexOf(separator, dot + 1))
       levels.set(path.slice(0, dot), path)
   return levels
 }

@@ -1,13 +1,12 @@
 // `quorate job export`, `apply` and `import`: jobs as files.
 
 import { readFile } from 'node:fs/promises'
-import { resolve } from 'node:path'
 import { JobClient } from '@quorate/client'
 import { Argument, type Command, ProgramError, UsageError } from '@quorate/command-line'
 import { jobSpec } from '@quorate/jobs/spec'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { decodeText } from '../text.ts'
+import { decodeText, describeFile, readFileOrInput } from '../text.ts'
 import { changesTo, differenceOf, makeChanges } from './changes.ts'
 import {
   findSecrets,
@@ -34,17 +33,8 @@ const importNotes = `# Each run takes place on only one node. If every host need
 #   nodes: every
 `
 
-const describeFile = (file: string): string => (file === '-' ? 'The standard input' : file)
-
-async function readInput(file: string, io: Io): Promise<string> {
-  try {
-    const data = await (file === '-' ? io.input() : readFile(file))
-    return decodeText(data, describeFile(file), 'Convert it, for example with iconv')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    throw new ProgramError(1, `There is no file ${resolve(file)}`)
-  }
-}
+const readInput = async (file: string, io: Io): Promise<string> =>
+  decodeText(await readFileOrInput(file, io), describeFile(file), 'Convert it, for example with iconv')
 
 export function exportAndApply(group: Command, io: Io): void {
   group

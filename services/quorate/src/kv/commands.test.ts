@@ -1,5 +1,6 @@
 // Output and exit codes of `quorate kv`, with three nodes in this process.
 
+import { randomBytes } from 'node:crypto'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { finish, type Nodes, openNodes, start, until, urlsOf } from '../program.test-support.ts'
@@ -72,11 +73,79 @@ test('a text file that is put from the standard input is printed as it was', asy
   is(await printed('file'), 'a\nb\n')
   is(await start(['kv', 'put', 'marked'], { input: '\ufeffa' }).code, 0)
   is(await printed('marked'), '\ufeffa')
-  const binary = start(['kv', 'put', 'file'], { input: Buffer.of(0x89, 0x50) })
-  equal([await binary.code, await done('get', 'file')], [1, ['a\nb']])
-  match(binary.problems[0] ?? '', /base64/)
   const typed = start(['kv', 'put', 'file'], { isStdinTerminal: true })
   equal([await typed.code, typed.problems[0]], [2, 'VALUE is missing.'])
+})
+
+const binary = Buffer.concat([Buffer.of(0xff), randomBytes(299_999)])
+
+async function readBytes(key: string): Promise<Buffer> {
+  const running = start(['kv', 'get', key])
+  is(await running.code, 0)
+  return running.bytes()
+}
+
+test('a large binary file comes back byte for byte, also after a rollback', async () => {
+  is(await start(['kv', 'put', 'binary'], { input: binary }).code, 0)
+  equal(await done('ls', 'binary'), ['binary = (300,000 bytes of binary data)'])
+  await done('put', 'binary', 'text')
+  await done('rollback', 'binary')
+  is(binary.equals(await readBytes('binary')), true)
+})
+
+test('history shows each change, and rollback returns to any of them until they are compacted', async () => {
+  await done('put', 'old', 'a')
+  equal(await done('rollback', 'old'), ['old: deleted'])
+  await done('rollback', 'old')
+  await done('put', 'old', 'b')
+  const rows = (await done('history', 'old')).map((line) => line.split(/ +/))
+  equal(
+    rows.map(([, , by, value]) => `${by} ${value}`),
+    ['BY VALUE', 'anybody b', 'anybody a', 'anybody (deleted)', 'anybody a'],
+  )
+  const first = `${rows[4]?.[0]}`
+  await done('rollback', 'old', '--to', first)
+  equal(await done('get', 'old'), ['a'])
+  await done('compact')
+  is((await done('history', 'old', '--json')).length, 1)
+  for (const args of [
+    ['rollback', 'old'],
+    ['rollback', 'old', '--to', first],
+    ['history', 'never'],
+  ])
+    is((await finish('kv', ...args)).code, 3)
+  equal(await done('get', 'old'), ['a'])
+})
+
+test('an export restores deleted keys exactly, without those that have a lease', async ({ nodes }) => {
+  const lines = [
+    { key: 'copy/a', value: '' },
+    { key: 'copy/b', value: '/wA=', encoding: 'base64' },
+    { key: 'copy/\ufffd', keyBase64: Buffer.from('copy/\xff', 'latin1').toString('base64'), value: 'é\n' },
+  ].map((line) => JSON.stringify(line))
+  const store = nodes.node(1).replica.part('store')
+  const { config } = store.state
+  // The import must find parts that are small enough.
+  await store.submit.configure({ ...config, keysPerRequestMax: 2 })
+  const imported = start(['kv', 'import', '-'], { input: lines.join('\n') })
+  equal([await imported.code, imported.out], [0, ['Imported 3 keys']])
+  await done('put', 'copy/lock', 'x', '--ttl', '600')
+  equal(await finish('kv', 'export', 'copy/'), {
+    code: 0,
+    out: lines,
+    problems: ['Left out 1 key with a lease'],
+  })
+  equal(await done('delete', '--prefix', 'copy/'), ['Deleted 4 keys'])
+  await store.submit.configure(config)
+})
+
+test('a file with a wrong line changes nothing', async () => {
+  for (const wrong of ['{"key":"b","val', '{"key":"b"}', '{"key":"b","value":"?","encoding":"base64"}']) {
+    const running = start(['kv', 'import', '-'], { input: `{"key":"unwanted","value":""}\n${wrong}` })
+    is(await running.code, 1)
+    match(running.problems[0] ?? '', /^The standard input, line 2: /)
+  }
+  equal(await done('ls', 'unwanted'), [])
 })
 
 test('a key with a time to live expires', async () => {

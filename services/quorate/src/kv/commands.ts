@@ -1,6 +1,6 @@
 // `quorate kv`: reads and changes keys of the configuration store from the shell.
 
-import { type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
+import { decodeValue, type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
 import {
   type Command,
   Option,
@@ -12,7 +12,10 @@ import {
 } from '@quorate/command-line'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { brief, decodeText } from '../text.ts'
+import { followCommand } from './follow.ts'
+import { historyCommands } from './history.ts'
+import { countKeys, describeValue } from './output.ts'
+import { exportAndImport } from './transfer.ts'
 
 export function kvCommands(program: Command, io: Io): void {
   const group = program.command('kv').description('read, change and watch keys')
@@ -25,22 +28,21 @@ export function kvCommands(program: Command, io: Io): void {
     .action((key, { json }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         const found = (await client.get(key)) ?? missing(key)
-        await (json ? io.out(JSON.stringify(found)) : io.write(found.value))
+        await (json ? io.out(JSON.stringify(found)) : io.write(decodeValue(found)))
       }),
     )
 
   command('put', 'set a key to a value, or to the standard input')
     .argument('<key>')
-    .argument('[value]', 'default: the standard input')
+    .argument('[value]', 'default: the standard input, which may be any file')
     .option('--ttl <s>', 'delete the key after S seconds', seconds)
     .option(...ifVersion)
     .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifVersion'))
     .action(async (key, given, { json, ttl: ttlMs, ifVersion: version, ifAbsent }, self) => {
       if (given === undefined && io.isStdinTerminal) throw new UsageError('VALUE is missing.')
-      const value =
-        given ?? decodeText(await io.input(), 'The value', 'Encode binary data, for example with base64')
+      const value = given ?? (await io.input())
       // The user has probably forgotten VALUE. Under cron and systemd, the standard input is usually empty.
-      if (given === undefined && value === '')
+      if (given === undefined && value.length === 0)
         throw new UsageError(
           "VALUE is missing, and the standard input is empty. To set an empty value, give ''.",
         )
@@ -51,11 +53,16 @@ export function kvCommands(program: Command, io: Io): void {
       })
     })
 
-  command('delete', 'delete a key')
+  command('delete', 'delete a key, or all keys with a prefix')
     .argument('<key>')
     .option(...ifVersion)
-    .action((key, { json, ifVersion: condition }, self) =>
+    .addOption(new Option('--prefix', 'delete all keys that begin with KEY').conflicts('ifVersion'))
+    .action((key, { json, ifVersion: condition, prefix }, self) =>
       withClient(StoreClient, self, io, async (client) => {
+        if (prefix) {
+          const deleted = await client.deletePrefix(key)
+          return io.out(json ? JSON.stringify({ prefix: key, deleted }) : `Deleted ${countKeys(deleted)}`)
+        }
         if (!(await client.delete(key, { condition }))) missing(key)
         await io.out(json ? JSON.stringify({ key }) : plain(`${key}: deleted`))
       }),
@@ -81,6 +88,10 @@ export function kvCommands(program: Command, io: Io): void {
       }),
     )
 
+  historyCommands(group, io)
+  exportAndImport(group, io)
+  followCommand(group, io)
+
   for (const each of group.commands) addConnectionOptions(each)
 }
 
@@ -90,4 +101,4 @@ const missing = (key: string): never => {
 
 /** Describes a key in one line. Long values are shortened. */
 const lineOf = (found: KeyValue | Exclude<KeyChange, { readonly type: 'current' }>): string =>
-  plain(found.key) + ('value' in found ? ` = ${brief(found.value)}` : ' deleted')
+  plain(found.key) + ('value' in found ? ` = ${describeValue(found)}` : ' deleted')

@@ -100,7 +100,7 @@ export class Neighbours {
       // The labels of a node have the handlers of all applications.
       .filter((table) => table !== state.jobs.nodes)
       .flatMap((table) => (table instanceof Table ? [...table] : []))
-      .map((entry) => JSON.stringify(entry))
+      .map((entry) => JSON.stringify(entry, (_, part) => (typeof part === 'bigint' ? `${part}` : part)))
     return {
       entries: entries.filter((entry) => /other\/|secret|rival/.test(entry) && !isOwn.test(entry)),
       paused: state.locks.paused,

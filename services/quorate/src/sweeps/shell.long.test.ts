@@ -95,6 +95,7 @@ function argsOf({ words, command, own, title }: Field, value: string, name: stri
     .map((each) => (each === own ? value : (each.argChoices?.[0] ?? (each.variadic ? 'true' : name))))
   const options = command.options.flatMap((each) => {
     if (each === own) return [`${each.long}=${value}`]
+    if (each.mandatory && each.required) return [`${each.long}=${name}`]
     return each.mandatory || ['--yes', '--prune', '--replace'].includes(`${each.long}`)
       ? [`${each.long}`]
       : []
@@ -115,9 +116,9 @@ async function refusalOf(args: readonly string[], value: unknown, input = ''): P
   void running.code.then((result) => {
     code = result
   })
-  const isEndless = args.includes('watch') || args.includes('elect')
-  const hasBegun = (): boolean =>
-    running.out.length > 0 || (args.includes('watch') && stage.received.includes(value))
+  const watches = args.includes('watch') || args.includes('follow')
+  const isEndless = watches || args.includes('elect')
+  const hasBegun = (): boolean => running.out.length > 0 || (watches && stage.received.includes(value))
   await until(() => code !== undefined || (isEndless && hasBegun()))
   running.interrupt()
   // 3 and 4 say that something does not exist, or has another version.
@@ -135,8 +136,13 @@ test('a text reaches its route exactly, or is refused', async () => {
   for (const [way, url] of stage.ways) {
     process.env['QUORATE_URL'] = url
     for (const field of fields()) {
-      // The command of `lock run` goes to no route. round-trips.long.test.ts covers it.
-      if (field.kind !== 'text' || !asksNodes(field) || field.title === 'lock run <command>') continue
+      // Commands go to no route. round-trips.long.test.ts covers that of `lock run`.
+      if (
+        field.kind !== 'text' ||
+        !asksNodes(field) ||
+        /^(lock run|kv follow --exec) <command>$/.test(field.title)
+      )
+        continue
       for (const text of texts) {
         const refusal = await refusalOf(argsOf(field, text, stage.newName()), text)
         faults.judge(`${field.title}, ${way},`, field.names, text, refusal, stage.received.includes(text))

@@ -9,11 +9,13 @@ import { type Config, defaultConfig } from './config.ts'
 /** The bytes of a key, with one character for each (Latin-1). Such strings have the same order as the bytes. */
 export type Key = string
 
+/** Returns the key with these bytes, or with this text in UTF-8. */
 export const encodeKey = (key: string | Uint8Array): Key =>
   (typeof key === 'string' ? Buffer.from(key) : Buffer.from(key.buffer, key.byteOffset, key.length)).toString(
     'latin1',
   )
 
+/** The reverse of `encodeKey`. */
 export const keyBytes = (key: Key): Buffer => Buffer.from(key, 'latin1')
 
 /** The keys from `from`, included, to `below`, excluded. Without `below`, the range has no end. */
@@ -27,6 +29,7 @@ export const oneKey = (key: Key): KeyRange => ({ from: key, below: `${key}\0` })
 export const isOneKey = ({ from, below }: KeyRange): boolean =>
   below?.length === from.length + 1 && below === `${from}\0`
 
+/** Returns the range of all keys that begin with a prefix. */
 export function withPrefix(prefix: Key): KeyRange {
   const stem = prefix.replace(/\xff+$/, '')
   const next = String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1)

@@ -65,16 +65,12 @@ const text = z
   .refine((given) => !/\p{Cs}/u.test(given), 'It must not contain half of a surrogate pair')
 const isBase64 = (given: string): boolean => Buffer.from(given, 'base64').toString('base64') === given
 
-export const contents = strict({
-  keys: z
-    .array(
-      strict({ key: text.min(1), keyBase64, value: text, encoding }).refine(
-        (given) => given.encoding === undefined || isBase64(given.value),
-        'The value must be in base64, as its encoding says',
-      ),
-    )
-    .min(1),
-})
+/** A key with its value, as in `POST /keys` and in the files of `quorate kv export`. */
+export const keyContent = strict({ key: text.min(1), keyBase64, value: text, encoding }).refine(
+  (given) => given.encoding === undefined || isBase64(given.value),
+  'The value must be in base64, as its encoding says',
+)
+export const contents = strict({ keys: z.array(keyContent).min(1) })
 
 /** The key is the rest of the path, whose slashes need not be encoded. */
 export const keyPath = strict({

@@ -1,0 +1,58 @@
+// `quorate kv follow`, with three nodes in this process.
+
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { StoreClient } from '@quorate/client'
+import { suite } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
+import { type Nodes, openNodes, patience, start, token, until } from '../program.test-support.ts'
+
+const test = suite<{ nodes: Nodes; client: StoreClient }>('quorate kv follow')
+
+test.before(async (context) => {
+  context.nodes = await openNodes()
+  context.client = new StoreClient({ urls: [context.nodes.url(2)], token, ...patience })
+})
+test.after(async ({ nodes, client }) => {
+  await client.close()
+  await nodes.close()
+})
+
+const putAll = (client: StoreClient, values: Record<string, string>): Promise<number> =>
+  client.putAll(Object.entries(values).map(([key, value]) => ({ key, value })))
+
+test('the command sees whole transactions, and the files outlast the absence of the node', async ({
+  nodes,
+  client,
+}) => {
+  const folder = temporaryFolder('follow')
+  const [files, log] = [join(folder, 'files'), join(folder, 'log')]
+  const exec = `echo $(cat ${files}/*) >> ${log}; test ! -e ${files}/fail`
+  const follow = () => start(['kv', 'follow', 'site/', '--to', files, '--exec', exec, '--url', nodes.url(1)])
+  const runs = (): string[] => (existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [])
+  await putAll(client, { 'site/a': '1', 'site/b': '1', 'site/../out': 'x' })
+  const first = follow()
+  await until(() => runs().length === 1)
+  await putAll(client, { 'site/a': '2', 'site/b': '2', 'site/fail': '' })
+  await until(() => first.problems.some((line) => line.startsWith('The command has failed (exit code 1)')))
+  is(first.problems.filter((line) => line.startsWith("'site/../out' gets no file")).length, 1)
+  await nodes.crash(1)
+  await client.delete('site/fail')
+  await nodes.restart(1)
+  await until(() => runs().length === 3)
+  first.interrupt()
+  is(await first.code, 130)
+
+  await nodes.crash(1)
+  await client.delete('site/b')
+  const second = follow()
+  await until(() => second.problems.some((line) => line.includes('The files stay')))
+  is(readFileSync(join(files, 'b'), 'utf8'), '2')
+  await nodes.restart(1)
+  await until(() => runs().length === 4)
+  second.interrupt()
+  equal([await second.code, runs()], [130, ['11', '22', '22', '2']])
+})
+
+test.run()

@@ -1,0 +1,101 @@
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import { equal, is, not, throws } from 'uvu/assert'
+import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
+import { Mirror } from './mirror.ts'
+
+const test = suite('a folder that follows keys')
+
+function open() {
+  const around = temporaryFolder('mirror')
+  const root = join(around, 'root')
+  const mirror = new Mirror(root, 'app/')
+  return {
+    around,
+    root,
+    /** Returns the paths that got no file. */
+    update: (values: Record<string, string>, by = mirror) => [
+      ...by.update(new Map(Object.entries(values))).refusals.keys(),
+    ],
+    list: (folder = root) =>
+      (readdirSync(folder, { recursive: true }) as string[])
+        .filter((path) => !path.includes('.quorate'))
+        .sort(),
+  }
+}
+
+test('no key can name a file outside of the folder, or a file of the program', () => {
+  const { around, update, list } = open()
+  const hostile = [
+    '../out',
+    'a/../../out',
+    '/out',
+    'a//b',
+    'a/',
+    '',
+    '.',
+    'a\0',
+    '.quorate/files.json',
+    'x'.repeat(256),
+  ]
+  equal(update({ ...Object.fromEntries(hostile.map((path) => [path, 'x'])), '..a': 'x' }), hostile)
+  equal(list(around), ['root', 'root/..a'])
+})
+
+test('a key that is also a folder gets its file when the folder has gone', () => {
+  const { root, update, list } = open()
+  update({ a: 'file' })
+  equal([update({ a: 'file', 'a/b/c': 'x' }), list()], [['a'], ['a', 'a/b', 'a/b/c']])
+  equal([update({ a: 'file' }), readFileSync(join(root, 'a'), 'utf8')], [[], 'file'])
+})
+
+test('symbolic links are never followed, neither to write nor to delete', () => {
+  const { around, root, update } = open()
+  const [outside, target] = [join(around, 'outside'), join(around, 'outside/file')]
+  mkdirSync(outside)
+  writeFileSync(target, 'kept')
+  symlinkSync(outside, join(root, 'folder'))
+  symlinkSync(target, join(root, 'link'))
+  equal(update({ 'folder/file': 'x', link: 'x', 'swapped/file': 'x' }), ['folder/file'])
+  renameSync(join(root, 'swapped'), join(around, 'moved'))
+  symlinkSync(outside, join(root, 'swapped'))
+  update({ link: 'x' })
+  equal([readFileSync(target, 'utf8'), readFileSync(join(root, 'link'), 'utf8')], ['kept', 'x'])
+})
+
+test('a file is replaced as a whole, and keeps its permissions', () => {
+  const { root, update } = open()
+  const file = join(root, 'secret')
+  update({ secret: 'a' })
+  chmodSync(file, 0o600)
+  const before = statSync(file)
+  update({ secret: 'b' })
+  is(statSync(file).mode, before.mode)
+  not.equal(statSync(file).ino, before.ino)
+})
+
+test('a later process deletes the files of deleted keys, and no others', () => {
+  const { root, update, list } = open()
+  update({ 'a/gone': 'x', 'b/gone': 'x', kept: 'x' })
+  writeFileSync(join(root, 'a/foreign'), '')
+  const later = new Mirror(root, 'app/')
+  is(later.isUnsettled, true)
+  equal([update({ kept: 'x', a: 'x' }, later), list()], [['a'], ['a', 'a/foreign', 'kept']])
+  later.settle()
+  const last = new Mirror(root, 'app/')
+  update({ kept: 'x' }, last)
+  is(last.isUnsettled, false)
+  throws(() => new Mirror(root, 'other/'), /follows the prefix 'app\/'/)
+})
+
+test.run()

@@ -1,0 +1,192 @@
+// A folder whose files equal keys. Any client with the right prefix can choose the names, so they count as hostile.
+//
+// The folder `.quorate` within it has the list of the files that came from keys. No other file is ever deleted, and the
+// file of a key is deleted even if the key has gone while no program ran.
+
+import {
+  closeSync,
+  existsSync,
+  fchmodSync,
+  fchownSync,
+  fsyncSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  type Stats,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, join } from 'node:path'
+import { ProgramError } from '@quorate/command-line'
+
+const ownFolder = '.quorate'
+
+/** Longest name of a file, in bytes. */
+const nameBytesMax = 255
+
+interface Manifest {
+  readonly prefix: string
+  readonly files: readonly string[]
+  /** True from the first change of a file until `settle`. */
+  readonly isUnsettled: boolean
+}
+
+export class Mirror {
+  readonly #root: string
+  readonly #manifestPath: string
+  readonly #staging: string
+  #manifest: Manifest
+  /** The values that were written or found, so that unchanged files are not read again. */
+  #equal = new Map<string, string | Uint8Array>()
+
+  /** @throws {ProgramError} the folder follows another prefix */
+  constructor(root: string, prefix: string) {
+    const own = join(root, ownFolder)
+    this.#root = root
+    this.#manifestPath = join(own, 'files.json')
+    this.#staging = join(own, 'new')
+    mkdirSync(root, { recursive: true })
+    if (look(own) === undefined) mkdirSync(own, 0o700)
+    if (!look(own)?.isDirectory()) throw new ProgramError(1, `${own} must be a folder. Delete it`)
+    this.#manifest = existsSync(this.#manifestPath)
+      ? JSON.parse(readFileSync(this.#manifestPath, 'utf8'))
+      : { prefix, files: [], isUnsettled: false }
+    if (this.#manifest.prefix !== prefix)
+      throw new ProgramError(
+        1,
+        `${root} follows the prefix '${this.#manifest.prefix}'. Use another folder, or delete ${own}`,
+      )
+  }
+
+  /** True if files have changed since the last `settle`, perhaps in an earlier process. */
+  get isUnsettled(): boolean {
+    return this.#manifest.isUnsettled
+  }
+
+  settle(): void {
+    this.#save({ isUnsettled: false })
+  }
+
+  /**
+   * Makes the files equal to `values`. First writes all new contents, so that a full disk changes no file.
+   *
+   * @param values by their path within the folder
+   * @returns the number of changed files, and the reason for each path that cannot be a file
+   */
+  update(values: ReadonlyMap<string, string | Uint8Array>): {
+    changed: number
+    refusals: Map<string, string>
+  } {
+    const refusals = findUnusable([...values.keys()])
+    const wanted = new Map([...values].filter(([path]) => !refusals.has(path)))
+    const obsolete = this.#manifest.files.filter((path) => !wanted.has(path))
+    const leaving = new Set(obsolete)
+    rmSync(this.#staging, { recursive: true, force: true })
+    mkdirSync(this.#staging)
+    const staged = new Map<string, string>()
+    for (const [path, value] of wanted) {
+      if (this.#equal.get(path) === value) continue
+      const obstacle = this.#findObstacle(path, leaving)
+      if (obstacle === null) this.#stage(path, value, staged)
+      else refusals.set(path, obstacle)
+    }
+    for (const path of refusals.keys()) wanted.delete(path)
+    const files = [...wanted.keys()]
+    const changed = obsolete.length + staged.size
+    if (changed > 0) this.#save({ files: [...obsolete, ...files], isUnsettled: true })
+    const needed = new Set(files.flatMap(listFolders))
+    for (const path of obsolete) this.#remove(path, needed)
+    for (const [path, source] of staged) {
+      mkdirSync(dirname(join(this.#root, path)), { recursive: true })
+      // This replaces a symbolic link, and does not follow it.
+      renameSync(source, join(this.#root, path))
+    }
+    this.#save({ files })
+    this.#equal = wanted
+    return { changed, refusals }
+  }
+
+  /** Returns why no file can be written at this path once the files in `leaving` are gone; `null` if it can. */
+  #findObstacle(path: string, leaving: ReadonlySet<string>): string | null {
+    for (const folder of listFolders(path)) {
+      const found = look(join(this.#root, folder))
+      if (found === undefined || (leaving.has(folder) && !found.isDirectory())) return null
+      if (!found.isDirectory())
+        return `${folder} is ${found.isSymbolicLink() ? 'a symbolic link' : 'no folder'}`
+    }
+    const vanishes = (inner: string): boolean => {
+      if (!look(join(this.#root, inner))?.isDirectory()) return leaving.has(inner)
+      const names = readdirSync(join(this.#root, inner))
+      return names.length > 0 && names.every((name) => vanishes(`${inner}/${name}`))
+    }
+    return look(join(this.#root, path))?.isDirectory() && !vanishes(path) ? 'a folder has this name' : null
+  }
+
+  /** Returns the file at a path, unless the way to it leads through anything but real folders. */
+  #find(path: string): Stats | undefined {
+    const isReachable = listFolders(path).every((folder) => look(join(this.#root, folder))?.isDirectory())
+    return isReachable ? look(join(this.#root, path)) : undefined
+  }
+
+  #stage(path: string, value: string | Uint8Array, staged: Map<string, string>): void {
+    const found = this.#find(path)
+    const old = found?.isFile() ? found : undefined
+    const bytes = Buffer.from(value)
+    if (old?.size === bytes.length && bytes.equals(readFileSync(join(this.#root, path)))) return
+    const source = join(this.#staging, `${staged.size}`)
+    writeDurably(source, bytes, old)
+    staged.set(path, source)
+  }
+
+  /** Deletes a file, and the folders that this leaves empty. A folder in `needed` stays, and so keeps its permissions. */
+  #remove(path: string, needed: ReadonlySet<string>): void {
+    if (this.#find(path)?.isDirectory() !== false) return
+    unlinkSync(join(this.#root, path))
+    for (const folder of listFolders(path).reverse()) {
+      if (needed.has(folder) || readdirSync(join(this.#root, folder)).length > 0) return
+      rmdirSync(join(this.#root, folder))
+    }
+  }
+
+  #save(change: Partial<Manifest>): void {
+    this.#manifest = { ...this.#manifest, ...change }
+    writeDurably(`${this.#manifestPath}.new`, JSON.stringify(this.#manifest))
+    renameSync(`${this.#manifestPath}.new`, this.#manifestPath)
+  }
+}
+
+const look = (path: string): Stats | undefined => lstatSync(path, { throwIfNoEntry: false })
+
+/** Returns `a` and `a/b` for `a/b/c`. */
+const listFolders = (path: string): string[] =>
+  [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index))
+
+/** Returns the paths that cannot be files in any folder, with the reasons. */
+function findUnusable(paths: readonly string[]): Map<string, string> {
+  const refusals = new Map<string, string>()
+  const isName = (name: string): boolean =>
+    !/^\.{0,2}$|\0/.test(name) && name !== ownFolder && Buffer.byteLength(name) <= nameBytesMax
+  for (const path of paths)
+    if (!path.split('/').every(isName)) refusals.set(path, 'it is no valid path of a file')
+  const folders = new Set(paths.filter((path) => !refusals.has(path)).flatMap(listFolders))
+  for (const path of paths) if (folders.has(path)) refusals.set(path, 'it is also the folder of other keys')
+  return refusals
+}
+
+/** @param old the file whose permissions the new one gets. Only root can pass on its owner */
+function writeDurably(path: string, data: string | Uint8Array, old?: Stats): void {
+  const file = openSync(path, 'w')
+  try {
+    if (old !== undefined && process.getuid?.() === 0) fchownSync(file, old.uid, old.gid)
+    if (old !== undefined) fchmodSync(file, old.mode & 0o777)
+    writeFileSync(file, data)
+    fsyncSync(file)
+  } finally {
+    closeSync(file)
+  }
+}
