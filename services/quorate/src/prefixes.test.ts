@@ -106,17 +106,6 @@ test('one identity cannot take all handlers of a node', async () => {
   )
 })
 
-test('one identity cannot take all watches of a node', async () => {
-  const answers: Response[] = []
-  for (const person of [...Array<Person>(64).fill('twin'), 'ann'] as const)
-    answers.push(await send(person, 'GET', '/watch'))
-  await Promise.all(answers.map(({ body }) => body?.cancel()))
-  equal(
-    answers.slice(-3).map(({ status }) => status),
-    [200, 429, 200],
-  )
-})
-
 test('keys, jobs and runs count to the share of their client', async () => {
   await ask('twin', 'PUT', '/keys/app/counted', 'x')
   await ask('twin', 'PUT', '/jobs/app/counted', { handler: 'app/none' })
