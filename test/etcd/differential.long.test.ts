@@ -3,10 +3,10 @@
 // QUORATE_ETCD_REQUESTS sets their number. After a change of the requests, QUORATE_ETCD_RECORD=1 records the answers for
 // `npm test` again.
 
+import { readEtcdProtocol } from '@quorate/store'
 import protobuf, { type ReflectionObject } from 'protobufjs'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { readProtocol } from '../../services/store/src/etcd/protocol.ts'
 import { findMissing } from '../support/peers.ts'
 import { countDifferences, playOurs } from './differences.ts'
 import { type Exchange, play } from './play.ts'
@@ -50,7 +50,7 @@ function* walk(each: ReflectionObject): Iterable<ReflectionObject> {
 
 test("our messages and methods have the names, numbers and types of etcd's", () => {
   const theirs = new Map([...walk(readEtcdDefinitions())].map((each) => [each.fullName, describe(each)]))
-  const ours = [...walk(readProtocol())]
+  const ours = [...walk(readEtcdProtocol())]
   ok(ours.length > 100)
   for (const each of ours) equal(describe(each), theirs.get(each.fullName), each.fullName)
 })

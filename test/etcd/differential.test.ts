@@ -1,15 +1,15 @@
 // A small part of the differential test, against recorded answers. differential.long.test.ts says how to record them.
 
+import { readEtcdProtocol } from '@quorate/store'
 import { test } from 'uvu'
 import { ok } from 'uvu/assert'
-import { readProtocol } from '../../services/store/src/etcd/protocol.ts'
 import { countDifferences, playOurs } from './differences.ts'
 import { readRecording, recorded } from './recording.ts'
 
 test('the store answers random requests as etcd did', async () => {
   const theirs = readRecording()
   ok(theirs.some(({ answer }) => JSON.stringify(answer['events'] ?? '').includes('DELETE')))
-  countDifferences(theirs, await playOurs(readProtocol(), recorded.seed, recorded.count))
+  countDifferences(theirs, await playOurs(readEtcdProtocol(), recorded.seed, recorded.count))
 })
 
 test.run()

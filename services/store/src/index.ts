@@ -1,5 +1,6 @@
 // Public exports, for programs that run the store. Its client is in `@quorate/client`.
 
+export { readEtcdProtocol } from './etcd/protocol.ts'
 export { type StoreReplica, store } from './machine/machine.ts'
 export { encodeKey, keyBytes, type StoreState, withPrefix } from './machine/state.ts'
 export { storeRoutes } from './server/routes.ts'

@@ -7,7 +7,7 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http2'
 import type { Method, Type } from 'protobufjs'
-import { readProtocol } from './protocol.ts'
+import { readEtcdProtocol } from './protocol.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.
 export type Message = any
@@ -21,7 +21,7 @@ export class Call {
 
   constructor(session: ClientHttp2Session, name: string, metadata: OutgoingHttpHeaders) {
     const [service = '', method = ''] = name.split('/')
-    const definition = readProtocol().lookupService(service)
+    const definition = readEtcdProtocol().lookupService(service)
     this.#method = definition.methods[method] as Method
     const path = `/${definition.fullName.slice(1)}/${method}`
     this.stream = session.request({

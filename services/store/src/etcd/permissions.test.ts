@@ -6,7 +6,7 @@ import { equal, is, match, not } from 'uvu/assert'
 import { type Context, openNodes } from '../server/three-nodes.test-support.ts'
 import { GrpcClient } from './client.test-support.ts'
 import { findPaths } from './gateway.ts'
-import { readProtocol } from './protocol.ts'
+import { readEtcdProtocol } from './protocol.ts'
 
 const test = suite<Context>("permissions in etcd's interfaces")
 
@@ -87,7 +87,7 @@ async function askBoth(
 }
 
 test('each method has a case', () => {
-  const packages = readProtocol().nestedArray as protobuf.Namespace[]
+  const packages = readEtcdProtocol().nestedArray as protobuf.Namespace[]
   const services = packages
     .flatMap(({ nestedArray }) => nestedArray)
     .filter((each) => each instanceof protobuf.Service)

@@ -182,8 +182,8 @@ message ResignResponse { etcdserverpb.ResponseHeader header = 1; }`
 
 let root: protobuf.Root | undefined
 
-/** Returns all definitions. They are parsed at the first call. */
-export function readProtocol(): protobuf.Root {
+/** Returns the messages and services of etcd that the store answers, for protobufjs. The first call parses them. */
+export function readEtcdProtocol(): protobuf.Root {
   if (root !== undefined) return root
   root = new protobuf.Root()
   for (const text of [keys, server, locks, elections])

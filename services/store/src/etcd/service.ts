@@ -10,7 +10,7 @@ import { kvMethods } from './kv.ts'
 import { leaseMethods } from './leases.ts'
 import { authMethods, clusterMethods, maintenanceMethods } from './maintenance.ts'
 import type { Etcd, Methods } from './messages.ts'
-import { readProtocol } from './protocol.ts'
+import { readEtcdProtocol } from './protocol.ts'
 import { watchMethods } from './watch.ts'
 
 const services: Readonly<Record<string, (etcd: Etcd) => Methods>> = {
@@ -41,7 +41,7 @@ export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void
   const etcd = { store, header: makeHeaders(store) }
   const methods = new Map<string, EtcdMethod>()
   for (const [fullName, define] of Object.entries(services)) {
-    const { name: service, methodsArray } = readProtocol().lookupService(fullName)
+    const { name: service, methodsArray } = readEtcdProtocol().lookupService(fullName)
     const defined = define(etcd)
     for (const { name, resolvedRequestType, resolvedResponseType } of methodsArray) {
       const [input, output] = [resolvedRequestType, resolvedResponseType] as [Type, Type]
