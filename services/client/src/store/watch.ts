@@ -11,7 +11,7 @@ export async function* readPages(nodes: Nodes, prefix: string, patience?: Patien
     const path = `/keys?${encodeQuery({ prefix, cursor })}`
     const page: KeyPage = resultOf(await nodes.ask(() => ({ method: 'GET', path }), patience))
     yield page
-    cursor = page.cursor
+    cursor = page.cursor ?? null
   }
 }
 

@@ -46,7 +46,10 @@ export class Stage {
     subscribe('tracing:fastify.request.handler:start', (message) => {
       const { params, query, body, headers } = (message as { request: Record<string, unknown> }).request
       const { 'if-match': tag = '' } = headers as Record<string, string>
-      this.received.push(...leavesOf([params, query, body]), Number.parseFloat(tag.slice(1)))
+      this.received.push(
+        ...leavesOf([params, query, Buffer.isBuffer(body) ? body.toString() : body]),
+        Number.parseFloat(tag.slice(1)),
+      )
     })
   }
 
