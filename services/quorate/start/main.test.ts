@@ -7,7 +7,7 @@ import { run } from './main-process.test-support.ts'
 test('--once prints the tour as text and exits with 0', async () => {
   const { stdout, code } = await run('--once')
   is(code, 0)
-  match(stdout, /201 \{"key":"app\/colour","version":1\}/)
+  match(stdout, /201 \{"key":"app\/colour","version":2\}/)
   match(stdout, /412 version-mismatch/)
   match(stdout, /watch: delete \{"key":"locks\/backup"\}/)
   match(stdout, /503 NoQuorum/)

@@ -28,12 +28,10 @@ export async function openOperatorSocket(
   const socket = createServer((connection) => {
     trust(connection)
     // An error closes the socket, and concerns only its client.
-    servePlain(
-      server,
-      connection.on('error', () => {}),
-    )
+    connection.on('error', () => {})
     // A connection that sends nothing would keep the process alive.
     connection.unref().once('data', () => connection.ref())
+    servePlain(server, connection)
   })
   await listenPrivately(socket, path)
   return {

@@ -74,7 +74,8 @@ export class Connection implements Holder {
     this.#socket = socket
     this.#turns = turns
     this.#backlog = backlog
-    this.#parse = socket.listeners('data')[0] as (bytes: Buffer) => void
+    // The server has just added its listener. Earlier ones belong to whoever accepted the connection.
+    this.#parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void
     // Once somebody listens to `data`, Node.js no longer passes the bytes directly to its parser.
     socket.off('data', this.#parse).on('data', this.#receive)
     socket.once('close', () => backlog.delete(this))

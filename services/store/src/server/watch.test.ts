@@ -99,14 +99,17 @@ test('after `force`, no revision is used again, and each watch must start over',
   const put = ({ submit }: StoreReplica) =>
     submit.put({ key: 'a', value: Buffer.from('x'), condition: 'any', ttlMs: null, caller })
   const { body } = await fetch(`${group.url(2)}/watch`)
+  ok(body !== null)
+  const parts = body.pipeThrough(new TextDecoderStream())
   group.network.partition([[1], [2, 3]])
   const lost = await put(second)
+  for await (const part of parts.values({ preventCancel: true })) if (part.includes('event: put')) break
   while (first.status.obstacle === null) await sleep(5)
   first.force({ missing: [2, 3], voters: [1] })
   ok((await put(first)).version > lost.version + 1e9)
   group.network.heal()
   // The stream ends without the new value.
-  is((await new Response(body).text()).match(/event: put/g)?.length, 1)
+  for await (const part of parts) is(part.includes('event: put'), false)
   is((await visitor.askQuietly(1, `GET /watch?after=${lost.version}`)).status, 410)
 })
 
