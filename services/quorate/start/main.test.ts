@@ -9,7 +9,7 @@ test('--once prints the tour as text and exits with 0', async () => {
   is(code, 0)
   match(stdout, /201 \{"key":"app\/colour","version":2\}/)
   match(stdout, /412 version-mismatch/)
-  match(stdout, /watch: delete \{"key":"locks\/backup"\}/)
+  match(stdout, /watch: delete \{"key":"locks\/backup","version":6\}/)
   match(stdout, /503 NoQuorum/)
   match(stdout, /All three have revision \d+\.\n$/)
 })
