@@ -136,9 +136,9 @@ test('a client that does not read its answers is disconnected', async () => {
   const group = await openCounters({ limits: patientLimits, unreadMs: 200 })
   const { port } = new URL(group.url(1))
   const client = connect(Number(port), '127.0.0.1').on('error', () => {})
-  const [socket] = (await once(group.node(1).app.server, 'connection')) as [Socket]
   // These answers are longer than the buffers of a connection.
   client.write('GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(30_000))
+  const [socket] = (await once(group.node(1).app.server, 'connection')) as [Socket]
   await once(socket, 'close')
   await group.close()
 })
