@@ -71,7 +71,7 @@ test('a group gets a new service while clients use the old one', async () => {
     match(text, /"VersionTooOld".*does not run this part yet/)
   }
   await using settings = new StoreClient({ urls, ...patience })
-  is(await settings.put('a', 'x'), 1)
+  is(await settings.put('a', 'x'), 2)
   isOver = true
   is((await works) > held.token, true)
   is(held.signal.aborted, false)
