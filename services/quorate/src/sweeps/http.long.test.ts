@@ -2,6 +2,7 @@
 
 import { suite } from 'uvu'
 import {
+  bytesOf,
   type Field,
   fieldsOf,
   type Parts,
@@ -90,7 +91,8 @@ test('a text reaches its route exactly, or is refused', async () => {
             names,
             text,
             refusal,
-            stage.received.includes(text),
+            // A value of the store may have any bytes, also some that are not UTF-8.
+            stage.received.some((got) => (Buffer.isBuffer(got) ? got.equals(bytesOf(text)) : got === text)),
           )
         }
   faults.assertNone(5_000)

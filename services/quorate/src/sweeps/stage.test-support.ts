@@ -47,7 +47,8 @@ export class Stage {
       const { params, query, body, headers } = (message as { request: Record<string, unknown> }).request
       const { 'if-match': tag = '' } = headers as Record<string, string>
       this.received.push(
-        ...leavesOf([params, query, Buffer.isBuffer(body) ? body.toString() : body]),
+        ...leavesOf([params, query]),
+        ...(Buffer.isBuffer(body) ? [body, body.toString()] : leavesOf(body)),
         Number.parseFloat(tag.slice(1)),
       )
     })
