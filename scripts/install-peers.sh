@@ -7,8 +7,13 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p $peers
 
+apt-get update --quiet
+# The mirror that this host uses for Debian 12 also has the files of Debian 13.
+mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Codename: bookworm' | head -n 1)
+: "${mirror:?apt has no source for Debian 12}"
+
 while read -r sum package; do
-  curl --fail --silent --show-error --location --output "$work/package" "http://deb.debian.org/debian/pool/main/e/etcd/$package"
+  curl --fail --silent --show-error --location --output "$work/package" "${mirror%/}/pool/main/e/etcd/$package"
   echo "$sum  $work/package" | sha256sum --check --quiet
   dpkg --extract "$work/package" $peers/etcd
 done <<'end'
@@ -17,7 +22,6 @@ done <<'end'
 f8f4002438e568f329276dc1010b1a474d83d25f5bfd87d9a71520324c9139a7 golang-etcd-server-dev_3.5.16-4_all.deb
 end
 
-apt-get update --quiet
 DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends \
   patroni postgresql python3-etcd python3-idna
 
