@@ -23,7 +23,7 @@ test.after(async ({ nodes, socket }) => {
 
 const asRoot = (...args: string[]) => finish(...args, '--url', `unix:${path}`)
 
-test('root creates a token, lists it and revokes it. Nobody else gets in', async ({ nodes }) => {
+test('root creates a token, lists it and revokes it. Other users are refused', async ({ nodes }) => {
   const put = (...options: string[]) => finish('kv', 'put', 'shop/a', '1', '--url', nodes.url(2), ...options)
   match((await put()).problems.join(), /^This request needs an access token\. Give .*--token-file.* as root/)
   const options = [

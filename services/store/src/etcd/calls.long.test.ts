@@ -1,4 +1,4 @@
-// What the differential test cannot show: calls that wait, nodes that fail, and clients that misbehave.
+// The differential test cannot show these cases: calls that wait, nodes that fail, and clients that misbehave.
 
 import { once } from 'node:events'
 import { suite } from 'uvu'

@@ -39,7 +39,7 @@ interface Entry {
   readonly revision: number
 }
 
-/** Lifetime of the lease that a request without one gets, as in etcd. Nobody renews it. */
+/** Lifetime of the lease that a request without one gets, as in etcd. The lease is never renewed. */
 const defaultTtlMs = 60_000
 
 const below = ({ name }: Pick<Contest, 'name'>): KeyRange => withPrefix(`${toKey(name)}/`)
