@@ -2,11 +2,28 @@
 // Design: docs/nemesis.md.
 
 import { createProgram, main, Option, positiveNumber, UsageError, wholeNumber } from '@quorate/command-line'
-import { clusterUnavailable } from '@quorate/testkit'
+import { clusterUnavailable, runNemesis } from '@quorate/testkit'
+import { jobs } from '../test/nemesis/jobs/workload.ts'
+import { locks } from '../test/nemesis/locks/workload.ts'
+import { registers } from '../test/nemesis/registers/workload.ts'
+import { store } from '../test/nemesis/store/workload.ts'
+import type { WorkloadKind } from '../test/nemesis/workload.ts'
 import { installCorosync } from './install-packages.ts'
 import { explainEvidence, judgeEvidence, keepEvidence } from './nemesis/evidence.ts'
-import { faultsOf, type NemesisOptions, runs } from './nemesis/runs.ts'
 import { faultParser } from './parse-fault.ts'
+import { temporaryFolder } from './temporary-folder.ts'
+
+const workloads = { registers, locks, jobs, store }
+
+interface NemesisOptions {
+  readonly service: keyof typeof workloads
+  readonly durationMs: number
+  readonly seed: number
+  readonly nodes: number
+  readonly storage: boolean
+  /** One of the workload's seeded faults. */
+  readonly fault: string | undefined
+}
 
 const notes = `
 Exit code 0 means:
@@ -14,6 +31,7 @@ Exit code 0 means:
              The replicas are equal.
   locks      No two clients held the same lock at once, and no lock is stuck.
   jobs       Every job ran as its policy says, and the commands of one run never overlapped.
+  store      The history is linearizable, and each watch has reported exactly the changes of its keys.
 For locks and jobs, it also means that no single fault has ended work on another host.
 Otherwise the exit code is 1, and history and logs are kept. Needs root and Corosync.`
 
@@ -26,25 +44,27 @@ const program = createProgram(
   .option('--nodes <n>', 'number of nodes', wholeNumber({ min: 3, max: 9 }), 3)
   .option('--storage', 'replicas have disks, so all processes may be killed at once')
   .addOption(
-    new Option('--service <name>', 'what runs on the nodes; locks and jobs always have disks')
-      .choices(['registers', 'locks', 'jobs'] as const)
+    new Option('--service <name>', 'what runs on the nodes; all but registers always have disks')
+      .choices(Object.keys(workloads) as NemesisOptions['service'][])
       .default('registers' as const),
   )
   .option('--fault <fault>', 'adds this bug on purpose; the run should then fail sooner or later')
   .option('--list-faults', 'prints the faults that --fault accepts for this service')
   .option('--keep', 'keeps history and logs even if the run passes')
-  .option('--judge <folder>', 'judges the history that an earlier run has kept (not for locks and jobs)')
+  .option('--judge <folder>', 'judges the history that an earlier run has kept (only for registers)')
   .option('--json', 'prints one JSON object on stdout, and the progress on stderr (use npm run --silent)')
   .addHelpText('after', notes)
   .action(async ({ service, minutes, nodes, storage = false, judge, listFaults, keep, json, ...options }) => {
-    if (listFaults) return console.log(faultsOf[service].join('\n'))
+    if (listFaults) return console.log(workloads[service].seededFaults.join('\n'))
     if (json) console.log = console.error // Only the JSON object goes to stdout.
     if (judge !== undefined) return judgeAgain(judge, json === true)
     if (service !== 'registers' && storage)
       throw new UsageError(`Leave --storage out: the service ${service} always has disks.`)
     const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
     const fault =
-      options.fault === undefined ? undefined : faultParser<string>(faultsOf[service])(options.fault)
+      options.fault === undefined
+        ? undefined
+        : faultParser<string>(workloads[service].seededFaults)(options.fault)
     requireCluster()
     const run = { service, durationMs: minutes * 60_000, seed, nodes, storage, fault }
     await runAndReport(run, keep === true, json === true)
@@ -66,10 +86,15 @@ function requireCluster(): void {
 }
 
 async function runAndReport(options: NemesisOptions, keep: boolean, json: boolean): Promise<void> {
-  const { service, seed, nodes, storage, durationMs } = options
+  const { service, seed, nodes, storage, durationMs, fault } = options
   const what = service === 'registers' ? `registers ${storage ? 'with' : 'without'} storage` : service
   console.log(`Seed ${seed}, ${nodes} nodes, ${what}, ${durationMs / 60_000} min.`)
-  const ran = await runs[service](options)
+  const { tokenMs, create }: WorkloadKind = workloads[service]
+  const setting = { seed, folder: temporaryFolder('nemesis'), hasStorage: storage, seededFault: fault }
+  const ran = await runNemesis({
+    ...{ nodes, tokenMs, durationMs, log: console.log },
+    createWorkload: (cluster, journal) => create({ ...setting, cluster, journal }),
+  })
   if (json) process.stdout.write(`${JSON.stringify(ran.result)}\n`)
   console.log(`\n${ran.summary}`)
   const passed = ran.result.verdict === 'ok'

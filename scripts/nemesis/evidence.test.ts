@@ -3,9 +3,11 @@
 import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { FinalState, Recorded } from '@quorate/testkit/nemesis'
+import type { RunResult } from '@quorate/testkit'
 import { test } from 'uvu'
 import { is, throws } from 'uvu/assert'
+import type { FinalState, Recorded } from '../../test/nemesis/registers/history.ts'
+import { formatEvidence } from '../../test/nemesis/registers/workload.ts'
 import { root } from '../root.ts'
 import { judgeEvidence, keepEvidence } from './evidence.ts'
 
@@ -17,8 +19,8 @@ const written: Recorded = {
 }
 
 function keep(final: FinalState | null): string {
-  const evidence = { operations: [written], final, logs: {} }
-  return keepEvidence({ result: { seed: 1, verdict: 'ok' }, evidence, summary: '' })
+  const evidence = () => formatEvidence([written], final)
+  return keepEvidence({ result: { seed: 1 } as RunResult, evidence, summary: '' })
 }
 
 test('a kept folder shows that a command was lost, even if no client read its value', () => {

@@ -3,21 +3,15 @@
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type FinalState, judge, type Recorded } from '@quorate/testkit/nemesis'
-import type { RunReport } from './runs.ts'
-
-const historyFile = 'history.jsonl'
-const finalStateFile = 'final-state.json'
+import type { RunReport } from '@quorate/testkit'
+import { type FinalState, judge, type Recorded } from '../../test/nemesis/registers/history.ts'
+import { finalStateFile } from '../../test/nemesis/registers/workload.ts'
+import { historyFile } from '../../test/nemesis/workload.ts'
 
 /** Writes the evidence into a new folder, and returns its path. */
-export function keepEvidence({ result, evidence: { operations, final, logs } }: RunReport): string {
+export function keepEvidence({ result, evidence }: RunReport): string {
   const folder = mkdtempSync(join(tmpdir(), `quorate-nemesis-seed-${result.seed}-`))
-  const files = {
-    'result.json': JSON.stringify(result, null, 2),
-    [historyFile]: operations.map((operation) => `${JSON.stringify(operation)}\n`).join(''),
-    ...(final != null && { [finalStateFile]: JSON.stringify(final) }),
-    ...logs,
-  }
+  const files = { 'result.json': JSON.stringify(result, null, 2), ...evidence() }
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
   return folder
 }
@@ -49,5 +43,6 @@ export function explainEvidence(folder: string): string {
   record.log        only for jobs: lines that the commands have written. Each line has the job, run, attempt, token, due
                     time, node, seconds since the host booted, and "begins", "works" or the exit code
   final-state.json  only for registers: each register's value, and the ids of its applied commands in order
+  watches.jsonl     only for the store: every watch, with the answers that it has received
   corosync-N.log    the log of each node's daemon`
 }

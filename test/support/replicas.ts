@@ -7,7 +7,7 @@ import { ReplicaProcess, type ReplicaSettings } from '@quorate/testkit/nemesis'
 import { equal, ok } from 'uvu/assert'
 import { hangLimitMs, waitUntil } from './wait-until.ts'
 
-const program = fileURLToPath(new URL('../../scripts/nemesis/replica.ts', import.meta.url))
+const program = fileURLToPath(new URL('./programs/replica.ts', import.meta.url))
 const voters = [1, 2, 3]
 
 export interface StartOptions extends Partial<ReplicaSettings> {

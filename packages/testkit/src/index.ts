@@ -36,15 +36,17 @@ export type { ProgramOptions } from './cluster/namespace.ts'
 export type { ClusterNode, ExecOptions, ExecOutput, RingStatus } from './cluster/node.ts'
 export type { Output } from './cluster/wait.ts'
 export { MachineStage, type MachineStageOptions, type StagedCommands } from './machine/machine-stage.ts'
-export {
-  type BystanderCounts,
-  BystanderRule,
-  type Bystanders,
-  type SingleFault,
-  type Work,
-} from './nemesis/bystanders.ts'
-export { instantMs, Journal } from './nemesis/journal.ts'
+export type { BystanderCounts, Bystanders, Work } from './nemesis/bystanders.ts'
+export { instantMs, type Journal, type Verdict } from './nemesis/journal.ts'
 export { Nemesis, type NemesisPlan } from './nemesis/nemesis.ts'
+export {
+  type Findings,
+  type RunOptions,
+  type RunReport,
+  type RunResult,
+  runNemesis,
+  type Workload,
+} from './nemesis/run.ts'
 export type { ControlledProcess } from './nemesis/steered.ts'
 export type {
   ClientOptions,

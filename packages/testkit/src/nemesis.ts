@@ -1,8 +1,20 @@
 // This entry point is for Quorate's own nemesis (`npm run nemesis`), and for Quorate's tests on real clusters.
 // Applications should not use it, because it can change with any version.
 
-export { type FinalState, judge, type Recorded } from './nemesis/history.ts'
-export type { Outcome, ReplicaSettings } from './nemesis/registers.ts'
-export { ReplicaProcess } from './nemesis/replica-process.ts'
-export { type NemesisResult, type RunResult, runNemesis } from './nemesis/run-nemesis.ts'
+export { violationInOrder } from './checker/known-order.ts'
+export { type Wait, waitFor } from './cluster/wait.ts'
+export { type Fault, KillBudget, killsReplica } from './nemesis/faults.ts'
+export { overallTimeoutMs } from './nemesis/patience.ts'
+export type {
+  ClientInput,
+  Outcome,
+  Register,
+  RegisterKey,
+  ReplicaSettings,
+  Report,
+  StatusSummary,
+} from './nemesis/registers.ts'
+export { ReplicaProcess, ReplicaSlot } from './nemesis/replica-process.ts'
+export { listCounts } from './nemesis/run.ts'
 export { report, serveReplica } from './nemesis/serve-replica.ts'
+export { mixSeeds } from './simulate/world/random.ts'

@@ -2,26 +2,24 @@
 
 import { NotJudged } from './patience.ts'
 
+/** `undecided` if there is no violation, but a check was impossible. */
+export type Verdict = 'ok' | 'violation' | 'undecided'
+
 export class Journal {
   /** The whole log. Some lines of it are also printed. */
   readonly lines: string[] = []
   readonly violations: string[] = []
-  /** Messages about checks that a busy host has prevented. */
+  /** Messages about checks that were impossible, for example because the host was busy. */
   readonly notJudged: string[] = []
   /** Number of errors of the test cluster itself, such as a daemon that did not start. */
   troubles = 0
   /** Instant to which the times of the lines are relative. */
-  beginMs: number = instantMs()
+  readonly beginMs: number = instantMs()
   readonly #log: (line: string) => void
 
   /** @param log prints a line */
   constructor(log: (line: string) => void) {
     this.#log = log
-  }
-
-  /** Lets the times of the following lines count from now. */
-  begin(): void {
-    this.beginMs = instantMs()
   }
 
   get nowMs(): number {
@@ -32,8 +30,7 @@ export class Journal {
     return this.violations.length === 0
   }
 
-  /** `undecided` if there is no violation, but a busy host has prevented a check. */
-  get verdict(): 'ok' | 'violation' | 'undecided' {
+  get verdict(): Verdict {
     if (!this.isFine) return 'violation'
     return this.notJudged.length > 0 ? 'undecided' : 'ok'
   }

@@ -1,6 +1,7 @@
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
 import type { CorosyncCluster } from '../cluster/cluster.ts'
+import { Journal } from './journal.ts'
 import { Nemesis } from './nemesis.ts'
 import type { ControlledProcess } from './steered.ts'
 
@@ -18,18 +19,17 @@ class FakeProcess implements ControlledProcess {
 test('untilFaultless starts a daemon that has ended by itself', async () => {
   const daemon = new FakeProcess()
   const cluster = { nodes: [{ id: 1, daemon }], partition: async () => {}, unimpair: async () => {} }
+  const journal = new Journal(() => {})
   const nemesis = new Nemesis(cluster as unknown as CorosyncCluster, {
     seed: 1,
     durable: true,
     serviceOn: () => new FakeProcess(),
-    log: () => {},
-    onTrouble: (error) => {
-      throw error
-    },
+    journal,
   })
   daemon.running = false
   await nemesis.untilFaultless()
   is(daemon.running, true)
+  is(journal.troubles, 0)
 })
 
 test.run()

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type CorosyncCluster, isRingOf } from '../cluster/cluster.ts'
 import type { ClusterNode } from '../cluster/node.ts'
 import { type Wait, waitFor } from '../cluster/wait.ts'
-import type { Bystanders, SingleFault } from './bystanders.ts'
+import { type BystanderCounts, BystanderRule, type Bystanders } from './bystanders.ts'
 import {
   connectedGroups,
   describeFault,
@@ -16,7 +16,7 @@ import {
   type Scheduled,
   type ScheduleOptions,
 } from './faults.ts'
-import { instantMs } from './journal.ts'
+import { instantMs, type Journal } from './journal.ts'
 import { type Conditions, processorWaits, waitPatiently, wasBusy } from './patience.ts'
 import { bringInto, type ControlledProcess, Steered } from './steered.ts'
 
@@ -24,9 +24,8 @@ export interface NemesisPlan<Service extends ControlledProcess> extends Schedule
   /** Determines the order and the duration of the faults. */
   readonly seed: number
   readonly serviceOn: (node: ClusterNode) => Service
-  readonly log: (line: string) => void
-  /** Called if the cluster does not do what it should, for example if a daemon does not start. */
-  readonly onTrouble: (error: Error) => void
+  /** Receives the faults, and the errors of the cluster itself, such as a daemon that does not start. */
+  readonly journal: Journal
   /** Returns why a fault must not occur now, or `null` if it may. */
   readonly objection?: (fault: Fault) => string | null
   /** Called with the nodes whose clients must be idle from now on. The clients of all other nodes work. */
@@ -37,11 +36,12 @@ export interface NemesisPlan<Service extends ControlledProcess> extends Schedule
 const hushMs = 300
 /** Time limit in ms of `untilFaultless`. Every fault ends by itself sooner. */
 const endTimeoutMs = 30_000
-const readyTimeoutMs = 60_000
+/** Time in ms in which services without faults must do what they are asked. */
+const serviceTimeoutMs = 60_000
 
 /**
- * Kills and pauses daemons and services, splits the network, and delays and loses packets. Call `play`, then `calm`,
- * and finally `close`.
+ * Kills and pauses daemons and services, splits the network, and delays and loses packets. A `Workload` creates it,
+ * and `runNemesis` calls `play`, `calm` and `close`.
  */
 export class Nemesis<Service extends ControlledProcess> {
   /** Services in the order of their nodes. */
@@ -56,6 +56,7 @@ export class Nemesis<Service extends ControlledProcess> {
   readonly #nodes: readonly number[]
   readonly #plan: NemesisPlan<Service>
   readonly #schedule: Schedule
+  readonly #bystanderRule: BystanderRule
   /** The parts of the cluster that faults change, such as its daemons. */
   readonly #parts: readonly Pick<Steered<unknown>, 'want' | 'renew' | 'settled'>[]
 
@@ -66,30 +67,41 @@ export class Nemesis<Service extends ControlledProcess> {
     this.#plan = plan
     this.#schedule = new Schedule(plan.seed, this.#nodes.length, plan)
     this.services = cluster.nodes.map((node) => plan.serviceOn(node))
+    this.#bystanderRule = new BystanderRule(plan.journal)
+    const onTrouble = (error: Error): void => plan.journal.addTrouble(error)
     this.#parts = [
       new Steered(
         (faults) => connectedGroups(this.#nodes, faults),
         (groups) => cluster.partition(groups),
-        plan.onTrouble,
+        onTrouble,
       ),
       ...cluster.nodes.flatMap(({ id, daemon }, place) => [
         new Steered(
           (faults) => nodeCondition(id, faults).daemon,
           (condition) => bringInto(daemon, condition),
-          plan.onTrouble,
+          onTrouble,
         ),
         new Steered(
           (faults) => nodeCondition(id, faults).replica,
           (condition) => bringInto(this.services[place] as Service, condition),
-          plan.onTrouble,
+          onTrouble,
         ),
         new Steered(
           (faults) => nodeCondition(id, faults).link,
           (link) => (link === null ? cluster.unimpair([id]) : cluster.impair({ ...link, from: [id] })),
-          plan.onTrouble,
+          onTrouble,
         ),
       ]),
     ]
+  }
+
+  get seed(): number {
+    return this.#plan.seed
+  }
+
+  /** How much work `playSingle` has judged. */
+  get bystanders(): BystanderCounts {
+    return this.#bystanderRule.counts
   }
 
   /**
@@ -108,8 +120,8 @@ export class Nemesis<Service extends ControlledProcess> {
   }
 
   /**
-   * Starts work on all nodes of a healthy group, causes one fault on one node, and lets the group recover. Give the
-   * result to a `BystanderRule`. Call this before `play`, or between two episodes.
+   * Starts work on all nodes of a healthy group, causes one fault on one node, and lets the group recover. Work that
+   * has ended on another node is a violation. Call this before `play`, or between two episodes.
    *
    * @param longMs duration of a fault that outlasts the leases of the work
    * @param isReady returns whether a service is up to date, and part of a majority
@@ -119,15 +131,16 @@ export class Nemesis<Service extends ControlledProcess> {
     bystanders: Bystanders,
     longMs: number,
     isReady: (service: Service) => Promise<boolean>,
-  ): Promise<SingleFault> {
+  ): Promise<void> {
     const { node, ...scheduled } = this.#schedule.single(longMs)
     await this.#untilHealthy(isReady)
     await bystanders.begin()
-    this.#plan.log('bystanders work on all nodes: a single fault follows')
+    this.#plan.journal.print('bystanders work on all nodes: a single fault follows')
     const before = await this.#conditions()
     await this.#play({ quietMs: 0, shifts: [], faults: [scheduled] })
     const after = await this.#untilHealthy(isReady)
-    return { fault: scheduled.fault, node, work: await bystanders.finish(), wasBusy: wasBusy(before, after) }
+    const work = await bystanders.finish()
+    this.#bystanderRule.judge({ fault: scheduled.fault, node, work, wasBusy: wasBusy(before, after) })
   }
 
   /** Waits until all faults have ended, and then calls `calm`. Call this between two episodes. */
@@ -152,6 +165,36 @@ export class Nemesis<Service extends ControlledProcess> {
     return waitPatiently(wait, () => this.#conditions())
   }
 
+  /**
+   * Waits for a sign that the services work, or for a violation.
+   *
+   * @throws as `untilDone`
+   */
+  async untilWorking(what: string, holds: () => boolean): Promise<void> {
+    const { journal } = this.#plan
+    await this.untilDone({
+      what,
+      timeoutMs: serviceTimeoutMs,
+      intervalMs: 100,
+      look: () => holds() || !journal.isFine || undefined,
+      seen: () => journal.lines.slice(-30).join('\n'),
+    })
+  }
+
+  /**
+   * Repeats a request while it fails or returns `undefined`.
+   *
+   * @throws as `untilDone`, with the last error of the request
+   */
+  ask<T>(what: string, request: () => Promise<T | undefined>): Promise<T> {
+    let failure = ''
+    const noteFailure = (error: Error): undefined => {
+      failure = error.message
+    }
+    const look = () => request().catch(noteFailure)
+    return this.untilDone({ what, timeoutMs: serviceTimeoutMs, intervalMs: 500, look, seen: () => failure })
+  }
+
   /** Ends all faults, and starts everything that has ended by itself. Resolves when everything runs. */
   async calm(): Promise<void> {
     this.faults = []
@@ -169,7 +212,7 @@ export class Nemesis<Service extends ControlledProcess> {
     let ready: readonly boolean[] = []
     return this.untilDone({
       what: 'all services to be ready in one ring',
-      timeoutMs: readyTimeoutMs,
+      timeoutMs: serviceTimeoutMs,
       intervalMs: 500,
       look: async () => {
         const conditions = await this.#conditions()
@@ -203,11 +246,11 @@ export class Nemesis<Service extends ControlledProcess> {
     const objection = this.#plan.objection?.(fault) ?? null
     if (objection !== null) {
       this.leftOut += 1
-      this.#plan.log(`(${what} is left out: ${objection})`)
+      this.#plan.journal.print(`(${what} is left out: ${objection})`)
       return
     }
     this.counts[fault.kind] = (this.counts[fault.kind] ?? 0) + 1
-    this.#plan.log(`${what} for ${(lastsMs / 1000).toFixed(2)} s`)
+    this.#plan.journal.print(`${what} for ${(lastsMs / 1000).toFixed(2)} s`)
     this.#change([...this.faults, fault])
     setTimeout(() => this.#change(this.faults.filter((other) => other !== fault)), lastsMs)
   }

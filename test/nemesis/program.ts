@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import type { RunResult } from '@quorate/testkit'
 import { equal, is, ok } from 'uvu/assert'
 
 /** A process of `npm run nemesis`, with its output so far. */
@@ -28,25 +29,18 @@ export async function exitCode({ child }: NemesisProcess): Promise<number> {
   return code
 }
 
-interface Judged {
-  readonly verdict: string
-  readonly violations: readonly string[]
-  /** Checks that were impossible, because the host was too busy. */
-  readonly notJudged: readonly string[]
-}
-
 /**
  * Runs the nemesis to its end, and checks that it has found no violation. Calls `check` with the result, unless the
  * host was too busy to judge the run.
  */
-export async function runAndJudge<Result extends Judged>(
+export async function runAndJudge<Figures>(
   args: readonly string[],
-  check: (result: Result, stderr: string) => void,
+  check: (result: RunResult & Figures, stderr: string) => void,
 ): Promise<void> {
   const ran = start('--json', ...args)
   const code = await exitCode(ran)
   ok(ran.stdout !== '', `The nemesis has no result:\n${ran.stderr}`)
-  const result = JSON.parse(ran.stdout) as Result
+  const result = JSON.parse(ran.stdout) as RunResult & Figures
   equal(result.violations, [], ran.stderr)
   is(code, result.verdict === 'ok' ? 0 : 1, ran.stderr)
   if (result.notJudged.length > 0) {

@@ -3,7 +3,7 @@
 import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import type { Bystanders, ClusterNode, Nemesis, Work } from '@quorate/testkit'
-import { port, program, type ServiceProcess } from '../../quorate/nemesis/service-process.ts'
+import { port, program, type ServiceProcess } from '../../support/service-process.ts'
 
 const timeoutMs = 60_000
 

@@ -1,11 +1,9 @@
 // The end of a run, without faults: all replicas must catch up, have no pending commands, and hold equal states.
 
+import { instantMs, type Nemesis } from '@quorate/testkit'
+import type { ReplicaProcess, ReplicaSlot, StatusSummary } from '@quorate/testkit/nemesis'
 import type { Clients } from './clients.ts'
 import type { FinalState } from './history.ts'
-import { instantMs } from './journal.ts'
-import type { Nemesis } from './nemesis.ts'
-import type { StatusSummary } from './registers.ts'
-import type { ReplicaProcess, ReplicaSlot } from './replica-process.ts'
 
 const convergenceTimeoutMs = 60_000
 const readDeadlineMs = 10_000
@@ -20,13 +18,12 @@ export interface Calm {
 }
 
 /**
- * Ends all faults, and waits until all replicas have the same state.
+ * Waits until all replicas have the same state.
  *
  * @throws {NotJudged} the host was too busy for a verdict
  * @throws {Error} the replicas do not catch up, or a replica ends
  */
 export async function calmDown(nemesis: RegisterNemesis, clients: Clients): Promise<Calm> {
-  await nemesis.calm()
   const beginMs = instantMs()
   await untilCurrent(nemesis)
   const convergedMs = instantMs() - beginMs
@@ -45,7 +42,6 @@ export async function calmDown(nemesis: RegisterNemesis, clients: Clients): Prom
  * @throws {Error} no replica answers
  */
 export async function stateOfAnyReplica(nemesis: RegisterNemesis, clients: Clients): Promise<FinalState> {
-  await nemesis.calm()
   await clients.stop()
   const asked = nemesis.services.map(({ process }) =>
     process.order('contents', { deadlineMs: convergenceTimeoutMs }),
@@ -107,20 +103,9 @@ function untilRead(
   const replicas = nemesis.services.map(({ process }) => process)
   const [first] = replicas as [ReplicaProcess]
   const asked = { deadlineMs: readDeadlineMs }
-  let failure = ''
-  return nemesis.untilDone({
-    what: 'every replica to return its state',
-    timeoutMs: convergenceTimeoutMs,
-    look: async () => {
-      try {
-        const digests = await Promise.all(replicas.map((replica) => replica.order('digest', asked)))
-        return { digests, contents: await first.order('contents', asked) }
-      } catch (error) {
-        failure = (error as Error).message
-        return undefined
-      }
-    },
-    seen: () => failure,
+  return nemesis.ask('every replica to return its state', async () => {
+    const digests = await Promise.all(replicas.map((replica) => replica.order('digest', asked)))
+    return { digests, contents: await first.order('contents', asked) }
   })
 }
 

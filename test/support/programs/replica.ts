@@ -4,7 +4,7 @@
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import { serveReplica } from '@quorate/testkit/nemesis'
-import { importFaultyOpenReplica } from '../../packages/core/seeded-faults/faulty-copy.ts'
+import { importFaultyOpenReplica } from '../../../packages/core/seeded-faults/faulty-copy.ts'
 
 await serveReplica(
   async ({ packBytesMax, storagePath: path }) => ({

@@ -1,9 +1,9 @@
 // Tests how a run is judged: the operations of the clients are compared with the final state of the replicas.
 
+import type { ClientInput, Outcome, Register } from '@quorate/testkit/nemesis'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { History, judge, type Recorded } from './history.ts'
-import type { ClientInput, Outcome, Register } from './registers.ts'
 
 function answered(history: History, became: 'ok' | 'unapplied' | 'unknown', returnedAt: number): void {
   const recorded = history.begin({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 0 })

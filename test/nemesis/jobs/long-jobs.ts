@@ -4,25 +4,24 @@
 import { existsSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { JobClient, RunInfo } from '@quorate/client'
-import type { Bystanders, Work } from '@quorate/testkit'
+import type { Bystanders, ControlledProcess, Nemesis, Work } from '@quorate/testkit'
 
 /** Returns the tag that only this node has. */
 export const nodeTag = (node: number): string => `node-${node}`
 
-/** Repeats a request until it has a result. */
-type Ask = <T>(what: string, request: () => Promise<T | undefined>) => Promise<T>
+type Asking = Pick<Nemesis<ControlledProcess>, 'ask'>
 
 /** Each object serves for one fault. */
 export class LongJobs implements Bystanders {
   readonly #client: JobClient
-  readonly #ask: Ask
+  readonly #nemesis: Asking
   /** Each command creates a file here when it begins. */
   readonly #folder: string
   readonly #jobs: readonly { readonly job: string; readonly node: number; readonly hasLock: boolean }[]
 
-  constructor(nodes: readonly number[], client: JobClient, folder: string, ask: Ask) {
+  constructor(nodes: readonly number[], client: JobClient, folder: string, nemesis: Asking) {
     this.#client = client
-    this.#ask = ask
+    this.#nemesis = nemesis
     this.#folder = mkdtempSync(join(folder, 'bystander-'))
     this.#jobs = nodes.flatMap((node) =>
       [false, true].map((hasLock) => {
@@ -34,7 +33,7 @@ export class LongJobs implements Bystanders {
   async begin(): Promise<void> {
     const command = `cd '${this.#folder}'; touch "$QUORATE_JOB"; until [ -e finish ]; do sleep 0.5; done`
     for (const { job, node, hasLock } of this.#jobs)
-      await this.#ask(`the service to start '${job}'`, async () => {
+      await this.#nemesis.ask(`the service to start '${job}'`, async () => {
         const spec = {
           command,
           tag: nodeTag(node),
@@ -44,7 +43,7 @@ export class LongJobs implements Bystanders {
         await this.#client.put(job, spec)
         return (await this.#firstRun(job)) ?? this.#client.run(job)
       })
-    await this.#ask(
+    await this.#nemesis.ask(
       'the long jobs to begin',
       async () => this.#jobs.every(({ job }) => existsSync(join(this.#folder, job))) || undefined,
     )
@@ -54,7 +53,7 @@ export class LongJobs implements Bystanders {
     writeFileSync(join(this.#folder, 'finish'), '')
     const work: Work[] = []
     for (const { job, node } of this.#jobs) {
-      const run = await this.#ask(`the run of '${job}' to end`, async () => {
+      const run = await this.#nemesis.ask(`the run of '${job}' to end`, async () => {
         const run = await this.#firstRun(job)
         return run?.endedMs === null ? undefined : run
       })

@@ -2,15 +2,15 @@
 // (docs/nemesis.md).
 
 import { ok } from 'uvu/assert'
-import type { LockNemesisResult } from '../services/locks/nemesis/run-nemesis.ts'
-import { clusterTest } from './support/cluster-test.ts'
-import { runAndJudge } from './support/nemesis-run.ts'
+import { clusterTest } from '../support/cluster-test.ts'
+import type { LockFigures } from './locks/workload.ts'
+import { runAndJudge } from './program.ts'
 
 const test = clusterTest('nemesis of the lock service')
 
 test('no two clients hold a lock at the same time, outdated tokens are refused, and no lock gets stuck', async () => {
   const args = ['--service', 'locks', '--minutes', '0.25']
-  await runAndJudge<LockNemesisResult>(args, ({ grants, accesses, bystanders }, stderr) =>
+  await runAndJudge<LockFigures>(args, ({ grants, accesses, bystanders }, stderr) =>
     // A run without grants or bystanders would prove nothing.
     ok(grants > 0 && accesses > 0 && bystanders.judged >= 4, stderr),
   )

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterNode } from '@quorate/testkit'
-import { type ServiceOptions, ServiceProcess } from '../../quorate/nemesis/service-process.ts'
+import { type ServiceOptions, ServiceProcess } from '../../support/service-process.ts'
 import { clockVariable } from './clock.ts'
 import { nodeTag } from './long-jobs.ts'
 import type { Suspension } from './verdict.ts'

@@ -1,10 +1,20 @@
 // Records what the clients of a run did, and compares it with the final state. This state must contain every confirmed
 // command once, and none that was reported as unapplied. The order of its commands must explain what the clients saw.
 
-import { type Operation, unknownOutput } from '../checker/history.ts'
-import { violationInOrder } from '../checker/known-order.ts'
-import { type RegisterInput, type RegisterOutput, registerModel } from '../checker/models.ts'
-import type { ClientInput, Outcome, Register, RegisterKey } from './registers.ts'
+import {
+  type Operation,
+  type RegisterInput,
+  type RegisterOutput,
+  registerModel,
+  unknownOutput,
+} from '@quorate/testkit'
+import {
+  type ClientInput,
+  type Outcome,
+  type Register,
+  type RegisterKey,
+  violationInOrder,
+} from '@quorate/testkit/nemesis'
 
 export interface Recorded {
   readonly client: string
@@ -27,11 +37,11 @@ export class History {
   readonly operations: Recorded[] = []
   /** Instant at which a client received the last confirmation of a command. */
   lastCommitAt: number
-  readonly #beginMs: number
+  readonly beginMs: number
 
   /** @param beginMs instant from which standstills count */
   constructor(beginMs: number) {
-    this.#beginMs = beginMs
+    this.beginMs = beginMs
     this.lastCommitAt = beginMs
   }
 
@@ -62,10 +72,10 @@ export class History {
       outcome?.became === 'ok' ? [outcome.returnedAt] : [],
     )
     let longest = { beginMs: 0, lastsMs: 0 }
-    let lastMs = this.#beginMs
+    let lastMs = this.beginMs
     for (const atMs of [...successes.sort((a, b) => a - b), nowMs]) {
       if (atMs - lastMs > longest.lastsMs)
-        longest = { beginMs: lastMs - this.#beginMs, lastsMs: atMs - lastMs }
+        longest = { beginMs: lastMs - this.beginMs, lastsMs: atMs - lastMs }
       lastMs = atMs
     }
     return longest

@@ -1,11 +1,9 @@
 // Clients on every node. Each sends an operation to the replica there, waits for the answer, pauses, and continues.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { mixSeeds, Random } from '../simulate/world/random.ts'
+import { instantMs, Random } from '@quorate/testkit'
+import { type ClientInput, mixSeeds, type RegisterKey, type ReplicaProcess } from '@quorate/testkit/nemesis'
 import type { History } from './history.ts'
-import { instantMs } from './journal.ts'
-import type { ClientInput, RegisterKey } from './registers.ts'
-import type { ReplicaProcess } from './replica-process.ts'
 
 export interface ClientsOptions {
   readonly nodes: readonly number[]

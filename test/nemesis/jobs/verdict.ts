@@ -2,9 +2,12 @@
 
 import type { JobSpec, RunInfo } from '@quorate/client'
 import { nextCronTimes } from '@quorate/core'
-import { msOf } from '../src/machine/job-spec.ts'
-import { lossesMax } from '../src/machine/policy.ts'
 import type { Attempt } from './jobs.ts'
+
+/** The README of the jobs says that a run is not started again after so many losses. */
+const lossesMax = 5
+/** The values of `missedFor` that the planned jobs have. */
+const missedForMs = { '2m': 120_000, '1d': 86_400_000 }
 
 export interface PlannedJob {
   readonly name: string
@@ -144,7 +147,9 @@ function* judgeEnd(
     const [nextMs = Number.POSITIVE_INFINITY] =
       spec.cron === undefined ? [] : nextCronTimes(spec.cron, { after: dueMs })
     const lateMsMin =
-      missed === 'skip' ? Math.min(onTimeMs, nextMs - dueMs) : Math.max(onTimeMs, msOf(missedFor))
+      missed === 'skip'
+        ? Math.min(onTimeMs, nextMs - dueMs)
+        : Math.max(onTimeMs, missedForMs[missedFor as keyof typeof missedForMs])
     if (lateMs < lateMsMin) yield `was given up after only ${lateMs} ms: ${run.message}`
   } else if (status === 'skipped') {
     const isReason = (other: RunInfo): boolean =>

@@ -1,10 +1,8 @@
+import type { Nemesis } from '@quorate/testkit'
+import { type ReplicaSlot, type StatusSummary, type Wait, waitFor } from '@quorate/testkit/nemesis'
 import { test } from 'uvu'
 import { match } from 'uvu/assert'
-import { type Wait, waitFor } from '../cluster/wait.ts'
 import { untilCurrent } from './calm.ts'
-import type { Nemesis } from './nemesis.ts'
-import type { StatusSummary } from './registers.ts'
-import type { ReplicaSlot } from './replica-process.ts'
 
 type Part = Pick<StatusSummary, 'primary' | 'members' | 'ended'>
 

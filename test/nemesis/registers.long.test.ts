@@ -2,12 +2,12 @@
 // wrong arguments.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { NemesisResult } from '@quorate/testkit/nemesis'
 import { equal, is, match, ok } from 'uvu/assert'
-import { clusterTest } from './support/cluster-test.ts'
-import { exitCode, type NemesisProcess, runAndJudge, start } from './support/nemesis-run.ts'
-import { networksBelow, processesIn } from './support/processes.ts'
-import { waitUntil } from './support/wait-until.ts'
+import { clusterTest } from '../support/cluster-test.ts'
+import { networksBelow, processesIn } from '../support/processes.ts'
+import { waitUntil } from '../support/wait-until.ts'
+import { exitCode, type NemesisProcess, runAndJudge, start } from './program.ts'
+import type { RegisterFigures } from './registers/workload.ts'
 
 const test = clusterTest('nemesis')
 
@@ -20,7 +20,7 @@ async function untilSaid(ran: NemesisProcess, pattern: RegExp): Promise<void> {
 
 /** Runs the nemesis for a minute. */
 const run = (...args: string[]): Promise<void> =>
-  runAndJudge<NemesisResult>(
+  runAndJudge<RegisterFigures>(
     ['--minutes', '1', ...args],
     ({ operations, faults, troubles, durable }, stderr) => {
       // A run without faults or commits would prove nothing.

@@ -5,10 +5,10 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import type { ClusterNode, ControlledProcess } from '@quorate/testkit'
+import type { ClusterNode, ControlledProcess, Journal } from '@quorate/testkit'
 
 export const port = 8090
-export const program: string = fileURLToPath(new URL('../src/main.ts', import.meta.url))
+export const program: string = fileURLToPath(new URL('../../services/quorate/src/main.ts', import.meta.url))
 const restartDelayMs = 200
 
 export interface ServiceOptions {
@@ -25,6 +25,15 @@ export interface ServiceOptions {
   /** Called when the service ends by itself after it has served clients. */
   readonly onCrash: (how: string) => void
 }
+
+/** Returns the options with which a service writes its output and its crashes into a journal. */
+export const reportTo = (
+  journal: Journal,
+  { id }: ClusterNode,
+): Pick<ServiceOptions, 'note' | 'onCrash'> => ({
+  note: (line) => void journal.note(`service ${id}: ${line}`),
+  onCrash: (how) => journal.addViolation(`The service on node ${id} ended by itself: ${how}`),
+})
 
 export class ServiceProcess implements ControlledProcess {
   readonly #node: ClusterNode

@@ -1,0 +1,17 @@
+// Runs the nemesis on jobs on three real daemons: a single fault, and then 18 seconds of random faults.
+
+import { ok } from 'uvu/assert'
+import { clusterTest } from '../support/cluster-test.ts'
+import type { JobFigures } from './jobs/workload.ts'
+import { runAndJudge } from './program.ts'
+
+const test = clusterTest('nemesis of jobs')
+
+test('every job runs as its policy says', async () => {
+  await runAndJudge<JobFigures>(['--service', 'jobs', '--minutes', '0.3'], ({ runs, bystanders }, stderr) =>
+    // If no job had succeeded, or no bystander was judged, the nemesis would prove nothing.
+    ok((runs['succeeded'] ?? 0) > 0 && bystanders.judged >= 4, stderr),
+  )
+})
+
+test.run()

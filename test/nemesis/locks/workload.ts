@@ -1,0 +1,144 @@
+// The workload of the lock service. Each node has `quorate serve` and a process with clients, and both get faults. See
+// docs/nemesis.md.
+
+import { join } from 'node:path'
+import { type ClusterNode, type Findings, Nemesis, type Workload } from '@quorate/testkit'
+import { port, reportTo, ServiceProcess } from '../../support/service-process.ts'
+import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
+import { ClientProcess, Troublemaker } from './clients.ts'
+import { LockedCommands } from './locked-commands.ts'
+import type { ClientMessage } from './messages.ts'
+import { History, Resource } from './verdict.ts'
+
+const seededFaults = ['unfenced-resource', 'deaf-clients', 'short-sessions'] as const
+
+type SeededFault = (typeof seededFaults)[number]
+
+export interface LockFigures {
+  readonly grants: number
+  readonly accesses: number
+  /** Number of refused accesses, by clients that had lost their lock without knowing it. */
+  readonly refused: number
+}
+
+export const locks: WorkloadKind<SeededFault> = {
+  tokenMs: 500,
+  seededFaults,
+  create: (setting) => new LockWorkload(setting),
+}
+
+/** Length of faults that outlast a session. With this token timeout, a session lasts 15 s by default. */
+const longFaultMs = 18_000
+/** A single fault comes first, and again after this many episodes. */
+const singleFaultEvery = 10
+
+class LockWorkload implements Workload<LockFigures> {
+  readonly nemesis: Nemesis<ServiceProcess>
+  readonly #setting: Setting<SeededFault>
+  readonly #history = new History()
+  readonly #resource: Resource
+  readonly #troublemaker: Troublemaker
+  #clients = 0
+
+  constructor(setting: Setting<SeededFault>) {
+    const { cluster, journal, seed, folder, seededFault } = setting
+    this.#setting = setting
+    this.#resource = new Resource(seededFault !== 'unfenced-resource')
+    const serviceOn = (node: ClusterNode): ServiceProcess =>
+      new ServiceProcess(node, { storage: join(folder, `${node.id}`), ...reportTo(journal, node) })
+    this.nemesis = new Nemesis(cluster, { seed, journal, durable: true, serviceOn })
+    this.#troublemaker = new Troublemaker({
+      seed,
+      clients: cluster.nodes.map((node) => () => this.#startClient(node.id)),
+      log: (line) => journal.print(line),
+    })
+  }
+
+  async start(): Promise<void> {
+    await this.#untilGrant()
+    await this.#playSingleFault()
+    this.#troublemaker.begin()
+  }
+
+  async beforeEpisode(episode: number): Promise<void> {
+    if (episode % singleFaultEvery === 0) await this.#playSingleFault()
+    await this.#untilGrant()
+  }
+
+  async recover(): Promise<void> {
+    const clients = await this.#troublemaker.end()
+    await Promise.all(clients.map((client) => client.order('rest')))
+    // One after the other, because each client acquires every lock.
+    for (const client of clients)
+      await this.nemesis.ask(`every lock to be free for ${client.name}`, async () => {
+        const problems = await client.order('examine')
+        if (problems.length > 0) throw new Error(problems.join('\n'))
+        return true
+      })
+  }
+
+  async judge(): Promise<void> {
+    const { violations, notJudged } = this.#setting.journal
+    violations.push(...this.#resource.violations)
+    const unexplained = this.#history.check()
+    if (unexplained?.verdict === 'violation') violations.push(unexplained.explanation)
+    if (unexplained?.verdict === 'undecided') notJudged.push(unexplained.explanation)
+  }
+
+  async close(): Promise<void> {
+    for (const client of await this.#troublemaker.end()) await client.kill()
+  }
+
+  findings(): Findings<LockFigures> {
+    const [{ grants }, { accesses, refused }] = [this.#history, this.#resource]
+    return {
+      figures: { grants, accesses: accesses.length, refused },
+      summary: {
+        Locks: `${grants} granted`,
+        Resource: `${accesses.length} accesses, ${refused} of them refused: their clients had lost the lock`,
+      },
+      faults: this.#troublemaker.counts,
+    }
+  }
+
+  evidence(): Record<string, string> {
+    return formatHistory(this.#history.operations)
+  }
+
+  #playSingleFault(): Promise<void> {
+    const { cluster, seededFault } = this.#setting
+    const options = seededFault === 'short-sessions' ? ['--ttl', '2'] : []
+    const commands = new LockedCommands(cluster.nodes, this.nemesis, options)
+    return this.nemesis.playSingle(commands, longFaultMs, (each) => each.isReady())
+  }
+
+  /** Starts a client that prefers its own node. */
+  #startClient(nodeid: number): ClientProcess {
+    const { cluster, journal, seed, seededFault } = this.#setting
+    const { nodes } = cluster
+    const addresses = [...nodes.slice(nodeid), ...nodes.slice(0, nodeid - 1)].map(({ address }) => address)
+    const urls = ['127.0.0.1', ...addresses].map((host) => `http://${host}:${port}`)
+    const name = `client ${nodeid}.${++this.#clients}`
+    const settings = { name, seed: seed + this.#clients, urls, isDeaf: seededFault === 'deaf-clients' }
+    return new ClientProcess(
+      cluster.node(nodeid),
+      settings,
+      (message) => this.#receive(name, message),
+      (lastWords) => journal.addViolation(`The process of ${name} ended by itself: ${lastWords}`),
+    )
+  }
+
+  #receive(client: string, message: ClientMessage): void {
+    if (message.type === 'begun') this.#history.begin(client, message)
+    else if (message.type === 'ended') this.#history.end(client, message)
+    else if (message.type === 'access') this.#resource.use(client, message)
+  }
+
+  #untilGrant(): Promise<void> {
+    const before = this.#history.grants
+    return this.nemesis.untilWorking(
+      'a lock to be granted while no node has a fault',
+      () => this.#history.grants > before,
+    )
+  }
+}

@@ -1,0 +1,156 @@
+// The clients and watchers of the store. They all run in the nemesis' own process, and record what they see.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { instantMs, Random } from '@quorate/testkit'
+import { mixSeeds } from '@quorate/testkit/nemesis'
+import type { Connection, WatchCall } from './connection.ts'
+import type { Answer, Request } from './model.ts'
+import type { Recorded, RecordedWatch } from './verdict.ts'
+
+/** All keys have this prefix. */
+export const root = 'k/'
+
+/** There are few keys, so that clients compete for them. */
+const folders = ['a', 'b', 'c'].map((name) => `${root}${name}/`)
+const names = ['1', '2', '3']
+const clientsPerNode = 4
+const pauseMsMax = 50
+/** Pause in ms after a failure, and while a client has nothing to do. */
+const failedPauseMs = 40
+/** A watcher moves to another node after this time at the latest. */
+const watchMsMax = 6000
+const progressEveryMs = 100
+
+/** gRPC's codes `CANCELLED`, `DEADLINE_EXCEEDED`, `INTERNAL` (a reset stream) and `UNAVAILABLE`. Faults cause these. */
+const isOutage = (error: unknown): boolean => [1, 4, 13, 14].includes((error as { code: number }).code)
+
+export class Clients {
+  readonly operations: Recorded[] = []
+  readonly watches: RecordedWatch[] = []
+  /** Highest revision in an answer. */
+  revision = 1
+  /** Nodes whose clients send nothing at present. */
+  resting: readonly number[] = []
+  readonly #connections: readonly Connection[]
+  readonly #running: Promise<void>[]
+  readonly #stopping = new AbortController()
+  #lastId = 0
+
+  /**
+   * @param connections one for each node, in the order of their ids
+   * @param onFailure receives the errors that no fault explains
+   */
+  constructor(connections: readonly Connection[], seed: number, onFailure: (error: Error) => void) {
+    this.#connections = connections
+    const clients = connections.flatMap((_, place) => Array<number>(clientsPerNode).fill(place + 1))
+    const prefixes = [root, root, ...folders, `${folders[0]}${names[0]}`]
+    this.#running = [
+      ...clients.map((node, place) =>
+        this.#work(`${node}.${place}`, node, new Random(mixSeeds(seed, place))),
+      ),
+      ...prefixes.map((prefix, place) =>
+        this.#follow(`watcher ${place}`, prefix, new Random(mixSeeds(~seed, place))),
+      ),
+    ].map((running) => running.catch(onFailure))
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    await Promise.all(this.#running)
+  }
+
+  /** Sends a request, and records it. Returns `undefined` if there is no answer. */
+  async send(client: string, node: number, request: Request): Promise<Answer | undefined> {
+    const recorded: Recorded = { client, request, invokedAt: instantMs(), outcome: null }
+    this.operations.push(recorded)
+    try {
+      const answer = await this.#at(node).send(request)
+      recorded.outcome = { answer, returnedAt: instantMs() }
+      this.revision = Math.max(this.revision, answer.revision)
+      return answer
+    } catch (error) {
+      if (isOutage(error)) return undefined
+      throw new Error(`Node ${node} has refused ${JSON.stringify(request)}: ${(error as Error).message}`)
+    }
+  }
+
+  /**
+   * Watches at a node, and records it. Ends after `lastsMs`, at an outage, or when `isOver` says so. Returns the
+   * revision from which to resume, as etcd's client does.
+   */
+  async watch(
+    { name, prefix, from }: Omit<RecordedWatch, 'answers'>,
+    node: number,
+    lastsMs: number,
+    isOver: (next: number) => boolean,
+  ): Promise<number> {
+    const answers: RecordedWatch['answers'] = []
+    this.watches.push({ name: `${name} at node ${node}`, prefix, from, answers })
+    const call: WatchCall = this.#at(node).watch(prefix, from)
+    const endMs = instantMs() + lastsMs
+    let next = from
+    const timer = setInterval(
+      () => (instantMs() > endMs || isOver(next) ? call.cancel() : call.requestProgress()),
+      progressEveryMs,
+    )
+    try {
+      for await (const answer of call.answers()) {
+        answers.push(answer)
+        next = Math.max(next, 1 + (typeof answer === 'number' ? answer : (answer.at(-1)?.revision ?? 0)))
+      }
+    } catch (error) {
+      if (!isOutage(error)) throw error
+    } finally {
+      clearInterval(timer)
+      call.cancel()
+    }
+    return next
+  }
+
+  #at(node: number): Connection {
+    return this.#connections[node - 1] as Connection
+  }
+
+  async #work(client: string, node: number, random: Random): Promise<void> {
+    /** The `modRevision` of each key, as far as this client knows. */
+    const seen = new Map<string, number>()
+    while (!this.#stopping.signal.aborted) {
+      const answer = this.resting.includes(node)
+        ? undefined
+        : await this.send(client, node, this.#draw(random, seen))
+      if (answer?.hasChanged === false) {
+        seen.clear()
+        for (const { key, modRevision } of answer.keys) seen.set(key, modRevision)
+      }
+      await sleep(answer === undefined ? failedPauseMs : random.below(pauseMsMax))
+    }
+  }
+
+  #draw(random: Random, seen: ReadonlyMap<string, number>): Request {
+    const chance = random.below(10)
+    const prefix = random.pick([root, ...folders])
+    if (chance < 3) return { type: 'range', prefix }
+    // Any node must know a revision that another node has reported.
+    if (chance < 4)
+      return {
+        type: 'range',
+        prefix,
+        revision: random.pick([this.revision, 1 + random.below(this.revision)]),
+      }
+    const id = ++this.#lastId
+    const drawKey = (among = folders): string => random.pick(among) + random.pick(names)
+    if (chance < 7) return { type: 'put', id, key: drawKey() }
+    const key = random.pick([drawKey(), ...seen.keys()])
+    const deletedPrefix = random.pick(folders)
+    const puts = folders.filter((each) => each !== deletedPrefix).map((each) => drawKey([each]))
+    return { type: 'transaction', id, key, modRevision: seen.get(key) ?? 0, puts, deletedPrefix }
+  }
+
+  async #follow(name: string, prefix: string, random: Random): Promise<void> {
+    const { signal } = this.#stopping
+    for (let from = 1; !signal.aborted; await sleep(failedPauseMs)) {
+      const node = 1 + random.below(this.#connections.length)
+      from = await this.watch({ name, prefix, from }, node, random.below(watchMsMax), () => signal.aborted)
+    }
+  }
+}

@@ -1,0 +1,99 @@
+// The requests of the store's clients, and what etcd's model says about them. This shares no code with the store.
+
+export interface KeyValue {
+  readonly key: string
+  /** Id of the request that has put the key. */
+  readonly value: number
+  readonly createRevision: number
+  readonly modRevision: number
+  readonly version: number
+}
+
+/** Each request that changes the store puts its `id`, which is unique. So each revision names its request. */
+export type Request =
+  /** Reads all keys with a prefix, at present or at a past revision. */
+  | { readonly type: 'range'; readonly prefix: string; readonly revision?: number }
+  | { readonly type: 'put'; readonly id: number; readonly key: string }
+  /** If `key` has this `modRevision`, deletes a prefix, and puts keys outside of it. Otherwise reads `key`. */
+  | {
+      readonly type: 'transaction'
+      readonly id: number
+      readonly key: string
+      readonly modRevision: number
+      readonly puts: readonly string[]
+      readonly deletedPrefix: string
+    }
+
+export interface Answer {
+  /** Revision in the header. */
+  readonly revision: number
+  readonly hasChanged: boolean
+  /** The keys that were read. After a change, the keys that it has replaced or deleted. */
+  readonly keys: readonly KeyValue[]
+}
+
+export interface Event {
+  readonly revision: number
+  readonly key: string
+  /** `null` after a deletion. */
+  readonly after: KeyValue | null
+  readonly before: KeyValue | null
+}
+
+/** All revisions of a store, from its first one. */
+export class Timeline {
+  readonly events: Event[] = []
+  /** Sorted keys of each revision. There is no revision 0. */
+  readonly #keys: (readonly KeyValue[])[] = [[], []]
+
+  get revision(): number {
+    return this.#keys.length - 1
+  }
+
+  /** Applies a request to the last revision. Returns false if it changes nothing. */
+  append(request: Request): boolean {
+    const events = this.#listEvents(request, this.revision)
+    if (events.length === 0) return false
+    const kept = this.#read('', this.revision).filter(({ key }) => events.every((event) => event.key !== key))
+    const keys = [...kept, ...events.flatMap(({ after }) => after ?? [])]
+    this.#keys.push(keys.sort((a, b) => (a.key < b.key ? -1 : 1)))
+    this.events.push(...events)
+    return true
+  }
+
+  /** Returns the answer to a request that finds the store at this revision. */
+  answer(request: Request, revision: number): Answer {
+    if (request.type === 'range')
+      return { revision, hasChanged: false, keys: this.#read(request.prefix, request.revision ?? revision) }
+    const events = this.#listEvents(request, revision)
+    if (events.length === 0) return { revision, hasChanged: false, keys: this.#read(request.key, revision) }
+    return { revision: revision + 1, hasChanged: true, keys: events.flatMap(({ before }) => before ?? []) }
+  }
+
+  /** No key is the prefix of another one. */
+  #read(prefix: string, revision: number): KeyValue[] {
+    return (this.#keys[revision] ?? []).filter(({ key }) => key.startsWith(prefix))
+  }
+
+  #listEvents(request: Request, present: number): Event[] {
+    if (request.type === 'range') return []
+    const revision = present + 1
+    const put = (key: string): Event => {
+      const [before = null] = this.#read(key, present)
+      const [createRevision, version] = [before?.createRevision ?? revision, (before?.version ?? 0) + 1]
+      return {
+        revision,
+        key,
+        after: { key, value: request.id, createRevision, modRevision: revision, version },
+        before,
+      }
+    }
+    if (request.type === 'put') return [put(request.key)]
+    if ((this.#read(request.key, present)[0]?.modRevision ?? 0) !== request.modRevision) return []
+    const deleted = this.#read(request.deletedPrefix, present)
+    return [
+      ...deleted.map((before) => ({ revision, key: before.key, after: null, before })),
+      ...request.puts.map(put),
+    ]
+  }
+}

@@ -1,0 +1,139 @@
+// The workload of the store. Each node has `quorate serve`. Clients read and change a few keys through etcd's gRPC
+// interface, and watchers follow them from node to node. See docs/nemesis.md.
+
+import { join } from 'node:path'
+import { type ClusterNode, type Findings, Nemesis, type Workload } from '@quorate/testkit'
+import {
+  faultVariable,
+  type SeededFault,
+  seededFaults,
+} from '../../../services/store/seeded-faults/preload.ts'
+import { reportTo, ServiceProcess } from '../../support/service-process.ts'
+import { formatHistory, formatLines, type Setting, type WorkloadKind } from '../workload.ts'
+import { Clients, root } from './clients.ts'
+import { Connection } from './connection.ts'
+import { judge } from './verdict.ts'
+
+export interface StoreFigures {
+  readonly answered: number
+  readonly unanswered: number
+  readonly revision: number
+  /** Number of watches that have received an answer. All but the first one of each watcher were resumed. */
+  readonly watches: number
+  readonly events: number
+  /** Number of notices of progress. */
+  readonly notices: number
+}
+
+export const store: WorkloadKind<SeededFault> = {
+  tokenMs: 500,
+  seededFaults: Object.keys(seededFaults) as SeededFault[],
+  create: (setting) => new StoreWorkload(setting),
+}
+
+const finalWatchMs = 10_000
+
+class StoreWorkload implements Workload<StoreFigures> {
+  readonly nemesis: Nemesis<ServiceProcess>
+  readonly #setting: Setting<SeededFault>
+  readonly #connections: readonly Connection[]
+  readonly #clients: Clients
+  #hasRecovered = false
+
+  constructor(setting: Setting<SeededFault>) {
+    const { cluster, journal, seed, folder, seededFault } = setting
+    this.#setting = setting
+    const socketOn = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
+    const faulty = {
+      preloaded: [new URL('../../../services/store/seeded-faults/preload.ts', import.meta.url)],
+      env: { [faultVariable]: seededFault },
+    }
+    this.nemesis = new Nemesis(cluster, {
+      seed,
+      journal,
+      durable: true,
+      serviceOn: (node) =>
+        new ServiceProcess(node, {
+          storage: join(folder, `${node.id}`),
+          options: ['--operator', socketOn(node)],
+          ...(seededFault !== undefined && faulty),
+          ...reportTo(journal, node),
+        }),
+      rest: (nodes) => {
+        this.#clients.resting = nodes
+      },
+    })
+    this.#connections = cluster.nodes.map((node) => new Connection(socketOn(node)))
+    this.#clients = new Clients(this.#connections, seed, ({ message }) => journal.addViolation(message))
+  }
+
+  start(): Promise<void> {
+    return this.#untilAllAnswer()
+  }
+
+  async beforeEpisode(episode: number): Promise<void> {
+    // A restart takes seconds. Without this wait, some node would be down most of the time.
+    if (episode % 2 === 0) {
+      await this.nemesis.untilFaultless()
+      await this.#untilAllAnswer()
+    }
+    const before = this.#clients.revision
+    await this.nemesis.untilWorking('a change before the next episode', () => this.#clients.revision > before)
+  }
+
+  /** Reads all keys at each node, and then its whole history. That shows the changes which no client has seen. */
+  async recover(): Promise<void> {
+    const clients = this.#clients
+    await clients.stop()
+    await this.#untilAllAnswer()
+    const hasAll = (next: number): boolean => next > clients.revision
+    for (const { id } of this.#setting.cluster.nodes) {
+      let from = 1
+      await this.nemesis.ask(`a watch at node ${id} to report all revisions`, async () => {
+        from = await clients.watch({ name: 'the final check', prefix: root, from }, id, finalWatchMs, hasAll)
+        return hasAll(from) || undefined
+      })
+    }
+    this.#hasRecovered = true
+  }
+
+  async judge(): Promise<void> {
+    // Without the final watches, revisions may be unknown. The journal says why these watches are missing.
+    if (!this.#hasRecovered) return
+    const { operations, watches } = this.#clients
+    this.#setting.journal.violations.push(...judge(operations, watches).slice(0, 10))
+  }
+
+  async close(): Promise<void> {
+    await this.#clients.stop()
+    for (const connection of this.#connections) connection.close()
+  }
+
+  findings(): Findings<StoreFigures> {
+    const { operations, revision } = this.#clients
+    const answered = operations.filter(({ outcome }) => outcome !== null).length
+    const unanswered = operations.length - answered
+    const watches = this.#clients.watches.filter(({ answers }) => answers.length > 0)
+    const answers = watches.flatMap((watch) => watch.answers).flat()
+    const notices = answers.filter((each) => typeof each === 'number').length
+    const events = answers.length - notices
+    return {
+      figures: { answered, unanswered, revision, watches: watches.length, events, notices },
+      summary: {
+        Operations: `${answered} answered, ${unanswered} not; ${revision} revisions`,
+        Watches: `${watches.length}, with ${events} events and ${notices} notices of progress`,
+      },
+    }
+  }
+
+  evidence(): Record<string, string> {
+    return { ...formatHistory(this.#clients.operations), 'watches.jsonl': formatLines(this.#clients.watches) }
+  }
+
+  async #untilAllAnswer(): Promise<void> {
+    for (const { id } of this.#setting.cluster.nodes)
+      await this.nemesis.ask(`node ${id} to answer a read`, () =>
+        this.#clients.send('of the nemesis', id, { type: 'range', prefix: root }),
+      )
+  }
+}

@@ -1,0 +1,32 @@
+// The parts that all workloads of `npm run nemesis` have in common.
+
+import type { CorosyncCluster, Journal, Workload } from '@quorate/testkit'
+
+export interface Setting<SeededFault extends string = string> {
+  readonly cluster: CorosyncCluster
+  readonly journal: Journal
+  readonly seed: number
+  /** An empty folder, which is deleted after the run. */
+  readonly folder: string
+  /** True with `--storage`. Services have disks anyway. */
+  readonly hasStorage: boolean
+  readonly seededFault: SeededFault | undefined
+}
+
+/** One choice of `--service`. */
+export interface WorkloadKind<SeededFault extends string = string> {
+  /** Corosync's token timeout. */
+  readonly tokenMs: number
+  /** Bugs that `--fault` adds on purpose. The run should notice them. */
+  readonly seededFaults: readonly SeededFault[]
+  create(setting: Setting<SeededFault>): Workload
+}
+
+export const historyFile = 'history.jsonl'
+
+export const formatLines = (records: readonly unknown[]): string =>
+  records.map((record) => `${JSON.stringify(record)}\n`).join('')
+
+export const formatHistory = (operations: readonly unknown[]): Record<string, string> => ({
+  [historyFile]: formatLines(operations),
+})
