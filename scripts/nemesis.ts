@@ -89,11 +89,13 @@ async function runAndReport(options: NemesisOptions, keep: boolean, json: boolea
   const { service, seed, nodes, storage, durationMs, fault } = options
   const what = service === 'registers' ? `registers ${storage ? 'with' : 'without'} storage` : service
   console.log(`Seed ${seed}, ${nodes} nodes, ${what}, ${durationMs / 60_000} min.`)
-  const { tokenMs, create }: WorkloadKind = workloads[service]
+  const kind: WorkloadKind = workloads[service]
   const setting = { seed, folder: temporaryFolder('nemesis'), hasStorage: storage, seededFault: fault }
   const ran = await runNemesis({
-    ...{ nodes, tokenMs, durationMs, log: console.log },
-    createWorkload: (cluster, journal) => create({ ...setting, cluster, journal }),
+    cluster: { ...kind.cluster, nodes },
+    durationMs,
+    log: console.log,
+    createWorkload: (cluster, journal) => kind.create({ ...setting, cluster, journal }),
   })
   if (json) process.stdout.write(`${JSON.stringify(ran.result)}\n`)
   console.log(`\n${ran.summary}`)

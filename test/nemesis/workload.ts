@@ -1,6 +1,6 @@
 // The parts that all workloads of `npm run nemesis` have in common.
 
-import type { CorosyncCluster, Journal, Workload } from '@quorate/testkit'
+import type { ClusterOptions, CorosyncCluster, Journal, Workload } from '@quorate/testkit'
 
 export interface Setting<SeededFault extends string = string> {
   readonly cluster: CorosyncCluster
@@ -15,8 +15,7 @@ export interface Setting<SeededFault extends string = string> {
 
 /** One choice of `--service`. */
 export interface WorkloadKind<SeededFault extends string = string> {
-  /** Corosync's token timeout. */
-  readonly tokenMs: number
+  readonly cluster: Omit<ClusterOptions, 'nodes'>
   /** Bugs that `--fault` adds on purpose. The run should notice them. */
   readonly seededFaults: readonly SeededFault[]
   create(setting: Setting<SeededFault>): Workload

@@ -37,8 +37,8 @@ export interface JobFigures {
 }
 
 export const jobs: WorkloadKind<SeededFault> = {
-  // It is long, because the processes of the jobs keep the host busy.
-  tokenMs: 2000,
+  // The token timeout is long, because the processes of the jobs keep the host busy.
+  cluster: { tokenMs: 2000 },
   seededFaults: Object.keys(seededFaults) as SeededFault[],
   create: (setting) => new JobWorkload(setting),
 }

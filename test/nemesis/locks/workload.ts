@@ -22,7 +22,7 @@ export interface LockFigures {
 }
 
 export const locks: WorkloadKind<SeededFault> = {
-  tokenMs: 500,
+  cluster: { tokenMs: 500 },
   seededFaults,
   create: (setting) => new LockWorkload(setting),
 }

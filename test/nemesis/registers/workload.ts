@@ -36,7 +36,7 @@ export interface RegisterFigures {
 }
 
 export const registers: WorkloadKind = {
-  tokenMs: 500,
+  cluster: { tokenMs: 500 },
   seededFaults: seededFaultNames,
   create: (setting) => new RegisterWorkload(setting),
 }

@@ -26,7 +26,14 @@ export interface StoreFigures {
 }
 
 export const store: WorkloadKind<SeededFault> = {
-  tokenMs: 500,
+  cluster: {
+    tokenMs: 500,
+    configure(conf) {
+      // So a node receives a snapshot after a long absence, and restarts from one.
+      conf.set('quorate.limits.retainedEntriesMax', 100)
+      conf.set('quorate.limits.logBytesMax', 256 * 1024)
+    },
+  },
   seededFaults: Object.keys(seededFaults) as SeededFault[],
   create: (setting) => new StoreWorkload(setting),
 }

@@ -1,6 +1,6 @@
 // One run of the nemesis: a workload under faults, a calm phase, and the verdict. Design: docs/nemesis.md.
 
-import { CorosyncCluster } from '../cluster/cluster.ts'
+import { type ClusterOptions, CorosyncCluster } from '../cluster/cluster.ts'
 import type { BystanderCounts } from './bystanders.ts'
 import { Journal, type Verdict } from './journal.ts'
 import type { Nemesis } from './nemesis.ts'
@@ -39,9 +39,8 @@ export interface Findings<Figures> {
 }
 
 export interface RunOptions<Figures> {
-  readonly nodes: number
-  /** Corosync's token timeout. */
-  readonly tokenMs: number
+  /** The daemons always run without real-time priority. */
+  readonly cluster: ClusterOptions
   /** Duration of the random faults. They come in episodes, and the last episode is played to its end. */
   readonly durationMs: number
   readonly createWorkload: (cluster: CorosyncCluster, journal: Journal) => Workload<Figures>
@@ -85,8 +84,8 @@ const progressEveryMs = 10_000
  * @throws {Error} the cluster cannot be started
  */
 export async function runNemesis<Figures>(options: RunOptions<Figures>): Promise<RunReport<Figures>> {
-  const { nodes, tokenMs, durationMs } = options
-  await using cluster = await CorosyncCluster.start({ nodes, tokenMs, realtime: false })
+  const { durationMs } = options
+  await using cluster = await CorosyncCluster.start({ ...options.cluster, realtime: false })
   const journal = new Journal(options.log)
   const workload = options.createWorkload(cluster, journal)
   await play(workload, journal, durationMs)
@@ -94,7 +93,7 @@ export async function runNemesis<Figures>(options: RunOptions<Figures>): Promise
   const { seed, counts, leftOut, bystanders } = workload.nemesis
   const { verdict, violations, notJudged, troubles } = journal
   const result = {
-    ...{ verdict, violations, notJudged, seed, nodes, durationMs },
+    ...{ verdict, violations, notJudged, seed, nodes: cluster.nodes.length, durationMs },
     ...{ faults: { ...counts, ...faults }, leftOut, troubles, bystanders },
     ...figures,
   }
