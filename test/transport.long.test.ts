@@ -316,7 +316,7 @@ for (const [how, hangs] of [
     const stdio = ['pipe', 'pipe', 'inherit'] as const
     const child = cluster.node(1).spawn(process.execPath, programArgs('short-lived'), { stdio: [...stdio] })
     const lines = createInterface({ input: child.stdout as Readable })
-    assert.equal(await once(lines, 'line'), ['joined once'])
+    assert.equal(await once(lines, 'line', { signal: AbortSignal.timeout(hangLimitMs) }), ['joined once'])
     if (hangs) await cluster.node(1).daemon.kill('SIGSTOP')
     const exit = once(child, 'exit', { signal: AbortSignal.timeout(hangLimitMs) })
     child.stdin?.end()

@@ -56,6 +56,18 @@ test('if the first connection fails, `open` fails and does not try again', async
   equal(failing.events, [])
 })
 
+// The user of a channel learns during `resume` that it is a member again. It must also learn that this is over.
+for (const how of ['ends', 'fails'] as const)
+  test(`a new connection that ${how} during \`resume\` is reported, even with the same error as before`, async () => {
+    const resume = async (): Promise<void> => (how === 'ends' ? end() : Promise.reject(gone()))
+    const { reconnector, events, end } = reconnectorWith({}, { resume }, {})
+    await reconnector.open()
+    end()
+    await until(() => events.includes('up'))
+    await reconnector.close()
+    is(events.filter((event) => event === 'down CS_ERR_LIBRARY').length, 2)
+  })
+
 test('attempts go on after errors, and each kind of error is reported once', async () => {
   const refuse = (code: 'CS_ERR_LIBRARY' | 'CS_ERR_ACCESS') => ({
     connect: () => Promise.reject(new CorosyncError(code, 'cmap_initialize')),
@@ -101,6 +113,7 @@ test('a connection that ends or fails during `resume` is replaced once', async (
     'down CS_ERR_LIBRARY',
     'closed 1',
     'begun 2',
+    'down CS_ERR_LIBRARY',
     'closed 2',
     'begun 3',
     'closed 3',

@@ -15,7 +15,7 @@ interface ReconnectorOptions<Connection> {
   connect(ended: (error: Error) => void): Promise<Connection>
   /** Prepares a new connection. `current` already returns it. If `resume` fails, the connection is closed. */
   resume(connection: Connection): Promise<void>
-  /** Called when the connection has ended or an attempt has failed. Repeated failures of one kind are reported once. */
+  /** Called when a connection has ended or an attempt has failed. Repeated errors of `connect` are reported once. */
   down(error: Error): void
   /** Called when a lost connection has been replaced and `resume` has finished. */
   up(): void
@@ -88,7 +88,6 @@ export class Reconnector<Connection extends { close(): Promise<void> }> {
       await this.#connect()
       if (this.#current !== undefined) {
         this.#pauseMs = firstPauseMs
-        this.#lastFailure = ''
         this.#options.up()
       }
     } catch (error) {
@@ -105,6 +104,8 @@ export class Reconnector<Connection extends { close(): Promise<void> }> {
     try {
       connection = await this.#options.connect((error) => this.#ended(error))
       this.#current = connection
+      // `resume` may already tell its user of the connection. So its failure is news, whatever was reported before.
+      this.#lastFailure = ''
       if (!this.closed) await this.#options.resume(connection)
       isReady = this.#current !== undefined && !this.closed
     } finally {
