@@ -32,17 +32,22 @@ async function findFreeUrl(): Promise<string> {
   return `http://127.0.0.1:${port}`
 }
 
-export async function startEtcd(): Promise<{ readonly url: string } & AsyncDisposable> {
+/** @param tls further options, with which etcd also listens at `secureUrl` */
+export async function startEtcd(
+  tls?: Readonly<Record<string, string>>,
+): Promise<{ readonly url: string; readonly secureUrl: string } & AsyncDisposable> {
   const [url, peer] = [await findFreeUrl(), await findFreeUrl()]
+  const secureUrl = (await findFreeUrl()).replace('http', 'https')
   const options = {
     'data-dir': temporaryFolder('etcd'),
-    'listen-client-urls': url,
+    'listen-client-urls': tls ? `${url},${secureUrl}` : url,
     'advertise-client-urls': url,
     'listen-peer-urls': peer,
     'initial-advertise-peer-urls': peer,
     'initial-cluster': `default=${peer}`,
     'unsafe-no-fsync': true,
     'log-level': 'fatal',
+    ...tls,
   }
   const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
   const child = spawn(peers.etcd, args, { stdio: 'ignore' })
@@ -55,6 +60,7 @@ export async function startEtcd(): Promise<{ readonly url: string } & AsyncDispo
   await waitUntil(async () => child.exitCode !== null || (await isHealthy()))
   return {
     url,
+    secureUrl,
     async [Symbol.asyncDispose]() {
       child.kill('SIGKILL')
       await exit

@@ -32,6 +32,7 @@ export {
   type RpcInterface,
   type RpcMetadata,
   type RpcMethod,
+  rpcCodes,
 } from './rpc/calls.ts'
 export {
   type Describes,

@@ -9,6 +9,7 @@ import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { startEtcd } from '../../../../test/etcd/real-etcd.ts'
 import { findMissing, peers } from '../../../../test/support/peers.ts'
+import { certify } from '../../../../test/support/self-signed-certificate.ts'
 import { hangLimitMs } from '../../../../test/support/wait-until.ts'
 import { finish, openNodes, start } from '../program.test-support.ts'
 
@@ -20,7 +21,14 @@ const test = missing === null ? tests : tests.skip
 const base64 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('base64')
 
 test('all keys without a lease arrive exactly, from one revision, and as a user of etcd', async () => {
-  await using etcd = await startEtcd()
+  const folder = temporaryFolder('import')
+  const [server, root] = [certify(folder, 'server'), certify(folder, 'root')]
+  await using etcd = await startEtcd({
+    'cert-file': server.cert,
+    'key-file': server.key,
+    'trusted-ca-file': root.cert,
+    'client-cert-auth': 'true',
+  })
   const nodes = await openNodes()
   await using _ = { [Symbol.asyncDispose]: () => nodes.close() }
   process.env['QUORATE_URL'] = nodes.url(1)
@@ -66,10 +74,25 @@ test('all keys without a lease arrive exactly, from one revision, and as a user 
       ...args.split(' '),
     ])
   const args = ['kv', 'import', '--from-etcd', etcd.url, '--etcd-prefix', 'z']
-  match((await finish(...args)).problems.join(), /status 400: etcdserver: user name is empty/)
-  const file = join(temporaryFolder('import'), 'password')
+  match((await finish(...args)).problems.join(), /etcdserver: user name is empty/)
+  const file = join(folder, 'password')
   writeFileSync(file, 'word\n')
   equal((await finish(...args, '--etcd-user', 'root', '--etcd-password-file', file)).out, ['Imported 1 key'])
+
+  const secure = [
+    'kv',
+    'import',
+    '--from-etcd',
+    etcd.secureUrl,
+    '--etcd-prefix',
+    'z',
+    '--etcd-ca',
+    server.cert,
+  ]
+  const withCertificate = (key: string) => finish(...secure, '--etcd-cert', root.cert, '--etcd-key', key)
+  equal(await withCertificate(root.key), { code: 0, out: ['Imported 1 key'], problems: [] })
+  is((await withCertificate(server.key)).code, 2)
+  match((await finish(...secure)).problems.join(), /does not answer/)
 })
 
 tests.run()

@@ -1,0 +1,116 @@
+// A client of etcd that can only read ranges. It speaks gRPC: etcd's JSON gateway may be switched off, and refuses the
+// client certificates of etcd's users.
+
+import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
+import { unescape as decodeText } from 'node:querystring'
+import { buffer } from 'node:stream/consumers'
+import { createSecureContext, type SecureContext } from 'node:tls'
+import { reasonOf } from '@quorate/client/base'
+import { readSystemTrust } from '@quorate/client/system-trust'
+import { ProgramError, UsageError } from '@quorate/command-line'
+import { rpcCodes } from '@quorate/server'
+import { readEtcdProtocol } from '@quorate/store'
+import type { EtcdOptions } from './etcd-options.ts'
+
+/** Default values are left out, and numbers are strings. */
+export interface RangeResponse {
+  readonly header: { readonly revision: string }
+  readonly kvs?: readonly { readonly key: Buffer; readonly value?: Buffer; readonly lease?: string }[]
+  readonly more?: boolean
+}
+
+type Answer<Result> = { readonly result: Result } | { readonly code: number; readonly message: string }
+
+/** Time that etcd may stay silent, in milliseconds. */
+const silenceMs = 60_000
+
+/** Each message begins with a flag for compression, and four bytes of length. */
+const headBytes = 5
+
+export class EtcdClient implements Disposable {
+  readonly #options: EtcdOptions
+  readonly #signal: AbortSignal
+  readonly #secureContext: SecureContext
+  #session: ClientHttp2Session | null = null
+  #token: string | null = null
+
+  /** @throws {UsageError} the certificate and the key do not belong together */
+  constructor(options: EtcdOptions, signal: AbortSignal) {
+    this.#options = options
+    this.#signal = signal
+    const { ca, ...pair } = options.tls
+    try {
+      this.#secureContext = createSecureContext({ ...(ca ? { ca } : readSystemTrust()), ...pair })
+    } catch (error) {
+      throw new UsageError(
+        `--etcd-cert and --etcd-key must be a certificate and its key, in PEM: ${(error as Error).message}`,
+      )
+    }
+  }
+
+  /** @throws {ProgramError} etcd does not answer, or refuses */
+  async range(request: object): Promise<RangeResponse> {
+    const { user } = this.#options
+    if (this.#token !== null || user === null) {
+      const answer = await this.#call<RangeResponse>('KV', 'Range', request)
+      if ('result' in answer || answer.code !== rpcCodes.unauthenticated || user === null)
+        return this.#accept(answer)
+    }
+    // There is no token yet, or it has expired.
+    this.#token = null
+    this.#token = this.#accept(await this.#call<{ token: string }>('Auth', 'Authenticate', user)).token
+    return this.#accept(await this.#call('KV', 'Range', request))
+  }
+
+  [Symbol.dispose](): void {
+    this.#session?.destroy()
+  }
+
+  async #call<Result>(service: string, method: string, request: object): Promise<Answer<Result>> {
+    const input = readEtcdProtocol().lookupType(`${method}Request`)
+    const output = readEtcdProtocol().lookupType(`${method}Response`)
+    const bytes = input.encode(input.fromObject(request)).finish()
+    const head = Buffer.alloc(headBytes)
+    head.writeUInt32BE(bytes.length, 1)
+    const { body, status } = await this.#post(
+      `/etcdserverpb.${service}/${method}`,
+      Buffer.concat([head, bytes]),
+    )
+    const { 'grpc-status': code, 'grpc-message': message } = status
+    if (code !== '0') return { code: Number(code), message: decodeText(`${message}`) }
+    return { result: output.toObject(output.decode(body.subarray(headBytes)), { longs: String }) as Result }
+  }
+
+  async #post(path: string, request: Buffer): Promise<{ body: Buffer; status: IncomingHttpHeaders }> {
+    const { url } = this.#options
+    if (this.#session === null || this.#session.closed || this.#session.destroyed)
+      // The stream receives the error, too.
+      this.#session = connect(url, { secureContext: this.#secureContext }).on('error', () => {})
+    const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' }
+    const stream = this.#session.request(
+      { ...headers, ...(this.#token && { token: this.#token }) },
+      { signal: this.#signal },
+    )
+    const status: IncomingHttpHeaders = {}
+    for (const event of ['response', 'trailers']) stream.on(event, (more) => Object.assign(status, more))
+    stream.setTimeout(silenceMs, () => stream.destroy(new Error(`It was silent for ${silenceMs} ms`)))
+    try {
+      const body = await buffer(stream.end(request))
+      if (!('grpc-status' in status)) throw new Error('The call has ended without a status of gRPC')
+      return { body, status }
+    } catch (error) {
+      this.#signal.throwIfAborted()
+      const { cause = error } = error as Error
+      const advice = 'Check the URL, --etcd-ca, and whether etcd needs --etcd-cert'
+      throw new ProgramError(
+        1,
+        `etcd does not answer at ${url}: ${reasonOf(cause as Error).trim()}. ${advice}`,
+      )
+    }
+  }
+
+  #accept<Result>(answer: Answer<Result>): Result {
+    if ('result' in answer) return answer.result
+    throw new ProgramError(1, `etcd at ${this.#options.url} has refused the request: ${answer.message}`)
+  }
+}
