@@ -17,7 +17,7 @@ import type { Registry } from 'prom-client'
 import type { z } from 'zod'
 import { writeAudit } from './access/audit.ts'
 import type { Identities } from './access/identities.ts'
-import type { Turns } from './bounds/turns.ts'
+import { nobody, type Turns } from './bounds/turns.ts'
 import type { EventStreams } from './event-streams.ts'
 import { readIdempotency } from './idempotency.ts'
 import type { HttpLimits } from './limits.ts'
@@ -174,10 +174,19 @@ export class ServiceNode<M extends Machine = Machine> {
   async *givingWay<T>(items: Iterable<T>): AsyncGenerator<T> {
     const { turns } = this.#host
     const { client } = turns
+    // The work of unknown clients must not wait for each other's end.
+    const stage = client === nobody ? 'begin' : 'resume'
     for (const item of items) {
       yield item
-      if (!turns.hasTime()) await turns.call(client, 'begin', () => {})
+      if (!turns.hasTime()) await turns.call(client, stage, () => {})
     }
+  }
+
+  /** Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the handler's first `await`. */
+  after<Value, T>(waiting: Promise<Value>, next: (value: Value) => T | Promise<T>): Promise<T> {
+    const { turns } = this.#host
+    const { client } = turns
+    return waiting.then(async (value) => turns.call(client, 'handle', () => next(value)))
   }
 
   /** Returns the node for the routes of one part of a combined machine, as in `lockRoutes(app, node.part('locks'))`. */

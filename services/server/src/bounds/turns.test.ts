@@ -36,6 +36,17 @@ test('a client ends its requests before it begins new ones', async () => {
   equal(done, ['a1', 'a5', 'a4', 'a3', 'a2'])
 })
 
+test('the work that has paused last resumes first, so that few answers are half-made', async () => {
+  const done = await play(turnMs, [
+    ['a1'],
+    ['a2', 'handle'],
+    ['a3', 'resume'],
+    ['a4', 'resume'],
+    ['a5', 'encode'],
+  ])
+  equal(done, ['a1', 'a5', 'a4', 'a3', 'a2'])
+})
+
 test('waiting work gives way to new connections, but only for the time of a turn', async () => {
   const turns = new Turns()
   turns.hasTime()

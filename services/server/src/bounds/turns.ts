@@ -7,9 +7,9 @@ export const turnMs = 10
 
 /**
  * Kinds of work, in the order in which one client's waiting work is done. A node ends requests before it begins new
- * ones. Otherwise, half-made answers would fill its memory.
+ * ones. Otherwise, half-made answers would fill its memory. For this reason, the work that has paused last resumes first.
  */
-const stages = ['send', 'encode', 'handle', 'begin'] as const
+const stages = ['send', 'encode', 'resume', 'handle', 'begin'] as const
 export type Stage = (typeof stages)[number]
 
 type Task = () => void
@@ -91,7 +91,7 @@ export class Turns {
   }
 
   #enqueue(client: string, stage: Stage, task: Task): void {
-    const queues = this.#waiting.get(client) ?? { send: [], encode: [], handle: [], begin: [] }
+    const queues = this.#waiting.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
     queues[stage].push(task)
     this.#waiting.set(client, queues)
   }
@@ -116,5 +116,5 @@ export class Turns {
   }
 }
 
-const takeTask = ({ send, encode, handle, begin }: Queues): Task | undefined =>
-  send.shift() ?? encode.shift() ?? handle.shift() ?? begin.shift()
+const takeTask = ({ send, encode, resume, handle, begin }: Queues): Task | undefined =>
+  send.shift() ?? encode.shift() ?? resume.pop() ?? handle.shift() ?? begin.shift()

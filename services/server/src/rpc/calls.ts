@@ -53,6 +53,8 @@ export interface RpcCall {
 export type RpcMethod<Request = never, Response = unknown> = {
   /** True if the method needs no credential. It must then not use `call.identity`. All others need at least a reader. */
   readonly isPublic?: boolean
+  /** Replaces the limit of the interface. Set a low one if the method is public or waits, because calls keep their requests. */
+  readonly requestBytesMax?: number
   decode(bytes: Uint8Array): Request
   encode(response: Response): Uint8Array
 } & (
@@ -96,7 +98,8 @@ export class Calls {
     )
   }
 
-  begin(identity: Identity, audit: RpcCall['audit']): OpenCall {
+  /** @param onHold called when the call has begun to count as one of the client's streams */
+  begin(identity: Identity, audit: RpcCall['audit'], onHold?: () => void): OpenCall {
     let held: { readonly controller: AbortController; readonly giveBack: () => void } | null = null
     let isOver = false
     return {
@@ -106,6 +109,7 @@ export class Calls {
         if (isOver || this.#ended !== null) return AbortSignal.abort(this.#ended ?? cancelled())
         held ??= { giveBack: this.#quota.take(identity.name), controller: new AbortController() }
         this.#held.add(held.controller)
+        onHold?.()
         return held.controller.signal
       },
       end: () => {

@@ -1,12 +1,25 @@
 // The messages of one gRPC call. Each is a flag for compression, four bytes of length, and its content. The status of
 // the call follows the last answer, in the trailers.
 
-import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Backlog, Holder } from '../bounds/backlog.ts'
 import { partLength } from '../bounds/parts.ts'
 import { RpcError } from './calls.ts'
 
 const headBytes = 5
+
+/** Memory of a call, apart from its headers and messages. A client can open a thousand with a few bytes each. */
+const callBytes = 8 * 1024
+
+/** A connection reads longer requests one after the other. Otherwise, a few dozen at once would exceed the backlog. */
+const longBytes = 4 * partLength
+
+/** The connection of a call. */
+interface Shared {
+  readonly paced: Holder
+  /** The calls that receive a long request. Only the first one reads. */
+  readonly uploads: Set<Exchange>
+}
 
 const never = Number.POSITIVE_INFINITY
 
@@ -15,10 +28,11 @@ export class Exchange implements Holder {
   stalledSinceMs = never
   isOver = false
   readonly #stream: ServerHttp2Stream
-  readonly #connection: { readonly client: string }
+  readonly #connection: Holder
+  readonly #uploads: Set<Exchange>
   readonly #backlog: Backlog
-  readonly #requestBytesMax: number
   readonly #cleanups: (() => void)[] = []
+  #ownBytes = callBytes
   #chunks: Buffer[] = []
   #chunkBytes = 0
   #unsentBytes = 0
@@ -32,24 +46,32 @@ export class Exchange implements Holder {
 
   constructor(
     stream: ServerHttp2Stream,
-    connection: { readonly client: string },
+    headers: IncomingHttpHeaders,
+    { paced, uploads }: Shared,
     backlog: Backlog,
-    bytesMax: number,
   ) {
     this.#stream = stream
-    this.#connection = connection
+    this.#connection = paced
+    this.#uploads = uploads
     this.#backlog = backlog
-    this.#requestBytesMax = bytesMax
+    for (const name in headers) this.#ownBytes += name.length + `${headers[name]}`.length
     stream.on('data', (chunk: Buffer) => this.#receive(chunk))
     stream.on('end', () => {
       this.#isInputOver = true
       this.#wake?.()
     })
     stream.on('close', () => this.#end())
+    this.#account()
   }
 
   get client(): string {
     return this.#connection.client
+  }
+
+  /** From now on, only the messages of this call count in the backlog. The quota of streams limits such calls. */
+  exempt(): void {
+    this.#ownBytes = 0
+    this.#account()
   }
 
   /** Calls `cleanUp` when the stream has closed. */
@@ -59,12 +81,14 @@ export class Exchange implements Holder {
   }
 
   /** Returns the next request; `null` if the client sends no more. @throws {RpcError} the request is not valid */
-  async read(): Promise<Buffer | null> {
+  async read(bytesMax: number): Promise<Buffer | null> {
     for (;;) {
-      const message = this.#takeMessage()
+      const message = this.#takeMessage(bytesMax)
       if (message !== null) return message
       if (this.isOver || this.#isInputOver) return null
-      this.#stream.resume()
+      const [first] = this.#uploads
+      if (first === this || !this.#uploads.has(this)) this.#stream.resume()
+      else this.#stream.pause()
       await new Promise<void>((resolve) => {
         this.#wake = resolve
       })
@@ -73,9 +97,9 @@ export class Exchange implements Holder {
   }
 
   /** Returns the request of a method that takes only one. */
-  async readOnly(): Promise<Buffer> {
+  async readOnly(bytesMax: number): Promise<Buffer> {
     this.stalledSinceMs = performance.now()
-    const message = await this.read()
+    const message = await this.read(bytesMax)
     this.stalledSinceMs = never
     if (message === null) throw new RpcError('cancelled', 'The call has ended without a request')
     return message
@@ -83,13 +107,15 @@ export class Exchange implements Holder {
 
   /** Sends an answer. Resolves when the client can receive the next one, or has gone. */
   async write(message: Uint8Array): Promise<void> {
-    const frame = this.#frame(message)
+    // A copy of a long answer would double its memory. So only its first part gets a head.
+    const first = this.#frame(message.subarray(0, partLength), message.length)
     // Only after a whole part does the node notice that the client reads.
-    for (let start = 0; frame !== null && start < frame.length && this.isOpen; start += partLength) {
-      this.#keepUnsent(frame.length)
+    for (let start = 0; this.isOpen && (start === 0 || start < message.length); start += partLength) {
+      this.#keepUnsent(headBytes + message.length)
+      if (!this.isOpen) return
       await new Promise<void>((resolve) => {
         this.#written = resolve
-        this.#stream.write(frame.subarray(start, start + partLength), () => resolve())
+        this.#stream.write(start === 0 ? first : message.subarray(start, start + partLength), () => resolve())
       })
     }
     if (this.isOpen) this.#keepUnsent(0)
@@ -111,7 +137,7 @@ export class Exchange implements Holder {
 
   disconnect(): void {
     // A stream that waits for room in its connection cannot even be reset.
-    this.#stream.session?.destroy()
+    this.#connection.disconnect()
     this.#end()
   }
 
@@ -121,28 +147,34 @@ export class Exchange implements Holder {
   }
 
   #receive(chunk: Buffer): void {
-    if (this.#trailers !== null) return
+    if (this.#trailers !== null || this.isOver) return
     // A request that arrives byte by byte would otherwise take a hundred times its size.
     const isShort = (this.#chunks.at(-1)?.length ?? never) + chunk.length < 4_096
-    this.#chunks.push(isShort ? Buffer.concat([this.#chunks.pop() as Buffer, chunk]) : chunk)
+    // Without a copy, the chunk would keep all bytes that arrived with it.
+    this.#chunks.push(Buffer.concat(isShort ? [this.#chunks.pop() as Buffer, chunk] : [chunk]))
     this.#chunkBytes += chunk.length
     this.#account()
     if (this.#wake !== null) this.#wake()
     else if (this.#chunkBytes > partLength) this.#stream.pause()
   }
 
-  #takeMessage(): Buffer | null {
+  #takeMessage(bytesMax: number): Buffer | null {
     if (this.#chunkBytes < headBytes) return null
     const first = this.#chunks[0] as Buffer
     const head = first.length >= headBytes ? first : Buffer.concat(this.#chunks, headBytes)
     if (head[0] !== 0) throw new RpcError('unimplemented', 'This node accepts no compressed requests')
     const end = headBytes + head.readUInt32BE(1)
-    if (end - headBytes > this.#requestBytesMax)
+    if (end - headBytes > bytesMax)
       throw new RpcError(
         'resourceExhausted',
-        `grpc: received message larger than max (${end - headBytes} vs. ${this.#requestBytesMax})`,
+        `grpc: received message larger than max (${end - headBytes} vs. ${bytesMax})`,
       )
-    if (this.#chunkBytes < end) return null
+    if (this.#chunkBytes < end) {
+      if (end > longBytes) this.#uploads.add(this)
+      this.#account()
+      return null
+    }
+    this.#endUpload()
     const all = this.#chunks.length === 1 ? first : Buffer.concat(this.#chunks)
     this.#chunks = all.length === end ? [] : [all.subarray(end)]
     this.#chunkBytes -= end
@@ -150,8 +182,14 @@ export class Exchange implements Holder {
     return all.subarray(headBytes, end)
   }
 
+  #endUpload(): void {
+    if (!this.#uploads.delete(this)) return
+    const [next] = this.#uploads
+    if (next !== undefined) next.#wake?.()
+  }
+
   /** Returns `null` if the call is over. Otherwise sends the headers, unless that has happened. */
-  #frame(message: Uint8Array): Buffer | null {
+  #frame(message: Uint8Array, length = message.length): Buffer | null {
     const stream = this.#stream
     if (!this.isOpen) return null
     if (!stream.headersSent) {
@@ -160,7 +198,7 @@ export class Exchange implements Holder {
     }
     const frame = Buffer.allocUnsafe(headBytes + message.length)
     frame[0] = 0
-    frame.writeUInt32BE(message.length, 1)
+    frame.writeUInt32BE(length, 1)
     frame.set(message, headBytes)
     return frame
   }
@@ -169,9 +207,13 @@ export class Exchange implements Holder {
     const stream = this.#stream
     if (!this.isOpen) return
     this.#trailers = trailers
+    this.#endUpload()
     this.#chunks = []
     this.#chunkBytes = 0
+    // A call that has left the quota of streams stays until its client has read the end.
+    this.#ownBytes ||= callBytes
     this.#keepUnsent(last?.length ?? 1)
+    if (this.isOver) return
     if (stream.headersSent) stream.end(last ?? undefined)
     else stream.respond({ ...answerHeaders, ...trailers }, { endStream: true })
     // The stream closes only when its input has been read.
@@ -185,12 +227,16 @@ export class Exchange implements Holder {
   }
 
   #account(): void {
-    if (!this.isOver) this.#backlog.set(this, this.#chunkBytes + this.#unsentBytes)
+    // A stream that is paused still receives a window of bytes.
+    const windowBytes = this.#uploads.has(this) ? partLength : 0
+    if (!this.isOver)
+      this.#backlog.set(this, this.#ownBytes + this.#chunkBytes + this.#unsentBytes + windowBytes)
   }
 
   #end(): void {
     if (this.isOver) return
     this.isOver = true
+    this.#endUpload()
     this.#chunks = []
     this.#chunkBytes = 0
     this.#backlog.delete(this)

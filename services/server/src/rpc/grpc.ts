@@ -10,8 +10,16 @@ import type { FastifyBaseLogger } from 'fastify'
 import { writeAudit } from '../access/audit.ts'
 import { type Admission, anybody, readToken } from '../access/authenticate.ts'
 import type { Backlog } from '../bounds/backlog.ts'
+import { PacedSocket } from '../bounds/paced-socket.ts'
 import type { Turns } from '../bounds/turns.ts'
-import { type Calls, type OpenCall, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
+import {
+  type Calls,
+  type OpenCall,
+  type RpcCall,
+  RpcError,
+  type RpcInterface,
+  type RpcMethod,
+} from './calls.ts'
 import { Exchange } from './exchange.ts'
 
 export interface GrpcOptions {
@@ -37,8 +45,8 @@ interface Connection {
   readonly session: ServerHttp2Session
   readonly address: string
   readonly openedMs: number
-  /** The identity of the last call that had one, and otherwise the address. */
-  client: string
+  readonly paced: PacedSocket
+  readonly uploads: Set<Exchange>
   isKnown: boolean
   refusals: number
 }
@@ -65,15 +73,24 @@ export class GrpcServer {
     // A client whose host has died would otherwise keep its watches for ever.
     socket.setKeepAlive(true, 30_000)
     socket.allowHalfOpen = false
+    const paced = new PacedSocket(socket, this.#options.turns, this.#options.backlog)
     this.#server.once('session', (session) => {
       const address = socket.remoteAddress ?? 'socket'
-      const known = { client: `address ${address}`, isKnown: false, refusals: 0 }
-      const connection = { socket, session, address, openedMs: performance.now(), ...known }
+      const connection = {
+        socket,
+        paced,
+        uploads: new Set<Exchange>(),
+        session,
+        address,
+        openedMs: performance.now(),
+        isKnown: false,
+        refusals: 0,
+      }
       this.#connections.add(connection)
-      session.once('close', () => this.#connections.delete(connection))
+      socket.once('close', () => this.#connections.delete(connection))
       session.on('stream', (stream, headers) => this.#accept(connection, stream, headers))
     })
-    this.#server.emit('connection', socket)
+    this.#server.emit('connection', paced)
   }
 
   /** Tells all clients to go elsewhere. Open calls get `deadlineMs` to end. */
@@ -99,10 +116,10 @@ export class GrpcServer {
     }
     const { calls, turns, backlog } = this.#options
     const served = calls.served as RpcInterface
-    const exchange = new Exchange(stream, connection, backlog, served.requestBytesMax())
+    const exchange = new Exchange(stream, headers, connection, backlog)
     this.#exchanges.add(exchange)
     exchange.onEnd(() => this.#exchanges.delete(exchange))
-    turns.run(connection.client, 'begin', () => {
+    turns.run(connection.paced.client, 'begin', () => {
       this.#run(connection, exchange, headers, served).catch((error) => {
         const explained = error instanceof RpcError ? error : served.explain(error, headers)
         if (explained === null) this.#options.log.error(error)
@@ -118,7 +135,8 @@ export class GrpcServer {
     const { turns } = this.#options
     const [method, call] = await this.#admit(connection, exchange, headers, served)
     exchange.onEnd(call.end)
-    const { client } = connection
+    const { client } = connection.paced
+    const bytesMax = method.requestBytesMax ?? served.requestBytesMax()
     const decode = (bytes: Buffer): never => {
       try {
         return method.decode(bytes)
@@ -128,7 +146,7 @@ export class GrpcServer {
       }
     }
     if ('answer' in method) {
-      const bytes = await exchange.readOnly()
+      const bytes = await exchange.readOnly(bytesMax)
       const response = await turns.call(client, 'handle', () => {
         // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
         if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
@@ -139,7 +157,7 @@ export class GrpcServer {
       )
     }
     async function* requests(): AsyncIterable<never> {
-      for (let bytes = await exchange.read(); bytes !== null; bytes = await exchange.read())
+      for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax))
         yield await turns.call(client, 'begin', () => decode(bytes))
     }
     const responses = method.stream(requests(), call)[Symbol.asyncIterator]()
@@ -166,24 +184,22 @@ export class GrpcServer {
     this.#noteRefusal(connection)
     checkConnection(socket)
     const method = served.find(path)
-    if (method.isPublic) return [method, calls.begin({ ...anybody, role: 'reader', prefixes: {} }, () => {})]
+    if (method.isPublic) {
+      connection.refusals -= 1
+      return [method, calls.begin({ ...anybody, role: 'reader', prefixes: {} }, () => {})]
+    }
     const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`)
     const { identity, watch } = await admission.admit(socket, token, true)
-    const call = calls.begin(identity, (facts) =>
-      writeAudit(log, identity.name, `requests ${path}`, {
-        from: address,
-        method: 'gRPC',
-        url: path,
-        body: facts,
-      }),
-    )
+    const audit: RpcCall['audit'] = (body) =>
+      writeAudit(log, identity.name, `requests ${path}`, { from: address, method: 'gRPC', url: path, body })
+    const call = calls.begin(identity, audit, () => exchange.exempt())
     const cutOff = (error: Error): void => {
       exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
       call.end()
     }
     exchange.onEnd(watch(cutOff))
     connection.refusals = 0
-    if (identity.isProven) connection.client = `identity ${identity.name}`
+    if (identity.isProven) connection.paced.client = `identity ${identity.name}`
     if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
     connection.isKnown = true
     return [method, call]
@@ -199,7 +215,8 @@ export class GrpcServer {
   #endStalled(): void {
     const beforeMs = performance.now() - this.#options.unreadMs
     for (const exchange of this.#exchanges) if (exchange.stalledSinceMs < beforeMs) exchange.disconnect()
-    for (const { isKnown, openedMs, session } of this.#connections)
-      if (!isKnown && openedMs < beforeMs) session.destroy()
+    // A session that is destroyed would wait for its client to read, and so keep its socket.
+    for (const { isKnown, openedMs, socket } of this.#connections)
+      if (!isKnown && openedMs < beforeMs) socket.destroy()
   }
 }

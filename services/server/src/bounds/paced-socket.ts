@@ -1,0 +1,88 @@
+// Decides when the bytes of a connection reach the parser of HTTP/2: a few frames at a time, and only in the client's turn.
+// Node.js by itself parses all that has arrived on all connections, which can be millions of frames.
+
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import type { Backlog, Holder } from './backlog.ts'
+import type { Turns } from './turns.ts'
+
+/** Frames that the parser receives in one step. */
+const framesMax = 16
+
+/** A connection begins with a preface. The head of each frame has its length in three bytes, and then six more. */
+const bytesOf = { preface: 24, length: 3, restOfHead: 6 }
+
+export class PacedSocket extends Duplex implements Holder {
+  /** The proven identity of the last call that had one, and otherwise the address. */
+  client: string
+  readonly #socket: Socket
+  readonly #turns: Turns
+  readonly #backlog: Backlog
+  #unparsed: Buffer = Buffer.alloc(0)
+  #isWanted = false
+  /** Bytes until the next frame begins. */
+  #restBytes = bytesOf.preface
+  /** The length of the next frame, as far as its bytes have arrived. */
+  #length = { value: 0, bytes: 0 }
+
+  constructor(socket: Socket, turns: Turns, backlog: Backlog) {
+    super({ readableHighWaterMark: 0 })
+    this.client = `address ${socket.remoteAddress}`
+    this.#socket = socket
+    this.#turns = turns
+    this.#backlog = backlog
+    socket.on('readable', () => this.#continue()).once('close', () => this.destroy())
+  }
+
+  disconnect(): void {
+    this.destroy()
+  }
+
+  override _read(): void {
+    this.#isWanted = true
+    this.#continue()
+  }
+
+  override _writev(chunks: readonly { readonly chunk: Buffer }[], done: () => void): void {
+    this.#socket.cork()
+    // An error closes the socket.
+    for (const each of chunks)
+      this.#socket.write(each.chunk, each === chunks.at(-1) ? () => done() : undefined)
+    this.#socket.uncork()
+  }
+
+  override _final(done: () => void): void {
+    this.#socket.end(() => done())
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#unparsed = Buffer.alloc(0)
+    this.#backlog.delete(this)
+    this.#socket.destroy()
+    done(error)
+  }
+
+  #continue(): void {
+    if (this.destroyed) return
+    if (this.#unparsed.length === 0) this.#unparsed = this.#socket.read() ?? this.#unparsed
+    this.#backlog.set(this, this.#unparsed.length + this.#socket.readableLength)
+    if (!this.#isWanted || this.#unparsed.length === 0) return
+    this.#isWanted = false
+    this.#turns.run(this.client, 'begin', () => this.destroyed || this.push(this.#takeFrames()))
+  }
+
+  #takeFrames(): Buffer {
+    const [bytes, length] = [this.#unparsed, this.#length]
+    let end = this.#restBytes
+    for (let frames = 0; end < bytes.length && frames < framesMax; ) {
+      length.value = length.value * 256 + (bytes[end++] as number)
+      if (++length.bytes < bytesOf.length) continue
+      end += bytesOf.restOfHead + length.value
+      length.value = length.bytes = 0
+      frames += 1
+    }
+    this.#restBytes = Math.max(0, end - bytes.length)
+    this.#unparsed = end < bytes.length ? bytes.subarray(end) : Buffer.alloc(0)
+    return bytes.subarray(0, end)
+  }
+}
