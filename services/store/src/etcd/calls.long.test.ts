@@ -1,10 +1,14 @@
 // The differential test cannot show these cases: calls that wait, nodes that fail, and clients that misbehave.
 
 import { once } from 'node:events'
+import { connect } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { defaultConfig } from '../machine/config.ts'
+import { oneKey, withPrefix } from '../machine/state.ts'
+import { KeyValueStore } from '../server/key-value-store.ts'
 import { type Context, openNodes } from '../server/three-nodes.test-support.ts'
 import { GrpcClient } from './client.test-support.ts'
 
@@ -117,6 +121,19 @@ test('requests that are too large or malformed are refused, and the connection c
   is((await put(1_500_000)).header.revision, 2)
 })
 
+test('a transaction may have thousands of nested puts, unless each must be checked against as many deletions', async ({
+  client,
+}) => {
+  const nest = (make: (key: Buffer) => object): object[] =>
+    Array.from({ length: 30 }, (_, outer) => ({
+      request_txn: { success: Array.from({ length: 60 }, (_, inner) => make(bytes(`${outer}/${inner}`))) },
+    }))
+  const puts = nest((key) => ({ request_put: { key, value: key } }))
+  const deletes = nest((name) => ({ request_delete_range: { key: Buffer.concat([key, name]) } }))
+  match((await client.ask('KV/Txn', { success: [...deletes, ...puts] })).error, /too many operations/)
+  is((await client.ask('KV/Txn', { success: puts })).header.revision, 2)
+})
+
 test('the gateway keeps all digits of a lease, and refuses a misspelt target', async ({ group }) => {
   const post = async (path: string, body: string) =>
     (await fetch(`${group.url(1)}/v3/${path}`, { method: 'POST', body })).text()
@@ -141,6 +158,51 @@ test('unread answers cost a client its connection, and not the node its memory',
   for (let count = 0; count < 60; count++) greedy.open('KV/Range').send({ key })
   await once(greedy.session, 'close').catch(() => 'an error closes it, too')
   is((await client.ask('KV/Range', { key })).kvs[0].value.length, 1_000_000)
+})
+
+test('a client can send more large requests at once than the backlog holds', async ({ client }) => {
+  const request = { key, value: Buffer.alloc(1_000_000), ignore_value: true }
+  const answers = await Promise.all(Array.from({ length: 60 }, () => client.ask('KV/Put', request)))
+  equal([...new Set(answers.map(({ error }) => error))], ['etcdserver: value is provided'])
+})
+
+test('a connection that only asks for the members stays open', async ({ client }) => {
+  for (let count = 0; count < 150; count++) is((await client.ask('Cluster/MemberList')).members.length, 3)
+})
+
+test('a connection without an identity is closed, even if its client does not close its own half', async () => {
+  const { group } = await openNodes({ unreadMs: 200 })
+  await using _ = group
+  const socket = connect({ port: Number(new URL(group.url(1)).port), host: '127.0.0.1', allowHalfOpen: true })
+  // Empty settings, and then GOAWAY.
+  const frames = Buffer.from(`000000040000000000000008070000000000${'00'.repeat(8)}`, 'hex')
+  socket
+    .on('error', () => {})
+    .resume()
+    .write(Buffer.concat([bytes('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), frames]))
+  // Only a write shows that the node has closed its socket. This one is an unknown kind of frame.
+  await waitUntil(() => {
+    socket.write(Buffer.from('000000ff0000000000', 'hex'))
+    return socket.destroyed
+  })
+  ok(socket.destroyed)
+})
+
+test('a large command waits for the one before it, but not beyond its deadline', async () => {
+  const { group } = await openNodes({ limits: { deadlineMs: 50 } })
+  await using _ = group
+  const store = new KeyValueStore(group.node(1).service)
+  const identity = { name: 'root', role: 'operator', prefixes: null, isProven: true } as const
+  const submit = { transact: () => sleep(100).then(() => Promise.reject({ code: 'submitted' })) } as never
+  const run = (ranges: readonly { from: string }[]) => {
+    const success = ranges.map((range) => ({ type: 'delete', range }) as const)
+    return store
+      .transact(identity, { comparisons: [], success, failure: [] }, { submit })
+      .catch(({ code }) => code)
+  }
+  const many = Array.from({ length: 1_000 }, (_, place) => oneKey(`${place}`))
+  const codes = await Promise.all([[withPrefix('a')], [withPrefix('b')], many, [oneKey('a')]].map(run))
+  equal(codes.slice(1), ['Overloaded', 'Overloaded', 'submitted'])
 })
 
 test('streams end when their node loses its majority, or shuts down', async () => {

@@ -145,6 +145,7 @@ class Contests {
 
 export const lockMethods = (etcd: Etcd): Methods => ({
   Lock: {
+    waits: true,
     async answer(request: Contest, call) {
       const contests = new Contests(etcd, call)
       const entry = await contests.enter(request, null)
@@ -177,6 +178,7 @@ function readLeaderKey({
 
 export const electionMethods = (etcd: Etcd): Methods => ({
   Campaign: {
+    waits: true,
     async answer(request: Contest & { readonly value: Bytes }, call) {
       const contests = new Contests(etcd, call)
       const entry = await contests.enter(request, toBytes(request.value))

@@ -7,6 +7,7 @@ import { requestBytesLimit } from '../machine/config.ts'
 import type { StoreNode } from '../server/key-value-store.ts'
 import { etcdError, explain } from './errors.ts'
 import { fromJson, parseObjects, toJson } from './json.ts'
+import { countOperationsMax } from './kv.ts'
 import { etcdVersion } from './maintenance.ts'
 import type { EtcdMethod } from './service.ts'
 
@@ -39,6 +40,9 @@ export function findPaths(service: string, method: string): string[] {
 /** etcd's API reference describes these routes, so the OpenAPI document leaves them out. */
 const schema = { hide: true }
 
+/** A stream keeps all its requests. Each is one or two objects. */
+const streamObjectsMax = 256
+
 export function gatewayRoutes(
   app: Routes,
   node: StoreNode,
@@ -51,14 +55,12 @@ export function gatewayRoutes(
     const { code, message } = describe(error, request)
     return reply.code(statuses[code] ?? 500).send({ error: message, code, message })
   })
-  // Base64 takes four characters for three bytes.
-  const bodyLimit = Math.ceil(requestBytesLimit * 1.5)
   for (const method of methods)
     for (const path of findPaths(method.service, method.name)) {
-      const rule = method.isPublic
-        ? { ...allow(null), bodyLimit: 4_096 }
-        : { ...allow('reader', 'scoped'), bodyLimit }
-      app.post(path, { schema, ...rule }, (request, reply) => answer(node, method, request, reply))
+      // Base64 takes four characters for three bytes.
+      const bodyLimit = Math.ceil((method.requestBytesMax ?? requestBytesLimit) * 1.5)
+      const rule = method.isPublic ? allow(null) : allow('reader', 'scoped')
+      app.post(path, { schema, bodyLimit, ...rule }, (request, reply) => answer(node, method, request, reply))
     }
   app.post('/v3/*', { schema, ...allow('reader', 'nameless') }, ({ url }) => refuseUnknown(url))
   const [major, minor] = etcdVersion.split('.')
@@ -86,8 +88,11 @@ function describe(error: unknown, request: FastifyRequest): RpcError {
 async function answer(node: StoreNode, method: EtcdMethod, request: FastifyRequest, reply: FastifyReply) {
   const { identity, log, url, ip: from } = request
   const body = `${request.body ?? ''}`
-  if (body.length > 1.5 * node.state.config.requestBytesMax) throw etcdError('requestTooLarge')
-  const requests = parseObjects(body).map((json) => fromJson(method.input, json) as never)
+  const { config } = node.state
+  if (body.length > 1.5 * config.requestBytesMax) throw etcdError('requestTooLarge')
+  // Each operation of a transaction is two objects.
+  const objectsMax = 'stream' in method ? streamObjectsMax : 1 + 2 * countOperationsMax(config)
+  const requests = parseObjects(body, objectsMax).map((json) => fromJson(method.input, json) as never)
   const call = node.calls.begin(identity, (facts) =>
     writeAudit(log, identity.name, `requests POST ${url}`, { from, method: 'POST', url, body: facts }),
   )

@@ -2,6 +2,7 @@
 
 import { RpcError } from '@quorate/server'
 import protobuf, { type Field, type Type } from 'protobufjs'
+import { etcdError } from './errors.ts'
 
 const is64Bits = ({ type }: Field): boolean => type === 'int64' || type === 'uint64'
 
@@ -51,15 +52,21 @@ function refuse(name: string, value: unknown): never {
   throw new RpcError('invalidArgument', `invalid value for ${name}: ${shown}`)
 }
 
-/** Parses a body of one or more JSON objects. Numbers of more than 15 digits keep all of them, as strings. */
-export function parseObjects(body: string): unknown[] {
+/**
+ * Parses a body of one or more JSON objects. Numbers of more than 15 digits keep all of them, as strings.
+ *
+ * @param objectsMax also counts nested objects. A megabyte of empty ones would stall the node for seconds
+ */
+export function parseObjects(body: string, objectsMax: number): unknown[] {
   const texts: string[] = []
-  let [text, copied, depth] = ['', 0, 0]
+  let [text, copied, depth, objects] = ['', 0, 0, 0]
   for (let at = 0; at < body.length; at++) {
     const character = body[at] as string
     if (character === '"') at = findClosingQuote(body, at)
-    else if (character === '{') depth += 1
-    else if (character === '}' && --depth === 0) {
+    else if (character === '{') {
+      depth += 1
+      if (++objects > objectsMax) throw etcdError('tooManyOperations')
+    } else if (character === '}' && --depth === 0) {
       texts.push(text + body.slice(copied, at + 1))
       ;[text, copied] = ['', at + 1]
     } else if (character === '-' || (character >= '0' && character <= '9')) {

@@ -104,14 +104,17 @@ export function kvMethods(etcd: Etcd): Methods {
   }
 }
 
+/** Returns how many comparisons and operations a transaction may have, with those of its nested ones. */
+export const countOperationsMax = ({ operationsMax, keysPerRequestMax }: Config): number =>
+  Math.max(keysPerRequestMax, 3 * operationsMax)
+
 /** @throws {RpcError} the request is not valid, in the order in which etcd checks it */
-function readRequest(request: TxnRequest, { operationsMax, keysPerRequestMax }: Config): Transaction {
+function readRequest(request: TxnRequest, config: Config): Transaction {
   let total = 0
   const readTransaction = ({ compare, success, failure }: TxnRequest, most: number): Transaction => {
     const count = Math.max(compare.length, success.length, failure.length)
     total += compare.length + success.length + failure.length
-    if (count > most || total > Math.max(keysPerRequestMax, 3 * operationsMax))
-      throw etcdError('tooManyOperations')
+    if (count > most || total > countOperationsMax(config)) throw etcdError('tooManyOperations')
     const readOperation = (each: RequestOp): Operation =>
       each.request_txn
         ? { type: 'transaction', ...readTransaction(each.request_txn, most - count) }
@@ -122,8 +125,9 @@ function readRequest(request: TxnRequest, { operationsMax, keysPerRequestMax }: 
       failure: failure.map(readOperation),
     }
   }
-  const transaction = readTransaction(request, operationsMax)
-  for (const branch of [request.success, request.failure]) if (total > 1) listWrites(branch)
+  const transaction = readTransaction(request, config.operationsMax)
+  const budget = { steps: 16 * config.operationsMax ** 2 }
+  for (const branch of [request.success, request.failure]) if (total > 1) listWrites(branch, budget)
   return transaction
 }
 
@@ -203,20 +207,23 @@ interface Writes {
  * Returns what a branch may write. etcd refuses a branch that may put a key twice, or put and delete it. It overlooks two
  * cases, and clients may depend on that: a deletion without an end, and one in a later nested transaction than the put.
  *
- * @throws {RpcError} `duplicateKey`
+ * @param budget limits the work, which grows with the puts times the deletions. Only nested transactions can use it up
+ * @throws {RpcError} `duplicateKey`, `tooManyOperations`
  */
-function listWrites(branch: readonly RequestOp[]): Writes {
+function listWrites(branch: readonly RequestOp[], budget: { steps: number }): Writes {
   const puts = new Set<Key>()
   const deletes = branch
     .flatMap(({ request_delete_range: removal }) => (removal ? [toRange(removal)] : []))
     .filter(({ below }) => below !== undefined)
   const add = (key: Key): void => {
+    budget.steps -= 1 + deletes.length
+    if (budget.steps < 0) throw etcdError('tooManyOperations')
     if (puts.has(key) || deletes.some((range) => contains(range, key))) throw etcdError('duplicateKey')
     puts.add(key)
   }
   for (const { request_txn: inner } of branch) {
     if (!inner) continue
-    const [success, failure] = [listWrites(inner.success), listWrites(inner.failure)]
+    const [success, failure] = [listWrites(inner.success, budget), listWrites(inner.failure, budget)]
     for (const key of new Set([...success.puts, ...failure.puts])) add(key)
     deletes.push(...success.deletes, ...failure.deletes)
   }

@@ -90,7 +90,7 @@ async function* inOrder<Request>(
 ): AsyncIterable<object> {
   const bell = new Bell(signal)
   const open: Promise<object>[] = []
-  const reader = new Reader(requests, bell)
+  const reader = new Reader(requests, bell, renewalsMax)
   while (open.length > 0 || !reader.isOver) {
     const request = open.length < renewalsMax ? reader.take() : undefined
     if (request !== undefined) {

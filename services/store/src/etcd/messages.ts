@@ -1,6 +1,7 @@
 // The values in etcd's messages, and what all its methods share.
 
 import type { RpcCall } from '@quorate/server'
+import { keyBytesMax } from '../machine/config.ts'
 import type { Version } from '../machine/reads.ts'
 import { encodeKey, type KeyRange, keyBytes, oneKey } from '../machine/state.ts'
 import type { KeyValueStore } from '../server/key-value-store.ts'
@@ -32,9 +33,12 @@ export interface RangeFields {
   readonly range_end: Bytes
 }
 
+/** No key is longer than `keyBytesMax`. So the bytes after the next one select nothing, and would only take memory. */
+const toBound = (bytes: Bytes): string => encodeKey(toBytes(bytes).subarray(0, keyBytesMax + 1))
+
 /** Without an end, the range is one key. The end `\0` stands for no end. */
 export function toRange({ key, range_end }: RangeFields): KeyRange {
-  const [from, below] = [toKey(key), toKey(range_end)]
+  const [from, below] = [toBound(key), toBound(range_end)]
   return below === '' ? oneKey(from) : { from, below: below === '\0' ? undefined : below }
 }
 
@@ -59,7 +63,12 @@ export interface Etcd {
 export type Methods = Readonly<
   Record<
     string,
-    | { answer(request: never, call: RpcCall): object | Promise<object>; readonly isPublic?: boolean }
+    | {
+        answer(request: never, call: RpcCall): object | Promise<object>
+        readonly isPublic?: boolean
+        /** True if the answer can take any time. */
+        readonly waits?: boolean
+      }
     | { stream(requests: AsyncIterable<never>, call: RpcCall): AsyncIterable<object> }
   >
 >

@@ -1,12 +1,12 @@
 // etcd's interfaces on a node: the table of its methods, for gRPC and for the JSON gateway.
 
 import { type Routes, RpcError, type RpcMethod } from '@quorate/server'
-import type { Type } from 'protobufjs'
+import protobuf, { type Type } from 'protobufjs'
 import type { KeyValueStore } from '../server/key-value-store.ts'
 import { electionMethods, lockMethods } from './concurrency.ts'
 import { etcdError, explain } from './errors.ts'
 import { gatewayRoutes } from './gateway.ts'
-import { kvMethods } from './kv.ts'
+import { countOperationsMax, kvMethods } from './kv.ts'
 import { leaseMethods } from './leases.ts'
 import { authMethods, clusterMethods, maintenanceMethods } from './maintenance.ts'
 import type { Etcd, Methods } from './messages.ts'
@@ -35,6 +35,9 @@ export type EtcdMethod = RpcMethod & {
 /** Up to this many bytes beyond its limit, a request gets etcd's own error, and not that of gRPC. */
 const overheadBytes = 512 * 1024
 
+/** Limit for the requests of public methods, and of those that wait. A client can make the node keep a thousand. */
+const shortRequestBytesMax = 16 * 1024
+
 export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void> {
   const { node } = store
   const requestBytesMax = (): number => node.state.config.requestBytesMax
@@ -45,12 +48,18 @@ export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void
     const defined = define(etcd)
     for (const { name, resolvedRequestType, resolvedResponseType } of methodsArray) {
       const [input, output] = [resolvedRequestType, resolvedResponseType] as [Type, Type]
+      const method = defined[name] as Methods[string]
+      const isShort = 'stream' in method || method.isPublic || method.waits
       methods.set(`/${fullName}/${name}`, {
-        ...(defined[name] as Methods[string]),
+        ...method,
+        ...(isShort && { requestBytesMax: shortRequestBytesMax }),
         ...{ service, name, input, output },
         decode(bytes) {
           if (bytes.length > requestBytesMax()) throw etcdError('requestTooLarge')
-          return input.decode(bytes) as never
+          if (bytes.length <= shortRequestBytesMax) return input.decode(bytes) as never
+          return input.decode(
+            readAtMost(bytes, stepsPerOperation * countOperationsMax(node.state.config)),
+          ) as never
         },
         encode: (response) => output.encode(response as object).finish(),
       })
@@ -62,6 +71,21 @@ export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void
     explain,
   }
   await app.register(async (gateway: Routes) => gatewayRoutes(gateway, node, methods.values(), refuseUnknown))
+}
+
+/** Tags and lengths of one operation in a transaction, with room to spare. */
+const stepsPerOperation = 16
+
+/** Returns a reader that fails after so many tags and lengths. A megabyte of empty messages would stall the node. */
+function readAtMost(bytes: Uint8Array, steps: number): protobuf.Reader {
+  const reader = protobuf.Reader.create(bytes)
+  const read = reader.uint32.bind(reader)
+  let left = steps
+  reader.uint32 = () => {
+    if (left-- === 0) throw etcdError('tooManyOperations')
+    return read()
+  }
+  return reader
 }
 
 /** The id of the cluster changes when the group is forced or restored. There are no terms, so each has the same. */

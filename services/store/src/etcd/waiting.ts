@@ -35,17 +35,17 @@ export class Bell {
   }
 }
 
-/** Requests that a stream reads ahead. */
-const aheadMax = 64
-
 /** Reads the requests of a stream in the background, and rings when there is one, or when they have ended. */
 export class Reader<Request> {
   readonly #requests: AsyncIterator<Request>
   readonly #bell: Bell
+  readonly #aheadMax: number
   readonly #ready: Request[] = []
   #status: 'paused' | 'reading' | 'ended' | { readonly error: unknown } = 'paused'
 
-  constructor(requests: AsyncIterable<Request>, bell: Bell) {
+  /** @param aheadMax how many requests it keeps. They do not count in the node's backlog */
+  constructor(requests: AsyncIterable<Request>, bell: Bell, aheadMax: number) {
+    this.#aheadMax = aheadMax
     this.#requests = requests[Symbol.asyncIterator]()
     this.#bell = bell
   }
@@ -68,7 +68,7 @@ export class Reader<Request> {
       while (this.#status === 'reading') {
         const { done, value } = await this.#requests.next()
         if (done) this.#status = 'ended'
-        else if (this.#ready.push(value) >= aheadMax) this.#status = 'paused'
+        else if (this.#ready.push(value) >= this.#aheadMax) this.#status = 'paused'
         this.#bell.ring()
       }
     } catch (error) {

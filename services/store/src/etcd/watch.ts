@@ -89,7 +89,7 @@ class WatchStream {
 
   /** Continues after the last request, until the call ends. */
   async *run(requests: AsyncIterable<WatchRequest>): AsyncIterable<object> {
-    const reader = new Reader(requests, this.#bell)
+    const reader = new Reader(requests, this.#bell, 1)
     const timer = setInterval(() => {
       this.#isIntervalOver = true
       this.#bell.ring()

@@ -237,6 +237,18 @@ test('old revisions are compacted by their age, but a key keeps the value that i
   equal([versions(), stage.state.changes.size, stage.state.isAging], [[4], 1, false])
 })
 
+test('a compaction keeps the deletions of its own revision, at which a watch may begin', () => {
+  const stage = new Stage()
+  stage.put('a')
+  stage.submit.delete({ key: 'a', condition: 'any', caller: ann })
+  stage.submit.compact({ revision: 3 })
+  stage.advance(5_000)
+  equal(
+    [...stage.state.changes].map(([, { value }]) => value),
+    [null],
+  )
+})
+
 test('a compaction of many changes is spread over several log entries', () => {
   const stage = new Stage()
   const puts = Array.from(

@@ -31,7 +31,10 @@ export const isOneKey = ({ from, below }: KeyRange): boolean =>
 
 /** Returns the range of all keys that begin with a prefix. */
 export function withPrefix(prefix: Key): KeyRange {
-  const stem = prefix.replace(/\xff+$/, '')
+  let end = prefix.length
+  // A regular expression would need quadratic time.
+  while (prefix[end - 1] === '\xff') end -= 1
+  const stem = prefix.slice(0, end)
   const next = String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1)
   return { from: prefix, below: stem === '' ? undefined : stem.slice(0, -1) + next }
 }

@@ -1,6 +1,6 @@
 // The store as all interfaces of a node use it. It checks permissions, decides what needs the log, and reads the answers.
 
-import type { Commands } from '@quorate/core'
+import { type Commands, QuorateError } from '@quorate/core'
 import { checkRole, checkUnrestricted, type Identity, RequestError, type ServiceNode } from '@quorate/server'
 import { countAttached } from '../machine/changes.ts'
 import { keyBytesMax } from '../machine/config.ts'
@@ -35,8 +35,8 @@ export interface LeaseInfo {
   readonly keys: readonly Key[]
 }
 
-/** A revocation of more keys than this counts as a large command. */
-const fewKeys = 128
+/** A command is large if it may change or compare more keys than this. */
+const fewKeys = 256
 
 /**
  * All methods can throw a `RequestError` (`forbidden`), a `Rejection` with one of the machine's codes, and the errors of
@@ -66,8 +66,11 @@ export class KeyValueStore {
       const read = (state: StoreState) => this.finish(readResult(state, transaction, inspect(state, input)))
       return (await node.look(stale, read)) ?? refuseLate(node.state)
     }
-    const outcome = await this.#submit(isLarge, () => (submit ?? node.submit).transact(input))
-    return (await this.finish(readResult(node.state, transaction, outcome))) ?? refuseLate(node.state)
+    const submitted = this.#submit(isLarge, () => (submit ?? node.submit).transact(input))
+    const result = await node.after(submitted, (outcome) =>
+      this.finish(readResult(node.state, transaction, outcome)),
+    )
+    return result ?? refuseLate(node.state)
   }
 
   /** Deletes the first keys of a range, as many as one request may change. */
@@ -142,7 +145,13 @@ export class KeyValueStore {
    */
   #submit<Result>(isLarge: boolean, submit: () => Promise<Result>): Promise<Result> {
     if (!isLarge) return submit()
-    const result = this.#large.then(submit)
+    const endMs = performance.now() + this.node.limits.deadlineMs
+    const result = this.#large.then(() => {
+      if (performance.now() < endMs) return submit()
+      throw new QuorateError('Overloaded', 'Too many large commands wait at this node. Try again later', {
+        outcome: 'unapplied',
+      })
+    })
     // The caller receives the error.
     this.#large = result.catch(() => undefined)
     return result
@@ -152,7 +161,7 @@ export class KeyValueStore {
 /** Checks the permissions for all branches, so that a refusal tells nothing about the keys. */
 function check(identity: Identity, transaction: Transaction): { isChange: boolean; isLarge: boolean } {
   const scope = identity.prefixes === null ? null : new KeyScope(identity)
-  let [isChange, isLarge] = [false, false]
+  let [isChange, isLarge, keys] = [false, false, 0]
   for (const { comparisons, success, failure } of nested(transaction))
     for (const each of [...comparisons, ...success, ...failure]) {
       const type = 'type' in each ? each.type : 'comparison'
@@ -162,7 +171,7 @@ function check(identity: Identity, transaction: Transaction): { isChange: boolea
       const range = 'key' in each ? oneKey(each.key) : each.range
       scope?.check(range)
       isChange ||= type === 'put' || type === 'delete'
-      isLarge ||= type !== 'range' && !isOneKey(range)
+      isLarge ||= type !== 'range' && (!isOneKey(range) || ++keys > fewKeys)
     }
   if (isChange) checkRole(identity, 'client')
   return { isChange, isLarge }
