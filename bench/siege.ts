@@ -3,14 +3,14 @@
 // connection for each request.
 
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
-import { attacks, Siege } from '../test/support/siege/siege.ts'
+import { Siege } from '../test/support/siege/siege.ts'
 import { median, row } from './support/figures.ts'
 
 /** The titles of the targets to attack. */
 const efforts: Efforts<RegExp> = {
   thorough: /./,
-  quick: /^GET \/(status|locks|locks\/\{lock\}|keys)$|unknown path/,
-  smoke: /^GET \/status$/,
+  quick: /^GET \/(status|locks|locks\/\{lock\}|keys)$|unknown path|^gRPC KV\/(Range|Txn)|HTTP\/2/,
+  smoke: /^GET \/status$|^gRPC Maintenance\/Status$|^HTTP\/2 pings$|^gateway KV\/Put with/,
 }
 
 export const bench: Bench = {
@@ -18,18 +18,16 @@ export const bench: Bench = {
   async run({ effort, progress }) {
     progress('Starting a node with a large state ...')
     await using siege = await Siege.open()
-    const waits = Object.entries(attacks).map(([name, attack]) => ({ name, attack, allMs: [] as number[] }))
+    const waits = new Map<string, number[]>()
     let growthMb = 0
-    for await (const target of siege.listTargets()) {
-      if (!efforts[effort].test(target.title)) continue
-      for (const { attack, allMs } of waits) {
-        const outcome = await siege.run(attack, target)
-        allMs.push(outcome.waitMs)
-        growthMb = outcome.growthMb
-      }
-      progress(`${target.title}: ${waits.map(({ allMs }) => allMs.at(-1)?.toFixed(0)).join(', ')} ms`)
+    for await (const { title, name, attack } of siege.listRounds()) {
+      if (!efforts[effort].test(title)) continue
+      const outcome = await siege.run(attack)
+      waits.set(name, [...(waits.get(name) ?? []), outcome.waitMs])
+      growthMb = outcome.growthMb
+      progress(`${title}, ${name}: ${outcome.waitMs.toFixed(0)} ms`)
     }
-    const rows = waits.flatMap(({ name, allMs }) => [
+    const rows = [...waits].flatMap(([name, allMs]) => [
       row(`${name}_median_ms`, median(allMs), 'ms'),
       row(`${name}_longest_ms`, Math.max(...allMs), 'ms'),
     ])

@@ -73,9 +73,11 @@ export function openGrpc(url: string, root: Root): Interface {
   }
 }
 
-function findPath(method: string): string {
+/** Returns the gateway's path for a method such as `KV/Put`. */
+export function findPath(method: string): string {
   const [service = '', name = ''] = method.toLowerCase().split('/')
   if (service === 'watch') return '/v3/watch'
+  if (service === 'cluster') return '/v3/cluster/member/list'
   return `/v3/${service}/${name === 'compact' ? 'compaction' : name.replace(/^lease/, '')}`
 }
 

@@ -54,6 +54,12 @@ await repeat(10_000, (place) =>
 )
 await send('PUT', '/countdowns/large', { count: 1_000 })
 await repeat(300, (place) => send('PUT', `/keys/large${place || ''}`, text.repeat(60)))
+await repeat(20, (part) => {
+  const keys = Array.from({ length: 1_000 }, (_, place) => ({ key: `many/${part}/${place}`, value: 'x' }))
+  return send('POST', '/keys', { keys })
+})
+for (const ID of [1, 2]) await send('POST', '/v3/lease/grant', { ID, TTL: 86_400 })
+await send('POST', '/v3/lock/lock', { name: btoa('contest'), lease: 1 })
 await send('PUT', '/jobs/large', { command: 'seq 200000' })
 await send('POST', '/jobs/large/runs')
 await repeat(500, async (place) => {
@@ -69,6 +75,14 @@ process.on('message', async () => {
 process.on('disconnect', () => process.exit())
 // Over loopback, the kernel would take megabytes of each unread answer. At this socket it takes little, as in a network.
 const path = `\0quorate-siege-${randomUUID()}`
-await once(createServer((socket) => node.app.server.emit('connection', socket)).listen(path), 'listening')
+for (const event of ['connection', 'http2']) {
+  const server = createServer((socket) =>
+    node.app.server.emit(
+      event,
+      socket.on('error', () => {}),
+    ),
+  )
+  await once(server.listen(event === 'http2' ? `${path}-http2` : path), 'listening')
+}
 // Without an address, an attack on `PUT /tls` would open the port to the network.
 process.send?.({ url: await node.listen(0, '127.0.0.1'), path })

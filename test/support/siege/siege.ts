@@ -5,14 +5,17 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { type IncomingMessage, request } from 'node:http'
+import { connect as connectHttp2 } from 'node:http2'
 import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { formatTarget, type Parts, type Route, readRoutes, sampleOf } from '../openapi.ts'
+import { type EtcdTarget, listEtcdTargets, listLargeEtcdTargets } from './etcd-targets.ts'
+import { listHttp2Rounds } from './http2-attacks.ts'
 
 /** A request that an attacker repeats. */
-export interface Target {
+interface Target {
   readonly title: string
   /** The request line, and any headers. Each line ends with CRLF. */
   readonly head: string
@@ -62,26 +65,59 @@ const format = ({ head, body }: Target, headers = ''): string =>
 const withToken = 'authorization: Bearer ann\r\n'
 const fill = (request: string): string => request.repeat(Math.ceil(65_536 / request.length))
 
-interface Attack {
+export interface Attack {
   readonly connections: number
-  /** Returns what each connection sends. The node has dealt with each text before it gets the next. */
-  send(target: Target): readonly string[]
+  /** The bytes that each connection sends. The node has dealt with each step before it gets the next. */
+  readonly steps: readonly (string | Buffer)[]
   readonly reads: 'all' | 'slowly' | 'nothing'
+  readonly isHttp2?: true
 }
 
-export const attacks = {
-  unauthenticated: { connections: 80, send: (target) => [fill(format(target))], reads: 'all' },
-  pipelined: { connections: 80, send: (target) => [fill(format(target, withToken))], reads: 'all' },
-  unread: { connections: 200, send: (target) => [format(target, withToken).repeat(2)], reads: 'nothing' },
-  slow: {
-    connections: 50,
-    send(target) {
-      const request = format(target, `${withToken}padding: ${'x'.repeat(15_000)}\r\n`)
-      return [request.slice(0, -1), request.slice(-1)]
-    },
-    reads: 'slowly',
+/** One attack on one target. */
+export interface Round {
+  readonly title: string
+  /** The kind of attack, such as `unread`. */
+  readonly name: string
+  readonly attack: Attack
+}
+
+const attacks: Readonly<Record<string, (target: Target) => Attack>> = {
+  unauthenticated: (target) => ({ connections: 80, steps: [fill(format(target))], reads: 'all' }),
+  pipelined: (target) => ({ connections: 80, steps: [fill(format(target, withToken))], reads: 'all' }),
+  unread: (target) => ({ connections: 200, steps: [format(target, withToken).repeat(2)], reads: 'nothing' }),
+  slow(target) {
+    const request = format(target, `${withToken}padding: ${'x'.repeat(15_000)}\r\n`)
+    return { connections: 50, steps: [request.slice(0, -1), request.slice(-1)], reads: 'slowly' }
   },
-} as const satisfies Readonly<Record<string, Attack>>
+}
+
+const listAttacks = (target: Target): Round[] =>
+  Object.entries(attacks).map(([name, make]) => ({ title: target.title, name, attack: make(target) }))
+
+function makeGatewayTarget({ title, gatewayPath, json }: EtcdTarget, body = JSON.stringify(json)): Target {
+  const head = `POST ${gatewayPath} HTTP/1.1\r\ncontent-length: ${body.length}\r\n`
+  return { title: `gateway ${title}`, head, body }
+}
+
+/** The OpenAPI document does not list the routes of etcd's gateway. */
+function* listGatewayRounds(): Iterable<Round> {
+  const targets = listEtcdTargets()
+  for (const target of targets) yield* listAttacks(makeGatewayTarget(target))
+  const large = listLargeEtcdTargets().map((target) => makeGatewayTarget(target))
+  for (const target of targets.filter(({ title }) => title === 'KV/Put' || title === 'Watch/Watch'))
+    large.push(
+      makeGatewayTarget({ ...target, title: `${target.title} with many requests` }, '{}'.repeat(1e6)),
+    )
+  for (const target of large)
+    yield {
+      title: target.title,
+      name: 'large',
+      attack: { connections: 10, steps: [format(target, withToken)], reads: 'all' },
+    }
+}
+
+/** Time after which an attack through HTTP/2 ends if it reads its answers, in milliseconds. */
+const http2AttackMs = 2_000
 
 export interface Outcome {
   /** Longest time that the well-behaved client has waited for an answer. */
@@ -113,18 +149,20 @@ export class Siege implements AsyncDisposable {
     return new Siege(child, path, await readRoutes(url))
   }
 
-  /** Yields a request for each route of the OpenAPI document, and some that have no route. */
-  async *listTargets(): AsyncIterable<Target> {
+  /** Yields the attacks on each method of etcd, on each route of the OpenAPI document, and on some that have no route. */
+  async *listRounds(): AsyncIterable<Round> {
+    yield* listHttp2Rounds()
+    yield* listGatewayRounds()
     for (const route of this.#routes) {
       const { applied } = JSON.parse(await this.ask('GET', '/status/replica'))
-      yield makeTarget(route, applied)
+      yield* listAttacks(makeTarget(route, applied))
     }
-    yield* strays
+    yield* strays.flatMap(listAttacks)
   }
 
   /** @throws {Error} the node has ended, or has refused the well-behaved client */
-  async run(attack: Attack, target: Target): Promise<Outcome> {
-    const sockets = await Promise.all(Array.from({ length: attack.connections }, () => this.#connect()))
+  async run(attack: Attack): Promise<Outcome> {
+    const sockets = await Promise.all(Array.from({ length: attack.connections }, () => this.#connect(attack)))
     const statuses = new Set<number>()
     let silent = sockets.length
     for (const socket of sockets) void readStatus(socket, attack.reads, statuses).then(() => silent--)
@@ -133,13 +171,15 @@ export class Siege implements AsyncDisposable {
     }, 100)
     let isOver = false
     const besiege = async (): Promise<void> => {
-      for (const each of attack.send(target)) {
+      for (const each of attack.steps) {
         while (await this.#isBusy());
         const bytes = Buffer.from(each)
         for (const socket of sockets) socket.write(bytes)
       }
       // Clients that read can keep a node busy for minutes. Their attack ends when each has had an answer.
-      while ((await this.#isBusy()) && (silent > 0 || attack.reads === 'nothing'));
+      const endMs = performance.now() + http2AttackMs
+      const lasts = (): boolean => (attack.isHttp2 ? performance.now() < endMs : silent > 0)
+      while ((await this.#isBusy()) && (lasts() || attack.reads === 'nothing'));
       isOver = true
     }
     try {
@@ -168,12 +208,17 @@ export class Siege implements AsyncDisposable {
     await once(this.#child, 'exit')
   }
 
-  /** Writes and reads a key until the attack is over. Returns the longest wait in milliseconds. */
+  /** Writes and reads a key, also through gRPC, until the attack is over. Returns the longest wait in milliseconds. */
   async #behave(isOver: () => boolean): Promise<number> {
     let longestMs = 0
-    for (let count = 0; count < 2 || !isOver(); count++) {
+    const steps = [
+      () => this.ask('PUT', '/keys/own', 'value'),
+      () => this.ask('GET', '/keys/own'),
+      () => this.#readThroughGrpc(),
+    ]
+    for (let count = 0; count < steps.length || !isOver(); count++) {
       const startMs = performance.now()
-      await (count % 2 === 0 ? this.ask('PUT', '/keys/own', 'value') : this.ask('GET', '/keys/own'))
+      await steps[count % steps.length]?.()
       longestMs = Math.max(longestMs, performance.now() - startMs)
       // Without a pause, this client alone would keep the node busy.
       if (!isOver()) await sleep(50)
@@ -181,8 +226,27 @@ export class Siege implements AsyncDisposable {
     return longestMs
   }
 
-  async #connect(): Promise<Socket> {
-    const socket = connect(this.#path)
+  async #readThroughGrpc(): Promise<void> {
+    const session = connectHttp2('http://localhost', {
+      createConnection: () => connect(`${this.#path}-http2`),
+    })
+    try {
+      const headers = {
+        ':method': 'POST',
+        ':path': '/etcdserverpb.KV/Range',
+        'content-type': 'application/grpc',
+      }
+      // The stream receives the error, too.
+      const call = session.on('error', () => {}).request({ ...headers, token: 'bob' })
+      const answer = await text(call.end('\0\0\0\0\x05\x0a\x03own'))
+      if (!answer.includes('value')) throw new Error('KV/Range was refused')
+    } finally {
+      session.destroy()
+    }
+  }
+
+  async #connect({ isHttp2 }: Attack): Promise<Socket> {
+    const socket = connect(isHttp2 ? `${this.#path}-http2` : this.#path)
     await once(socket, 'connect')
     // The node may disconnect an attacker at any time.
     return socket.on('error', () => {})

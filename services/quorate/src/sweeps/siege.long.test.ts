@@ -1,9 +1,10 @@
-// Attacks every route in the OpenAPI document: without a token, pipelined, without reading, and slowly. A well-behaved
-// client must get its answers meanwhile. `npm run bench -- siege` shows how long it waits.
+// Attacks every route in the OpenAPI document, and every method of etcd: without a token, many at once, without reading,
+// and slowly. It also floods the node with frames of HTTP/2. A well-behaved client must get its answers meanwhile.
+// `npm run bench -- siege` shows how long it waits.
 
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { attacks, Siege } from '../../../../test/support/siege/siege.ts'
+import { Siege } from '../../../../test/support/siege/siege.ts'
 import { until } from '../program.test-support.ts'
 
 const growthMbMax = 200
@@ -18,17 +19,14 @@ test.after(() => siege[Symbol.asyncDispose]())
 
 test(`no attack lets the memory of a node grow by ${growthMbMax} MB`, async () => {
   const refused: string[] = []
-  let targets = 0
-  for await (const target of siege.listTargets()) {
-    targets += 1
-    for (const [name, attack] of Object.entries(attacks)) {
-      const { growthMb, statuses } = await siege.run(attack, target)
-      ok(growthMb < growthMbMax, `${target.title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
-      if (name === 'unread' && target.title.startsWith('GET /') && !statuses.has(200))
-        refused.push(target.title)
-    }
+  let rounds = 0
+  for await (const { title, name, attack } of siege.listRounds()) {
+    rounds += 1
+    const { growthMb, statuses } = await siege.run(attack)
+    ok(growthMb < growthMbMax, `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
+    if (name === 'unread' && title.startsWith('GET /') && !statuses.has(200)) refused.push(title)
   }
-  ok(targets > 70, `There were only ${targets} targets`)
+  ok(rounds > 500, `There were only ${rounds} attacks`)
   // The group has no authority at that time.
   const expected = ['GET /tls/ca']
   equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
