@@ -3,7 +3,7 @@
 // connection for each request.
 
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
-import { Siege } from '../test/support/siege/siege.ts'
+import { fronts, Siege } from '../test/support/siege/siege.ts'
 import { median, row } from './support/figures.ts'
 
 /** The titles of the targets to attack. */
@@ -16,16 +16,18 @@ const efforts: Efforts<RegExp> = {
 export const bench: Bench = {
   description: 'how long a well-behaved client waits while another one attacks each route',
   async run({ effort, progress }) {
-    progress('Starting a node with a large state ...')
-    await using siege = await Siege.open()
     const waits = new Map<string, number[]>()
     let growthMb = 0
-    for await (const { title, name, attack } of siege.listRounds()) {
-      if (!efforts[effort].test(title)) continue
-      const outcome = await siege.run(attack)
-      waits.set(name, [...(waits.get(name) ?? []), outcome.waitMs])
-      growthMb = outcome.growthMb
-      progress(`${title}, ${name}: ${outcome.waitMs.toFixed(0)} ms`)
+    for (const front of fronts) {
+      progress('Starting a node with a large state ...')
+      await using siege = await Siege.open()
+      for await (const { title, name, attack } of siege.listRounds(front)) {
+        if (!efforts[effort].test(title)) continue
+        const outcome = await siege.run(attack)
+        waits.set(name, [...(waits.get(name) ?? []), outcome.waitMs])
+        growthMb = Math.max(growthMb, outcome.growthMb)
+        progress(`${title}, ${name}: ${outcome.waitMs.toFixed(0)} ms`)
+      }
     }
     const rows = [...waits].flatMap(([name, allMs]) => [
       row(`${name}_median_ms`, median(allMs), 'ms'),

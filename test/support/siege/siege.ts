@@ -73,6 +73,10 @@ export interface Attack {
   readonly isHttp2?: true
 }
 
+/** Give each front a node of its own. The peaks of different attacks would add up, because a process keeps freed memory. */
+export const fronts = ['routes', 'gateway', 'http2'] as const
+export type Front = (typeof fronts)[number]
+
 /** One attack on one target. */
 export interface Round {
   readonly title: string
@@ -149,10 +153,9 @@ export class Siege implements AsyncDisposable {
     return new Siege(child, path, await readRoutes(url))
   }
 
-  /** Yields the attacks on each method of etcd, on each route of the OpenAPI document, and on some that have no route. */
-  async *listRounds(): AsyncIterable<Round> {
-    yield* listHttp2Rounds()
-    yield* listGatewayRounds()
+  /** `routes` are those of the OpenAPI document, and some requests that have no route. */
+  async *listRounds(front: Front): AsyncIterable<Round> {
+    if (front !== 'routes') return yield* front === 'http2' ? listHttp2Rounds() : listGatewayRounds()
     for (const route of this.#routes) {
       const { applied } = JSON.parse(await this.ask('GET', '/status/replica'))
       yield* listAttacks(makeTarget(route, applied))

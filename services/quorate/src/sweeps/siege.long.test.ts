@@ -4,38 +4,33 @@
 
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { Siege } from '../../../../test/support/siege/siege.ts'
+import { fronts, Siege } from '../../../../test/support/siege/siege.ts'
 import { until } from '../program.test-support.ts'
 
-const growthMbMax = 200
+/** Node.js copies each byte that it sends through HTTP/2, which leaves more garbage. */
+const growthMbMax = { routes: 200, gateway: 200, http2: 250 }
 
 const test = suite('sweep of attacks')
-let siege: Siege
 
-test.before(async () => {
-  siege = await Siege.open()
-})
-test.after(() => siege[Symbol.asyncDispose]())
-
-test(`no attack lets the memory of a node grow by ${growthMbMax} MB`, async () => {
-  const refused: string[] = []
-  let rounds = 0
-  for await (const { title, name, attack } of siege.listRounds()) {
-    rounds += 1
-    const { growthMb, statuses } = await siege.run(attack)
-    ok(growthMb < growthMbMax, `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
-    if (name === 'unread' && title.startsWith('GET /') && !statuses.has(200)) refused.push(title)
-  }
-  ok(rounds > 500, `There were only ${rounds} attacks`)
-  // The group has no authority at that time.
-  const expected = ['GET /tls/ca']
-  equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
-})
-
-test('the node keeps nothing for the attackers once they have gone', () =>
-  until(async () => {
-    const metrics = await siege.ask('GET', '/metrics')
-    return ['backlog_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
-  }))
+for (const front of fronts)
+  test(`${front}: a node grows by less than ${growthMbMax[front]} MB, and keeps nothing once the attackers have gone`, async () => {
+    await using siege = await Siege.open()
+    const refused: string[] = []
+    let rounds = 0
+    for await (const { title, name, attack } of siege.listRounds(front)) {
+      rounds += 1
+      const { growthMb, statuses } = await siege.run(attack)
+      ok(growthMb < growthMbMax[front], `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
+      if (name === 'unread' && title.startsWith('GET /') && !statuses.has(200)) refused.push(title)
+    }
+    ok(rounds > (front === 'routes' ? 280 : 100), `There were only ${rounds} attacks`)
+    // The group has no authority at that time.
+    const expected = front === 'routes' ? ['GET /tls/ca'] : []
+    equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
+    await until(async () => {
+      const metrics = await siege.ask('GET', '/metrics')
+      return ['backlog_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
+    })
+  })
 
 test.run()
