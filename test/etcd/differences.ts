@@ -45,6 +45,11 @@ const known: Readonly<Record<string, (theirs: Exchange, ours: Exchange) => boole
     theirs.request['success']?.[0]?.request_range?.revision === '-1' &&
     /compacted/.test(errorOf(theirs)) &&
     ours.answer['succeeded'],
+  'revision 0 always counts as compacted': ({ method, request, answer }, ours) =>
+    method === 'KV/Compact' &&
+    request['revision'] === '0' &&
+    answer['header'] &&
+    /compacted/.test(errorOf(ours)),
 }
 
 /**

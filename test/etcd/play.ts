@@ -21,8 +21,8 @@ const watchesMax = 8
 export async function play(url: string, root: Root, seed: number, count: number): Promise<Exchange[]> {
   const player = new Player({ grpc: openGrpc(url, root), gateway: openGateway(url) }, new Random(seed))
   try {
-    while (player.transcript.length < count && !player.hangs) await player.step()
-    await player.collectEvents()
+    while (player.transcript.length < count && !player.isOver) await player.step()
+    if (!player.isOver) await player.collectEvents()
     return player.transcript
   } finally {
     player.close()
@@ -31,7 +31,8 @@ export async function play(url: string, root: Root, seed: number, count: number)
 
 class Player {
   readonly transcript: Exchange[] = []
-  hangs = false
+  /** True once the store has hung or died. */
+  isOver = false
   readonly #interfaces: Readonly<Record<Exchange['via'], Interface>>
   readonly #random: Random
   readonly #revisions: Revisions = { compacted: 0, present: 1 }
@@ -77,7 +78,7 @@ class Player {
   }
 
   #note(via: Exchange['via'], method: string, request: Message, answer: Message): void {
-    this.hangs ||= JSON.stringify(answer).includes('"hangs"')
+    this.isOver ||= /"hangs"|"failed"|"code":14/.test(JSON.stringify(answer))
     this.transcript.push({ via, method, request, answer: normalize(method, answer) })
   }
 
@@ -115,7 +116,7 @@ class Player {
     if (this.#events.size === 0) return
     // etcd reports no progress while a watch begins in the future, and ignores the request while one is behind.
     do await this.#put()
-    while (this.#revisions.present < this.#latestStart && !this.hangs)
+    while (this.#revisions.present < this.#latestStart && !this.isOver)
     const request = { progress_request: {} }
     const isProgress = ({ watch_id, header, created }: Message): boolean =>
       watch_id === '-1' && !created && Number(header.revision) >= this.#revisions.present

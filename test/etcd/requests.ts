@@ -18,6 +18,13 @@ export interface Revisions {
   present: number
 }
 
+/** etcd 3.5.16 crashes if a transaction deletes all keys from one on, and then keeps the value or lease of one of them. */
+function spareEtcd(transaction: Message): Message {
+  const text = JSON.stringify(transaction)
+  if (!/"request_delete_range":\{[^}]*"range_end":"AA=="/.test(text)) return transaction
+  return JSON.parse(text, (name, value) => (name.startsWith('ignore_') ? false : value))
+}
+
 export class Requests {
   readonly #random: Random
   readonly #revisions: Revisions
@@ -34,7 +41,7 @@ export class Requests {
       [24, () => ['KV/Range', this.#range()]],
       [1, () => ['KV/Txn', { success: [{ request_range: { key: this.#key(), revision: '-1' } }] }]],
       [6, () => ['KV/DeleteRange', this.#delete()]],
-      [30, () => ['KV/Txn', this.#transaction(0)]],
+      [30, () => ['KV/Txn', spareEtcd(this.#transaction(0))]],
       [1, () => ['KV/Compact', { revision: `${this.#revision()}`, physical: true }]],
       [4, () => ['Lease/LeaseGrant', { ID: this.#lease(), TTL: this.#pick('3600', '86400', '9000000001') }]],
       [1, () => ['Lease/LeaseRevoke', { ID: this.#lease() }]],
@@ -161,7 +168,8 @@ export class Requests {
     if (kind < 2) return { key: this.#key() }
     if (kind < 3) return { key: base64('a/'), range_end: base64('a0') }
     if (kind < 4) return { key: base64('\0'), range_end: base64('\0') }
-    return { key: this.#key(), range_end: kind < 5 ? base64('\0') : this.#key() }
+    // If an empty end is sent, etcd takes it for no end at all. Our store takes it for a missing field, as proto3 says.
+    return { key: this.#key(), range_end: (kind < 5 ? '' : this.#key()) || base64('\0') }
   }
 
   #key(): string {

@@ -6,6 +6,7 @@ import { equal, is, match, ok } from 'uvu/assert'
 import type { Change } from '../../tour/visitor.ts'
 import type { StoreReplica } from '../machine/machine.ts'
 import { type Context, openNodes } from './three-nodes.test-support.ts'
+import { Watches } from './watches.ts'
 
 const test = suite<Context>('watch')
 
@@ -36,6 +37,26 @@ test('a watcher receives the present keys with its prefix, and then their change
     { change: 'put', data: { key: 'a/2', value: 'y', version: 4 } },
     { change: 'delete', data: { key: 'a/1', version: 5 } },
   ])
+})
+
+test('a previous value is from the revision before, however often a transaction has changed the key', async ({
+  group,
+}) => {
+  const { replica } = group.node(1)
+  const put = (text: string) =>
+    ({ type: 'put', key: 'a', value: Buffer.from(text), lease: null, withPrevious: false }) as const
+  const remove = { type: 'delete', range: { from: 'a' }, withPrevious: false } as const
+  const caller = { name: 'ann', hasShare: false }
+  for (const success of [[put('old')], [remove, put('new'), remove]])
+    await replica.submit.transact({ comparisons: [], success, failure: [], caller })
+  const watches = new Watches(replica)
+  const news = watches.open({ ranges: [{ from: 'a' }], from: 3, withPrevious: true, wake() {} }).next()
+  watches.close()
+  ok(news?.type === 'events')
+  equal(
+    news.events.map(({ before }) => before?.modRevision),
+    [2, 2, 2],
+  )
 })
 
 test('the headers of a stream keep proxies from buffering it', async ({ group }) => {

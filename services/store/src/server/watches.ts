@@ -5,7 +5,7 @@
 // that it concerns.
 
 import type { StoreReplica } from '../machine/machine.ts'
-import { type KeyValue, readPrevious, type Version } from '../machine/reads.ts'
+import { exists, type KeyValue, readVersion, type Version } from '../machine/reads.ts'
 import {
   type Change,
   contains,
@@ -189,11 +189,11 @@ export class Watch {
   }
 }
 
-/** Returns the key as it was at the revision before. A transaction may have put it, and then deleted it. */
+/** Returns the key as it was at the revision before. A transaction may have changed it several times. */
 function readBefore(state: StoreState, change: Change, revision: number): KeyValue | undefined {
-  let found = readPrevious(state, change)
-  while (found?.modRevision === revision) found = readPrevious(state, found)
-  return found
+  let found = readVersion(state, change.previous)
+  while (found?.modRevision === revision) found = readVersion(state, found.previous)
+  return exists(found) ? found : undefined
 }
 
 const sizeOf = ({ key, value }: Change): number => 50 + key.length + (value?.length ?? 0)
