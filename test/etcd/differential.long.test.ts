@@ -9,7 +9,7 @@ import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { findMissing } from '../support/peers.ts'
 import { countDifferences, playOurs } from './differences.ts'
-import { type Exchange, play } from './play.ts'
+import { type Exchange, isFailure, play } from './play.ts'
 import { readEtcdDefinitions, startEtcd } from './real-etcd.ts'
 import { recorded, writeRecording } from './recording.ts'
 
@@ -59,14 +59,19 @@ test('random requests show only the known kinds of differences', async () => {
   if (process.env['QUORATE_ETCD_RECORD'] === '1')
     writeRecording(await playTheirs(recorded.seed, recorded.count))
   const counts: Record<string, number> = {}
-  for (let seed = 1; seed <= requests / requestsPerSeed; seed++) {
+  for (let seed = 1, compared = 0; compared < requests; seed++) {
     const [theirs, ours] = await Promise.all([
       playTheirs(seed, requestsPerSeed),
       playOurs(readEtcdDefinitions(), seed, requestsPerSeed),
     ])
+    // etcd can crash if it compacts a revision that has changed one key several times.
+    if (isFailure(theirs.at(-1)?.answer))
+      console.log(`With seed ${seed}, etcd has died at`, JSON.stringify(theirs.pop()))
+    ok(theirs.length > 0)
+    compared += theirs.length
     for (const [kind, count] of Object.entries(countDifferences(theirs, ours)))
       counts[kind] = (counts[kind] ?? 0) + count
-    console.log(`${seed * requestsPerSeed} requests:`, counts)
+    console.log(`${compared} requests:`, counts)
   }
 })
 

@@ -29,6 +29,10 @@ export async function play(url: string, root: Root, seed: number, count: number)
   }
 }
 
+/** Returns whether an answer shows that the store hangs, or has died. */
+export const isFailure = (answer: Message | undefined): boolean =>
+  /"hangs"|"failed"|"code":14/.test(JSON.stringify(answer))
+
 class Player {
   readonly transcript: Exchange[] = []
   /** True once the store has hung or died. */
@@ -78,7 +82,7 @@ class Player {
   }
 
   #note(via: Exchange['via'], method: string, request: Message, answer: Message): void {
-    this.isOver ||= /"hangs"|"failed"|"code":14/.test(JSON.stringify(answer))
+    this.isOver ||= isFailure(answer)
     this.transcript.push({ via, method, request, answer: normalize(method, answer) })
   }
 

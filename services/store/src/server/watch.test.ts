@@ -55,7 +55,7 @@ test('a previous value is from the revision before, however often a transaction 
   ok(news?.type === 'events')
   equal(
     news.events.map(({ before }) => before?.modRevision),
-    [2, 2, 2],
+    [2, undefined, 2],
   )
 })
 

@@ -189,8 +189,12 @@ export class Watch {
   }
 }
 
-/** Returns the key as it was at the revision before. A transaction may have changed it several times. */
+/**
+ * Returns the key as it was at the revision before. A transaction may have changed it several times. As in etcd, a put
+ * that creates a key has no previous value, even if its transaction has deleted the key first.
+ */
 function readBefore(state: StoreState, change: Change, revision: number): KeyValue | undefined {
+  if (change.createRevision === revision) return undefined
   let found = readVersion(state, change.previous)
   while (found?.modRevision === revision) found = readVersion(state, found.previous)
   return exists(found) ? found : undefined
