@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { limitGarbage, openNode } from '@quorate/server'
 import { openStorage } from '@quorate/storage'
-import { store, storeRoutes } from '@quorate/store'
+import { store, storeRoutes, unpackValue } from '@quorate/store'
 import { patientLimits } from '../support/bench-cluster.ts'
 import type { StoreClient } from '../support/clients/client.ts'
 import { load, untilRecovered } from '../support/clients/loads.ts'
@@ -38,7 +38,7 @@ const within: StoreClient = {
   get: (key) =>
     replica.read(({ keys, changes }) => {
       const value = changes.get(keys.get(key) ?? '')?.value
-      return value ? Buffer.from(value).toString() : null
+      return value ? Buffer.from(unpackValue(value)).toString() : null
     }),
   close: () => {},
 }

@@ -2,7 +2,7 @@
 
 export { readEtcdProtocol } from './etcd/protocol.ts'
 export { type StoreReplica, store } from './machine/machine.ts'
-export { encodeKey, keyBytes, type StoreState, withPrefix } from './machine/state.ts'
+export { encodeKey, keyBytes, type StoreState, unpackValue, withPrefix } from './machine/state.ts'
 export { storeRoutes } from './server/routes.ts'
 export { keyContent } from './server/schemas.ts'
 export { showName, showValue } from './server/texts.ts'

@@ -9,6 +9,7 @@ import {
   type Lease,
   leaseKey,
   type Position,
+  packValue,
   positionAt,
   reject,
   type State,
@@ -83,7 +84,7 @@ export class Revision {
     const before = findKey(this.#state, key)
     const previous = keys.get(key) ?? deleted.get(key) ?? null
     const [createRevision, version] = [before?.createRevision ?? this.#number, (before?.version ?? 0) + 1]
-    keys.set(key, this.#record({ key, value, createRevision, version, lease, previous }))
+    keys.set(key, this.#record({ key, value: packValue(value), createRevision, version, lease, previous }))
     if (before === undefined) deleted.delete(key)
     this.#move(key, before?.lease ?? null, lease)
   }

@@ -12,6 +12,7 @@ import {
   reject,
   revisionAt,
   type StoreState,
+  unpackValue,
 } from './state.ts'
 
 /** Work that yields whenever its caller may pause, and then returns its result. */
@@ -25,6 +26,7 @@ const sortedMax = 100_000
 
 /** A change with its revision. */
 export interface Version extends Change {
+  readonly value: Uint8Array | null
   readonly modRevision: number
 }
 
@@ -42,7 +44,9 @@ export function readVersion(
   position: Position | null | undefined,
 ): Version | undefined {
   const change = typeof position === 'string' ? changes.get(position) : undefined
-  return change && { ...change, modRevision: revisionAt(position as Position) }
+  return (
+    change && { ...change, value: unpackValue(change.value), modRevision: revisionAt(position as Position) }
+  )
 }
 
 /** Returns the key as it was before a change; `undefined` if it did not exist. */

@@ -60,11 +60,22 @@ export interface Caller {
   readonly hasShare: boolean
 }
 
+/** Longer values stay bytes, which are outside of the heap. */
+const shortValueBytesMax = 512
+
+/** Turns a short value into a string like that of a key. As bytes, it would need about 350 more. */
+export const packValue = (value: Uint8Array): Uint8Array | string =>
+  value.length <= shortValueBytesMax ? encodeKey(value) : value
+
+/** The reverse of `packValue`. */
+export const unpackValue = <Other>(value: string | Other): Uint8Array | Other =>
+  typeof value === 'string' ? keyBytes(value) : value
+
 /** A put or a deletion. */
 export interface Change {
   readonly key: Key
-  /** `null` for a deletion. */
-  readonly value: Uint8Array | null
+  /** From `packValue`; `null` for a deletion. */
+  readonly value: Uint8Array | string | null
   /** Revision at which the key was created; 0 for a deletion. */
   readonly createRevision: number
   /** Number of puts since the key was created; 0 for a deletion. */

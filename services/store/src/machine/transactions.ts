@@ -31,6 +31,7 @@ import {
   type State,
   type StoreState,
   showKey,
+  unpackValue,
 } from './state.ts'
 
 /** Holds if it holds for each key of the range. In an empty range, numbers count as 0, and no value holds. */
@@ -171,7 +172,7 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
     const old = findKey(state, key) as Change
     revision.put(
       key,
-      value === 'keep' ? (old.value as Uint8Array) : value,
+      value === 'keep' ? (unpackValue(old.value) as Uint8Array) : value,
       lease === 'keep' ? old.lease : lease,
     )
     return 1

@@ -15,6 +15,7 @@ import {
   positionAt,
   revisionAt,
   type StoreState,
+  unpackValue,
 } from '../machine/state.ts'
 
 /** A put, or a deletion if `value` is `null`. */
@@ -176,7 +177,7 @@ export class Watch {
         this.#options.withPrevious && modRevision > oldest
           ? readBefore(state, change, modRevision)
           : undefined
-      events.push({ ...change, modRevision, before })
+      events.push({ ...change, value: unpackValue(change.value), modRevision, before })
       bytes += sizeOf(change) + (before === undefined ? 0 : sizeOf(before))
     }
     this.#next = Math.max(this.#next, state.revision + 1)
