@@ -1,5 +1,5 @@
 // The voters of a group are the nodes that corosync.conf lists when the group begins (docs/protocol.md, R3.4 and R3.5).
-// A node that is added later does not vote, even after a rolling restart. It does not begin a second group either.
+// A node that is added later is a standby, even after a rolling restart. It does not begin a second group either.
 
 import type { ConfSection } from '@quorate/cmap-config'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -58,7 +58,7 @@ test('the new node learns from the group that it does not vote, and warns', asyn
   added = await start(3)
   await added.waitForGroup([1, 2, 3])
   const { role, voters } = await added.status()
-  equal([role, voters], ['learner', [1, 2]])
+  equal([role, voters], ['standby', [1, 2]])
   is(await added.read(), 'two more')
   await warned(added)
 })

@@ -46,7 +46,7 @@ let voter: Slots
 let learner: Slots
 let written = 0
 
-async function open(nodeid: number, role: Role): Promise<Slots> {
+async function open(nodeid: number, role: Exclude<Role, 'standby'>): Promise<Slots> {
   return openReplica({
     machine: makeMachine(nodeid),
     group: 'disk-use',

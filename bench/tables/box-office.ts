@@ -43,6 +43,7 @@ export class BoxOffice {
       type: 'view',
       ballot: { number: 1, nodeid: 1, incarnation: origin },
       group: { random: 1, generation: noBallot },
+      voters: { nodeids: [1], policy: 'majority' },
       participants: [{ ...member, role: 'voter', storeId: 1 as never }],
       members: [member],
       left: [],

@@ -6,6 +6,7 @@
 import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'
 import { faultsInRounds } from './rounds.ts'
+import { faultsInVoters } from './voters.ts'
 
 /** Replaces a text that occurs once in a file. */
 export interface Change {
@@ -25,7 +26,7 @@ export interface FaultyRule extends Change {
   readonly also?: Change | readonly Change[]
 }
 
-const catalogue = { ...faultsInRounds, ...faultsInEpochs, ...faultsInEffects }
+const catalogue = { ...faultsInRounds, ...faultsInVoters, ...faultsInEpochs, ...faultsInEffects }
 
 export type SeededFault = keyof typeof catalogue
 

@@ -23,7 +23,7 @@ export const faultsInEpochs = {
     rule: 'R7.2',
     fault: 'Learners ack what is in their logs, and their acks count.',
     file: 'protocol/epoch.ts',
-    text: "role !== 'voter' || ",
+    text: "role === 'learner' || ",
     also: [
       {
         file: 'protocol/counting.ts',
@@ -32,7 +32,7 @@ export const faultsInEpochs = {
       },
       {
         file: 'protocol/counting.ts',
-        text: 'voters.nodeids.map(reachedBy)',
+        text: 'electorate.map(reachedBy)',
         becomes: 'participants.map(({ nodeid }) => reachedBy(nodeid))',
       },
     ],
@@ -41,8 +41,8 @@ export const faultsInEpochs = {
     rule: 'R7.3',
     fault: 'An entry is committed with one ack fewer than a majority.',
     file: 'protocol/counting.ts',
-    text: 'reached[majorityOf(voters) - 1]',
-    becomes: 'reached[majorityOf(voters) - 2]',
+    text: 'reached[majorityOf(electorate) - 1]',
+    becomes: 'reached[majorityOf(electorate) - 2]',
   },
   'commit-on-own-delivery': {
     rule: 'R7.3',
@@ -120,9 +120,9 @@ export const faultsInEpochs = {
     fault: 'A joiner claims the new epoch as soon as it has a snapshot, although later entries are missing.',
     file: 'protocol/joiner.ts',
     text: `forgetDigests(state)
-  state.group ??= install.group`,
+  joinGroup(state, install)`,
     becomes: `forgetDigests(state)
-  state.group ??= install.group
+  joinGroup(state, install)
   const { ballot, participants } = install
   Object.assign(state, { epoch: { ballot, participants }, blank: false })`,
   },
@@ -307,7 +307,7 @@ export const faultsInEpochs = {
     rule: 'R12.2',
     fault: 'A reader answers when it has delivered its own PROBE, even if it is cut off.',
     file: 'protocol/reads.ts',
-    text: 'reachedByEnough(state.voters, installed, (nodeid) => seen.get(nodeid) ?? 0)',
+    text: 'reachedByEnough(installed.install, (nodeid) => seen.get(nodeid) ?? 0)',
     becomes: 'Math.max(0, ...seen.values())',
   },
   'ack-taken-for-seen': {

@@ -141,8 +141,8 @@ export const faultsInRounds = {
     rule: 'R5.20',
     fault: 'One voter fewer than a majority can begin an epoch.',
     file: 'protocol/round/primary.ts',
-    text: 'intact.length >= majorityOf(set)',
-    becomes: 'intact.length >= majorityOf(set) - 1',
+    text: 'isQuorum(set, intact)',
+    becomes: 'allVoters(set).some((nodeid) => isQuorum(set, [...intact, nodeid]))',
   },
   'quorum-flag-alone': {
     rule: 'R5.21',
@@ -207,7 +207,7 @@ export const faultsInRounds = {
     rule: 'R5.26',
     fault: 'If only a learner has stored the first epoch of a group, the voters cannot begin a new group.',
     file: 'protocol/round/strangers.ts',
-    text: "return role === 'learner' && !blank && certain === 0 && !counted",
+    text: "return role !== 'voter' && !blank && certain === 0 && !counted",
     becomes: 'return false',
   },
   'generation-not-raised': {
@@ -236,16 +236,18 @@ export const faultsInRounds = {
     rule: 'R5.31',
     fault: 'A replica archives its state for a forced INSTALL that it does not even accept.',
     file: 'protocol/round/install.ts',
-    text: 'if (!mayAccept(state, install)) return',
-    becomes: 'if (!mayAccept(state, install)) return archiveState(state, install)',
+    text: 'if (mayAccept(state, install)) accept(state, install)',
+    becomes: `if (mayAccept(state, install)) accept(state, install)
+    else archiveState(state, install)`,
   },
   'archived-before-adoption': {
     rule: 'R5.31',
     fault: 'A replica archives its state before anything of the later generation has arrived.',
     file: 'protocol/round/install.ts',
-    text: 'if (hasBase(state, install)) replaceVoters(state, install.voters)',
-    becomes: `if (hasBase(state, install)) replaceVoters(state, install.voters)
-  else archiveState(state, install)`,
+    text: 'if (mayAccept(state, install)) accept(state, install)',
+    becomes: `if (!mayAccept(state, install)) return
+    if (!hasBase(state, install)) archiveState(state, install)
+    accept(state, install)`,
   },
   'unable-counted': {
     rule: 'R5.33',
@@ -261,19 +263,19 @@ export const faultsInRounds = {
     rule: 'R6.1',
     fault: 'The longest log is chosen, whatever its epoch is.',
     file: 'protocol/round/choose-log.ts',
-    text: 'const epoch = highestEpoch(voters) as EpochRecord',
+    text: 'const candidates = candidatesOf(all)',
     becomes: `const [longest] = voters.toSorted((a, b) => lastIndex(b.promise) - lastIndex(a.promise))
   if (longest !== undefined) return { choice: 'base', base: endOf(longest.promise) }
-  const epoch = highestEpoch(voters) as EpochRecord`,
+  const candidates = candidatesOf(all)`,
   },
   'first-log-chosen': {
     rule: 'R6.1',
     fault: 'The log of the first voter is chosen.',
     file: 'protocol/round/choose-log.ts',
-    text: 'const epoch = highestEpoch(voters) as EpochRecord',
+    text: 'const candidates = candidatesOf(all)',
     becomes: `const [first] = voters
   if (first !== undefined) return { choice: 'base', base: endOf(first.promise) }
-  const epoch = highestEpoch(voters) as EpochRecord`,
+  const candidates = candidatesOf(all)`,
   },
   'blank-commit-ignored': {
     rule: 'R6.2',
@@ -294,15 +296,15 @@ export const faultsInRounds = {
     fault: 'Where logs of one epoch differ, the longest is chosen, however few voters have acked it.',
     file: 'protocol/round/choose-log.ts',
     text: 'const start = highestCommit(all)',
-    becomes: `const [longest] = candidates.toSorted((a, b) => lastIndex(b) - lastIndex(a))
-  if (longest !== undefined) return { choice: 'base', base: endOf(longest) }
+    becomes: `const [longest] = candidates.toSorted((a, b) => lastIndex(b.promise) - lastIndex(a.promise))
+  if (longest !== undefined) return { choice: 'base', base: endOf(longest.promise) }
   const start = highestCommit(all)`,
   },
   'possible-for-certain': {
     rule: 'R7.7',
     fault: 'If either of two entries may be committed, no log is chosen, even if one has a confirmed ack.',
     file: 'protocol/round/choose-log.ts',
-    text: 'log.certain >= index',
-    becomes: 'log.possible >= index',
+    text: 'promise.certain >= index',
+    becomes: 'promise.possible >= index',
   },
 } satisfies Record<string, FaultyRule>

@@ -15,6 +15,8 @@ export type QuorateErrorCode =
   | 'SessionExpired'
   /** This replica has no quorum, or is still catching up. So it cannot answer linearizable reads. */
   | 'NoQuorum'
+  /** `changeVoters` or `force` would do harm, or cannot succeed in the group's present state. The message says why. */
+  | 'Refused'
   /** The call's deadline passed. */
   | 'Deadline'
   /** The call's signal fired. */

@@ -22,7 +22,15 @@ export { ReplicatedState } from './machine/replicated-state.ts'
 export { isMachine, listVersions, lowestVersion } from './machine/versions.ts'
 export { type Ballot, compareBallots, describeBallot, noBallot } from './model/ballot.ts'
 export type { Chain, EntryBody, Index } from './model/entry.ts'
-export { majorityOf, type VoterSet } from './model/group.ts'
+export {
+  allVoters,
+  electorates,
+  isMajority,
+  sameNodes,
+  sameVoters,
+  unite,
+  type VoterSet,
+} from './model/group.ts'
 export type { Incarnation, StoreId } from './model/identity.ts'
 export type { Input } from './protocol/input.ts'
 export type { Log } from './protocol/log.ts'

@@ -2,6 +2,7 @@
 
 import { QuorateError } from '../errors.ts'
 import type { CommandsBody, Participant, TickBody, ViewBody, VoterClock } from '../model/entry.ts'
+import { unite } from '../model/group.ts'
 import type { Departed, Incarnation, Process, Role, StoreId } from '../model/identity.ts'
 import { encodeCommand } from './commands.ts'
 import type { Machine } from './define-machine.ts'
@@ -40,10 +41,14 @@ export function view({
   guard = true,
   generation = 0,
 }: ViewParts): ViewBody {
+  const voting = [...participants, ...bystanders]
+    .filter(({ role }) => role === 'voter')
+    .map(({ nodeid }) => nodeid)
   return {
     type: 'view',
     ballot: { number: 1, nodeid: 1, incarnation: incarnation(1) },
     group: { random: 1, generation: { number: generation, nodeid: 1, incarnation: incarnation(1) } },
+    voters: { nodeids: unite([1], voting), policy: 'majority' },
     participants,
     members: [...participants, ...bystanders].map(({ nodeid, pid, incarnation }) => ({
       nodeid,

@@ -162,6 +162,14 @@ test('beyond the limit, the processes that have been absent longest lose their s
 
 const learner = process(3, 3, 'learner')
 
+test('the role of a member follows the voters, also if the member does not participate', () => {
+  const members = [one, process(2, 2, 'standby'), learner]
+  const voters = { nodeids: [2, 3], policy: 'majority' } as const
+  const after = { ...view({ participants: members.slice(1), bystanders: [one] }), voters }
+  const roles = membershipChange(members.map(member), after).members.map(({ role }) => role)
+  assert.equal(roles, ['standby', 'voter', 'learner'])
+})
+
 function member({ nodeid, pid, incarnation, role }: GroupMember): GroupMember {
   return { nodeid, pid, incarnation, role }
 }

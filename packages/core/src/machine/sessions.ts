@@ -4,6 +4,7 @@
 
 import { freeze } from 'immer'
 import type { CommandsBody, Index, ViewBody } from '../model/entry.ts'
+import { roleUnder } from '../model/group.ts'
 import {
   compareMembers,
   type Departed,
@@ -46,7 +47,7 @@ export interface MembershipChange {
  * the `members` of a VIEW entry.
  */
 export function membershipChange(before: readonly GroupMember[], view: ViewBody): MembershipChange {
-  const stay = before.filter((member) => isInView(member, view))
+  const stay = before.filter((member) => isInView(member, view)).map((member) => withRole(member, view))
   const left = before
     .filter((member) => !isInView(member, view))
     .map((member) => ({ ...member, reason: leaveReason(member, view) }))
@@ -57,6 +58,12 @@ export function membershipChange(before: readonly GroupMember[], view: ViewBody)
   const members = [...stay, ...joined].sort(compareMembers)
   // Frozen, because the machine and the state of the group share these objects.
   return freeze({ joined: joined.sort(compareMembers), left, members }, true)
+}
+
+/** Returns the member with its role under the view's voters, which may have changed. */
+function withRole(member: GroupMember, { voters }: ViewBody): GroupMember {
+  const role = roleUnder(voters, member.nodeid, member.role !== 'learner')
+  return role === member.role ? member : { ...member, role }
 }
 
 /** Returns whether a process is in the view. An incarnation of 0 is unknown, and matches any other (R4.6). */

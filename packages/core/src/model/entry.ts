@@ -2,7 +2,7 @@
 
 import { digestOf, join53, mix } from '../digest.ts'
 import type { Ballot } from './ballot.ts'
-import type { GroupId } from './group.ts'
+import type { GroupId, VoterSet } from './group.ts'
 import type { Departed, Incarnation, Member, Process, Role, StoreId } from './identity.ts'
 
 declare const chainBrand: unique symbol
@@ -26,7 +26,7 @@ export const samePosition = (a: Position, b: Position): boolean => a.index === b
 /** The position before the first entry. */
 export const beginning: Position = { index: 0, chain: emptyChain }
 
-/** A member listed in an INSTALL. `storeId` is 0 for learners. */
+/** A member listed in an INSTALL. `storeId` is 0 unless it is a voter. */
 export interface Participant extends Process {
   readonly role: Role
   readonly storeId: StoreId | 0
@@ -56,6 +56,7 @@ export interface ViewBody {
   readonly ballot: Ballot
   /** Changes when an operator forces a round, or restores a backup (R5.30, R5.35). */
   readonly group: GroupId
+  readonly voters: VoterSet
   readonly participants: readonly Participant[]
   readonly members: readonly ViewMember[]
   /** Processes that the coordinator has seen leave, and why (R4.9). */

@@ -3,6 +3,7 @@
 import { inspect } from 'node:util'
 import { badOption } from '../errors.ts'
 import { type Ballot, sameBallot } from './ballot.ts'
+import type { Role } from './identity.ts'
 
 /** Longest name of a CPG group, in bytes. See cpg_overview(8). */
 const groupNameBytesMax = 127
@@ -37,25 +38,53 @@ export interface GroupId {
  */
 export type QuorumPolicy = 'majority' | 'votequorum'
 
-/** The nodes that vote, and the quorum policy. Only an operator can change them (R5.30). */
+/** The nodes that vote, and the quorum policy. Each epoch has one voter set (R5.36). */
 export interface VoterSet {
   /** In ascending order. */
   readonly nodeids: readonly number[]
   readonly policy: QuorumPolicy
+  /**
+   * The nodes that will vote when a change of the voters is done, in ascending order. Present only during a change. The
+   * set is then *joint*: a quorum needs a majority of `nodeids` and a majority of `next`.
+   */
+  readonly next?: readonly number[]
 }
 
+export const sameNodes = (a: readonly number[], b: readonly number[]): boolean =>
+  a.length === b.length && a.every((nodeid, i) => nodeid === b[i])
+
 export function sameVoters(a: VoterSet, b: VoterSet): boolean {
-  return (
-    a.policy === b.policy &&
-    a.nodeids.length === b.nodeids.length &&
-    a.nodeids.every((nodeid, i) => nodeid === b.nodeids[i])
-  )
+  return a.policy === b.policy && sameNodes(a.nodeids, b.nodeids) && sameNodes(a.next ?? [], b.next ?? [])
 }
 
 export function sameGroup(a: GroupId, b: GroupId): boolean {
   return a.random === b.random && sameBallot(a.generation, b.generation)
 }
 
-export function majorityOf({ nodeids }: VoterSet): number {
-  return Math.floor(nodeids.length / 2) + 1
+/** Returns the distinct node ids of the lists, in ascending order. */
+export const unite = (...lists: readonly (readonly number[])[]): number[] =>
+  [...new Set(lists.flat())].sort((a, b) => a - b)
+
+/** Returns the nodes that vote. In a joint set, these are the old and the new voters. */
+export const allVoters = ({ nodeids, next }: VoterSet): readonly number[] =>
+  next === undefined ? nodeids : unite(nodeids, next)
+
+/** Returns the lists of nodes of which a quorum needs a majority each: one list, or two in a joint set (R5.37). */
+export const electorates = ({ nodeids, next }: VoterSet): readonly (readonly number[])[] =>
+  next === undefined ? [nodeids] : [nodeids, next]
+
+export const majorityOf = (nodeids: readonly number[]): number => Math.floor(nodeids.length / 2) + 1
+
+/** Whether `nodeids` contains more than half of `electorate`. */
+export const isMajority = (electorate: readonly number[], nodeids: readonly number[]): boolean =>
+  electorate.filter((nodeid) => nodeids.includes(nodeid)).length >= majorityOf(electorate)
+
+/** Whether these nodes are a quorum of the voters (R5.37). */
+export const isQuorum = (voters: VoterSet, nodeids: readonly number[]): boolean =>
+  electorates(voters).every((electorate) => isMajority(electorate, nodeids))
+
+/** Returns the role of a process under these voters. `mayVote` is true if the process holds its node's vote (R2.1). */
+export function roleUnder({ nodeids, next }: VoterSet, nodeid: number, mayVote: boolean): Role {
+  if (!mayVote) return 'learner'
+  return nodeids.includes(nodeid) || next?.includes(nodeid) ? 'voter' : 'standby'
 }

@@ -45,8 +45,11 @@ export interface Process extends Member {
   readonly incarnation: Incarnation
 }
 
-/** A voter counts towards majorities. A learner receives everything, but never counts. */
-export type Role = 'voter' | 'learner'
+/**
+ * All members receive everything, but only a voter counts towards majorities. A standby becomes a voter when its node
+ * is added to the voters. A learner never votes.
+ */
+export type Role = 'voter' | 'standby' | 'learner'
 
 export function sameMember(a: Member, b: Member): boolean {
   return a.nodeid === b.nodeid && a.pid === b.pid

@@ -21,6 +21,7 @@ export interface StateDigest {
 export interface StorageRecord {
   readonly storeId: StoreId
   readonly group: GroupId | null
+  /** The voter set of `epoch` (R5.36). A blank replica has that of its options, or of the epoch that it joins. */
   readonly voters: VoterSet
   readonly promised: Ballot
   readonly epoch: EpochRecord

@@ -16,9 +16,8 @@ function replica(): State {
   const versions = { lowest: 1, highest: 1 }
   const state = new State({
     self: { nodeid: 1, pid: 10, incarnation: 1 as Incarnation },
-    role: 'voter',
+    mayVote: true,
     voters: { nodeids: [1, 2, 3], policy: 'majority' },
-    votersFromNodeList: false,
     storeId: 1 as StoreId,
     protocolVersions: versions,
     machineVersions: versions,
@@ -91,6 +90,20 @@ test('a replica multicasts its digest', () => {
   assert.equal(state.outputs, [
     { type: 'send', message: { type: 'digest', group, index: 5, digest: 7, source: 1 } },
   ])
+})
+
+test('in a joint epoch, a replica stops only if it differs from a majority of the old and of the new voters', () => {
+  const state = replica()
+  Object.assign(state, { voters: { ...state.voters, next: [1, 4, 5] } })
+  participate(
+    state,
+    [1, 2, 3, 4, 5].map((nodeid) => voter(nodeid, nodeid)),
+  )
+  takeDigest(state, 9, 1)
+  for (const nodeid of [2, 3, 4]) deliver(state, nodeid, 9, 2)
+  assert.is(state.stopped, false)
+  deliver(state, 5, 9, 2)
+  assert.is(state.stopped, true)
 })
 
 test('a replica that differs from a majority stops, and reports the last index at which it agreed', () => {

@@ -2,7 +2,7 @@
 // deterministic, or memory that does not return what was written.
 
 import type { EntryBody, Index, Participant } from '../model/entry.ts'
-import { majorityOf, sameGroup } from '../model/group.ts'
+import { allVoters, electorates, majorityOf, sameGroup, type VoterSet } from '../model/group.ts'
 import { type Incarnation, type Process, sameProcess } from '../model/identity.ts'
 import type { DigestMessage } from '../wire/messages.ts'
 import type { InputOf } from './input.ts'
@@ -87,9 +87,10 @@ function compare(state: State, index: Index): void {
     const reported = atIndex.get(incarnation)
     return reported === undefined ? [] : [{ nodeid, ...reported }]
   })
-  const right = reports.find(({ digest }) => sourcesOf(reports, digest) >= majorityOf(state.voters))
+  const { voters } = state.installed?.install ?? state
+  const right = reports.find(({ digest }) => isConfirmed(voters, reports, digest))
   const isDisputed = reports.some(({ digest }) => digest !== own.digest)
-  const allReported = reports.length === state.voters.nodeids.length
+  const allReported = reports.length === allVoters(voters).length
   if (right !== undefined && right.digest !== own.digest) diverge(state, index)
   else if (right !== undefined || (allReported && !isDisputed)) confirm(state, index)
   else if (isDisputed && reports.length === participants.length) reportDifference(state, index, reports)
@@ -99,8 +100,13 @@ interface NodeReport extends ReportedDigest {
   readonly nodeid: number
 }
 
-const sourcesOf = (reports: readonly NodeReport[], digest: number): number =>
-  new Set(reports.filter((report) => report.digest === digest).map(({ source }) => source)).size
+/** Whether a quorum of different stores has this digest (R13.5, R5.37). */
+function isConfirmed(voters: VoterSet, reports: readonly NodeReport[], digest: number): boolean {
+  return electorates(voters).every((electorate) => {
+    const agreeing = reports.filter((each) => each.digest === digest && electorate.includes(each.nodeid))
+    return new Set(agreeing.map(({ source }) => source)).size >= majorityOf(electorate)
+  })
+}
 
 /**
  * Notes that others have confirmed this replica's state. If the state came from a donor, it now counts as this

@@ -234,7 +234,7 @@ test('a replica whose disk has caught up coordinates a round itself if the coord
 })
 
 test('a joiner whose disk hangs gives up, and keeps the committed entries that it received', () => {
-  const keeping = { ...limits, retainedEntriesMax: 1000 }
+  const keeping = { ...limits, retainedEntriesMax: 1000, chunkBytesMax: 240 }
   const ensemble = Ensemble.running({ voters: [1, 2, 3], limits: keeping }, 1, 2, 3)
   ensemble.crash(3)
   ensemble.view([1, 2])

@@ -3,7 +3,7 @@
 import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'
 import { type Chain, type Index, samePosition } from '../model/entry.ts'
-import { majorityOf } from '../model/group.ts'
+import { isQuorum } from '../model/group.ts'
 import type { Incarnation, Process } from '../model/identity.ts'
 import type { EntriesMessage, Fetch, PartialSnapshot, SnapshotMessage } from '../wire/messages.ts'
 import { participantOf } from './counting.ts'
@@ -45,7 +45,8 @@ function onJoinerTooNew(state: State, { nodeid }: Process): void {
   const holders = install.participants.filter(
     ({ role, incarnation }) => role === 'voter' && install.donors.includes(incarnation),
   )
-  if (holders.length >= majorityOf(state.voters)) return
+  const nodeids = holders.map((holder) => holder.nodeid)
+  if (isQuorum(install.voters, nodeids)) return
   reportObstacle(state, { reason: 'version', needed: state.log.versionsAt(state.commit), nodeids: [nodeid] })
 }
 

@@ -13,11 +13,12 @@ import { continueFetching, onEntries, onMismatch, onSnapshotChunk, onStall } fro
 import { notify, type Output, stop } from './output.ts'
 import { noteSession, onSubmit, onWithdraw, sendProposals } from './proposals.ts'
 import { onProbe, onRead, onSeen, sendReads } from './reads.ts'
+import { dropOutdatedChange, isChangeDue, onChange } from './round/change.ts'
 import { decide, doubleCollectionTimeout, onPromise, onRefuse, startRound } from './round/coordinator.ts'
 import { onInstall, onPropose } from './round/install.ts'
 import { onPrepare } from './round/promise.ts'
 import { refuse } from './round/refuse.ts'
-import { isImpostor, learnVoters } from './round/strangers.ts'
+import { isImpostor } from './round/strangers.ts'
 import { mayTakeOver, rankOf, resetTakeover } from './round/takeover.ts'
 import { onDown, onQuorum, onUp, onView } from './round/view.ts'
 import { type EngineOptions, State } from './state.ts'
@@ -96,6 +97,7 @@ const handlers: { readonly [Type in Input['type']]: (state: State, input: InputO
     state.force = force
     startRound(state)
   },
+  change: onChange,
   wall: onWall,
   tune: onTune,
   offer: (state, { machineVersion: highest }) => {
@@ -139,10 +141,7 @@ const isAbsurd = ({ highestBallotNumber, promised }: State, { number }: Ballot):
 function receive(state: State, { from, message }: Received): void {
   if ('ballot' in message && isAbsurd(state, message.ballot)) return
   if ('promised' in message && isAbsurd(state, message.promised)) return
-  if ('voters' in message) {
-    if (isImpostor(state, from, message)) return
-    learnVoters(state, message)
-  }
+  if ('voters' in message && isImpostor(state, from, message)) return
   const receiver = receivers[message.type] as (state: State, from: Process, message: Message) => void
   receiver(state, from, message)
 }
@@ -183,6 +182,8 @@ function flush(state: State): void {
     if (rankOf(state) === 0) startRound(state)
   }
   leaveIfDiskLags(state)
+  dropOutdatedChange(state)
+  if (isChangeDue(state)) startRound(state)
   sendReads(state)
   sendProposals(state)
   persist(state)

@@ -33,6 +33,8 @@ export type Protocol = typeof product
 export interface EnsembleOptions {
   /** A list of node ids implies the policy `majority`. */
   readonly voters: readonly number[] | VoterSet
+  /** Processes that may vote, although their nodes are not among `voters`. All others there are learners. */
+  readonly standbys?: readonly number[]
   readonly protocol?: Protocol | undefined
   readonly limits?: Partial<ReplicaLimits>
   readonly timeouts?: Partial<ReplicaTimeouts>
@@ -94,7 +96,7 @@ export class Ensemble {
 
   /** Starts a process, with its old disk if one is given. */
   start(id: number, changes: Partial<EngineOptions> = {}, disk = new Disk()): Actor {
-    const { voters: given, protocol = product, limits, timeouts } = this.#options
+    const { voters: given, standbys = [], protocol = product, limits, timeouts } = this.#options
     const voters: VoterSet = 'policy' in given ? given : { nodeids: given, policy: 'majority' }
     this.#lives += 1
     const incarnation = (id * 1000 + this.#lives) as Incarnation
@@ -102,9 +104,8 @@ export class Ensemble {
     const stored = disk.load(machine, incarnation)
     const made: EngineOptions = {
       self: { nodeid: id % 100, pid: id, incarnation },
-      role: voters.nodeids.includes(id % 100) ? 'voter' : 'learner',
+      mayVote: voters.nodeids.includes(id % 100) || standbys.includes(id),
       voters,
-      votersFromNodeList: false,
       storeId: (id * 1_000_000 + this.#lives) as StoreId,
       protocolVersions: { lowest: 1, highest: 1 },
       machineVersions: { lowest: 1, highest: 1 },
@@ -189,6 +190,11 @@ export class Ensemble {
   /** Forces a round at a member, as an operator does. */
   force(id: number, what: Partial<Force>): void {
     this.input(id, { type: 'force', force: { missing: [], logOf: null, voters: null, ...what } })
+  }
+
+  /** Orders a member to replace the voters that it knows by `to`. */
+  change(id: number, to: readonly number[]): void {
+    this.input(id, { type: 'change', change: { from: this.actor(id).state.voters.nodeids, to } })
   }
 
   input(id: number, input: Input): void {

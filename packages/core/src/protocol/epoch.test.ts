@@ -187,7 +187,7 @@ function committedIndex(
     const [incarnation, storeId] = [nodeid as Incarnation, nodeid as StoreId]
     participants.push({ nodeid, pid: 1, incarnation, role, storeId })
   }
-  return reachedByEnough({ nodeids, policy }, { install: { participants } }, (nodeid) =>
+  return reachedByEnough({ voters: { nodeids, policy }, participants }, (nodeid) =>
     Math.max(0, acks[nodeid - 1] as number),
   )
 }

@@ -1,6 +1,6 @@
 // Adopting an epoch, acks and commit (docs/protocol.md, sections 5 and 7).
 
-import type { Ballot } from '../model/ballot.ts'
+import { type Ballot, sameBallot } from '../model/ballot.ts'
 import {
   type Chain,
   chainAfter,
@@ -13,12 +13,13 @@ import { sameGroup } from '../model/group.ts'
 import type { Process } from '../model/identity.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
 import type { Install } from '../wire/messages.ts'
-import { epochOfVoter, reachedByEnough } from './counting.ts'
+import { currentEpoch, epochOfVoter, participantOf, reachedByEnough } from './counting.ts'
 import { forgetDigests } from './digests.ts'
 import { notify, send } from './output.ts'
 import { noteCommitted, noteUncommitted, scheduleOpenCommands } from './proposals.ts'
 import { answerReads, retryOpenReads } from './reads.ts'
 import { refuse } from './round/refuse.ts'
+import { resetTakeover } from './round/takeover.ts'
 import { dropInstall, dropPartial, leaveEpoch } from './round/view.ts'
 import type { InstalledState, QueuedProposal, State } from './state.ts'
 import { advanceCommit, confirmAck, enterEpoch } from './transitions.ts'
@@ -38,7 +39,7 @@ export function adopt(state: State, queue: readonly QueuedProposal[]): void {
   state.group = install.group
   enterEpoch(state, install)
   state.departed.clear()
-  installed.sentAck = state.certain
+  installed.sentAck = install.base
   for (const { body, payload } of entries) state.log.append(body, payload)
   dropPartial(state)
   notify(state, { notice: 'adopted', ballot: install.ballot, base: install.base })
@@ -58,8 +59,8 @@ function epochEntries(install: Install, queue: readonly QueuedProposal[]): Uncha
 
 /** Makes the VIEW entry from INSTALL alone, so that all adopters append the same bytes (R4.4). */
 function viewEntry(install: Install): Unchained {
-  const { ballot, group, participants, members, left, versions, timeMs, clocks, guard } = install
-  const shared = { ballot, group, participants, members, left, versions, timeMs, clocks, guard }
+  const { ballot, group, voters, participants, members, left, versions, timeMs, clocks, guard } = install
+  const shared = { ballot, group, voters, participants, members, left, versions, timeMs, clocks, guard }
   const body: ViewBody = { type: 'view', ...shared }
   return { body, payload: encodeBody(body) }
 }
@@ -78,6 +79,7 @@ export function leadsTo(install: Install, queue: readonly QueuedProposal[], end:
 }
 
 export function onAck(state: State, from: Process, ballot: Ballot, ack: Position): void {
+  noteUpToDate(state, from, ballot)
   const installed = epochOfVoter(state, from, ballot)
   if (installed === null) return
   if (state.active && !fits(state, ack)) {
@@ -88,6 +90,14 @@ export function onAck(state: State, from: Process, ballot: Ballot, ack: Position
   if (counted === undefined || ack.index > counted.index) installed.acks.set(from.nodeid, ack)
   if (from.incarnation === state.self.incarnation && state.active) confirmAck(state, ack.index)
   tryCommit(state)
+}
+
+/** Notes that the sender of an ACK has caught up (R5.38). */
+function noteUpToDate(state: State, from: Process, ballot: Ballot): void {
+  const installed = currentEpoch(state, ballot)
+  if (installed === null || installed.upToDate.has(from.nodeid)) return
+  const role = participantOf(installed, from)?.role ?? 'learner'
+  if (role !== 'learner') installed.upToDate.add(from.nodeid)
 }
 
 /** Whether an ack agrees with this replica's log. If not, this replica or the sender has missed a message (R7.2). */
@@ -107,10 +117,11 @@ function leaveAfterLoss(state: State): void {
   refuse(state, state.epoch.ballot, 'lost')
 }
 
-/** Acks the log up to `index`, which must be on disk (R7.1, R9.2). */
+/** Acks the log up to `index`, which must be on disk (R7.1, R9.2). A standby acks only once in an epoch (R5.38). */
 export function sendAck(state: State, index: number): void {
   const { active, installed, role, log } = state
-  if (role !== 'voter' || !active || installed === null || index <= installed.sentAck) return
+  if (role === 'learner' || !active || installed === null || index <= installed.sentAck) return
+  if (role === 'standby' && installed.sentAck > installed.install.base) return
   installed.sentAck = index
   send(state, { type: 'ack', ballot: installed.install.ballot, index, chain: log.chainAt(index) as Chain })
 }
@@ -120,12 +131,19 @@ export function tryCommit(state: State): void {
   const { active, installed, log } = state
   if (!active || installed === null) return
   const { acks } = installed
-  const acked = reachedByEnough(state.voters, installed, (nodeid) => acks.get(nodeid)?.index ?? 0)
+  const acked = reachedByEnough(installed.install, (nodeid) => acks.get(nodeid)?.index ?? 0)
   const index = Math.min(acked, log.last)
+  if (index > installed.install.base && !sameBallot(state.sawCommit, state.epoch.ballot))
+    noteFirstCommit(state)
   if (index <= state.commit) return
-  if (index > installed.install.base) state.sawCommit = state.epoch.ballot
   commitUpTo(state, index)
   answerReads(state)
+}
+
+/** Notes that an entry of the epoch is committed. In a joint epoch, the takeover timer runs from now on (R5.40). */
+function noteFirstCommit(state: State): void {
+  state.sawCommit = state.epoch.ballot
+  if (state.voters.next !== undefined) resetTakeover(state)
 }
 
 /** Commits the log up to `index`, and hands the new entries to the machine. */

@@ -51,6 +51,8 @@ export type Input =
   /** A fencing report: all processes that have run on node `nodeid` until now have ended (R5.22). */
   | { readonly type: 'fenced'; readonly nodeid: number }
   | { readonly type: 'force'; readonly force: Force }
+  /** An order to change the voters. It replaces the previous order. `null` only withdraws that one (R5.39). */
+  | { readonly type: 'change'; readonly change: VoterChange | null }
   /** The node's wall clock in ms since 1970, minus monotonic time. The driver reads both once a second (R11.4). */
   | { readonly type: 'wall'; readonly offsetMs: number }
   /** The limits or timeouts have changed. `chunkBytesMax` and `chunksInFlightMax` cannot change. */
@@ -89,12 +91,19 @@ export interface AppliedInput {
   readonly clocks: readonly VoterClock[]
 }
 
+/** An order to change the voters (R5.39). Both lists are ascending and not empty. */
+export interface VoterChange {
+  /** The present voters. The order has no effect if the group has others. */
+  readonly from: readonly number[]
+  readonly to: readonly number[]
+}
+
 /** An operator's order to force a round (R5.30). */
 export interface Force {
   /** Node ids of the voters that are lost. The round does not wait for them. */
   readonly missing: readonly number[]
   /** Node whose log to take. `null` leaves the choice to the protocol. */
   readonly logOf: number | null
-  /** New voter set, or `null` to keep the present one. */
+  /** New voter set, or `null` to keep the present one. A joint set leaves its new voters. */
   readonly voters: VoterSet | null
 }

@@ -17,7 +17,7 @@ import { refuse } from './round/refuse.ts'
 import { resetTakeover } from './round/takeover.ts'
 import { dropPartial } from './round/view.ts'
 import type { InstalledState, JoinerState, PartialState, QueuedProposal, State } from './state.ts'
-import { advanceCommit, limitAckBounds } from './transitions.ts'
+import { advanceCommit, expectVoters, limitAckBounds } from './transitions.ts'
 
 /** Begins to fetch what this replica's log lacks. */
 export function beginJoining(state: State): void {
@@ -198,9 +198,15 @@ function takeCommitted(state: State, joiner: JoinerState, donorCommit: Index): v
     cutDeadTail(state, index)
     state.log.append(body, payload)
   }
-  state.group ??= install.group // R8.5
+  joinGroup(state, install)
   state.unsaved = true
   commitUpTo(state, end)
+}
+
+/** Takes the group from INSTALL, because this replica now has committed data of it (R8.5). */
+function joinGroup(state: State, { group, voters }: Install): void {
+  state.group ??= group
+  if (state.blank) expectVoters(state, voters)
 }
 
 /** Cuts the entries from `index` on, because committed entries contradict them (R8.3). */
@@ -333,7 +339,7 @@ function restore(state: State, joiner: JoinerState, partial: PartialState, diges
   advanceCommit(state, index)
   state.source = source
   forgetDigests(state)
-  state.group ??= install.group
+  joinGroup(state, install)
   state.unsaved = true
   state.unsavedSnapshot = at
   joiner.tail.length = 0

@@ -45,6 +45,8 @@ export type Obstacle =
    * this ring (R5.21).
    */
   | { readonly reason: 'no-quorum'; readonly missing: readonly number[] }
+  /** This node does not vote, and reaches too few of the voters. They may well have a quorum among themselves. */
+  | { readonly reason: 'cut-off'; readonly missing: readonly number[] }
   /**
    * A new group needs all voters, and an answer of every member (R5.23). These nodes are missing, or have not answered.
    * If `missing` is empty, no new group may begin, because one already exists.
@@ -57,7 +59,7 @@ export type Obstacle =
   | { readonly reason: 'ambiguous'; readonly index: Index; readonly missing: readonly number[] }
   /** Members belong to different groups. */
   | { readonly reason: 'groups'; readonly nodeids: readonly number[] }
-  /** These voters are in the view, but have another voter set, or belong to another group of the same name. */
+  /** These voters are in the view, but belong to another group of the same name, or would begin one (R5.28). */
   | { readonly reason: 'strangers'; readonly nodeids: readonly number[] }
   /** Two processes of the same node claim its vote (R5.29). */
   | { readonly reason: 'two-votes'; readonly nodeids: readonly number[] }

@@ -48,12 +48,12 @@ function sendSeen(state: State, installed: InstalledState): void {
 
 /** Notes a PROBE, to answer it at the next flush. For our own PROBE, the delivery counts as our SEEN (R12.2). */
 export function onProbe(state: State, from: Process, probe: Probe): void {
-  const { installed, self, role } = state
+  const { installed, self } = state
   const { ballot, number } = probe
   if (installed === null || !sameBallot(installed.install.ballot, ballot)) return
   noteVoterTime(state, from, probe)
   if (from.incarnation === self.incarnation) noteSeen(state, from, ballot, number)
-  else if (role === 'voter' && participantOf(installed, from) !== undefined) {
+  else if (participantOf(installed, self)?.role === 'voter' && participantOf(installed, from) !== undefined) {
     installed.probes.set(from.incarnation, number)
     installed.owesSeen = true
   }
@@ -76,7 +76,7 @@ export function answerReads(state: State): void {
   if (!active || installed === null || probe === null) return
   if (commit < installed.install.base) return
   const { seen } = installed
-  if (reachedByEnough(state.voters, installed, (nodeid) => seen.get(nodeid) ?? 0) < probe.number) return
+  if (reachedByEnough(installed.install, (nodeid) => seen.get(nodeid) ?? 0) < probe.number) return
   state.probe = null
   followVoters(state, installed, probe)
   if (probe.reads.length > 0) state.outputs.push({ type: 'readable', reads: probe.reads })

@@ -3,7 +3,7 @@
 import type { RunningDigest } from '../digest.ts'
 import { type Ballot, noBallot } from '../model/ballot.ts'
 import type { Entry, Index, Position, ProposedBody, Unchained, Versions, VoterClock } from '../model/entry.ts'
-import type { GroupId, VoterSet } from '../model/group.ts'
+import { type GroupId, roleUnder, type VoterSet } from '../model/group.ts'
 import type { Departed, Incarnation, Member, Process, RingId, Role, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '../model/limits-and-timeouts.ts'
 import type { EpochRecord, StateDigest, StorageRecord } from '../model/storage-record.ts'
@@ -15,7 +15,7 @@ import type {
   QuorumNotification,
   VersionRange,
 } from '../wire/messages.ts'
-import type { Force } from './input.ts'
+import type { Force, VoterChange } from './input.ts'
 import { Log, type LogStart } from './log.ts'
 import type { Obstacle, Output } from './output.ts'
 import { Random } from './random.ts'
@@ -72,11 +72,18 @@ export interface RoundState {
   readonly force: Force | null
 }
 
+export interface ChangeState extends VoterChange {
+  /** True once this replica has sent a joint INSTALL. Withdrawing the order may then no longer prevent the change. */
+  isInstalled: boolean
+}
+
 /** The epoch whose INSTALL was accepted in this view, and what its participants have said since. */
 export interface InstalledState {
   readonly install: Install
   /** Highest ack of each voter node. At adoption, a joiner compares these acks with its log (R7.2). */
   readonly acks: Map<number, Position>
+  /** Nodes whose voter or standby has sent an ACK in this epoch, and so has caught up (R5.38). */
+  readonly upToDate: Set<number>
   /** Highest index that this replica has acked, but at least the base. */
   sentAck: Index
   /** For each voter node, the `number` of this replica's last PROBE that the node has answered. */
@@ -197,13 +204,10 @@ export interface ProbeState {
 
 export interface EngineOptions extends ReplicaBounds {
   readonly self: Process
-  readonly role: Role
+  /** True if this process holds its node's vote (R2.1). Otherwise it is a learner. */
+  readonly mayVote: boolean
+  /** The configured voters. They apply until this replica belongs to a group (R3.5). */
   readonly voters: VoterSet
-  /**
-   * True if `voters` comes from Corosync's node list. In that case, the group's own voter set replaces `voters` when
-   * this replica learns of its group (R3.5).
-   */
-  readonly votersFromNodeList: boolean
   /** A new store id, for a replica without a stored one. */
   readonly storeId: StoreId
   readonly protocolVersions: VersionRange
@@ -229,8 +233,7 @@ export interface StoredState {
 export class State {
   // Identity and options
   self: Process
-  role: Role
-  readonly votersFromNodeList: boolean
+  readonly mayVote: boolean
   readonly protocolVersions: VersionRange
   machineVersions: VersionRange
   readonly guard: boolean
@@ -242,7 +245,7 @@ export class State {
   // Durable state, mostly documented at `StorageRecord`. Only transitions.ts changes the `readonly` fields.
   storeId: StoreId
   group: GroupId | null
-  voters: VoterSet
+  readonly voters: VoterSet
   readonly promised: Ballot
   readonly epoch: EpochRecord
   readonly blank: boolean
@@ -313,6 +316,8 @@ export class State {
   roundWanted = false
   /** The operator's order to force a round, as long as it applies (R5.30). */
   force: Force | null = null
+  /** The order to change the voters, until this replica adopts an epoch with other voters (R5.39). */
+  change: ChangeState | null = null
   /** When the postponed round begins, or `null` if there is none (R5.7). */
   delayedRoundMs: number | null = null
   /** Number of rounds in this view that were caused by late PROMISEs and by REFUSEs of an INSTALL (R5.7). */
@@ -329,7 +334,7 @@ export class State {
   /**
    * Why this replica sends neither PREPARE nor REFUSE in this view, or `null` (R5.6). An operator can still order a
    * round here. `left-out`: it cannot run the agreed versions, or another process claims its node's vote.
-   * `beside-strangers`: it has no group, and a member of a group with other voters has refused its PREPARE.
+   * `beside-strangers`: it has no group, and a stranger that has one has refused its PREPARE.
    */
   uncounted: 'left-out' | 'beside-strangers' | null = null
 
@@ -397,7 +402,7 @@ export class State {
     const { stored, self, timeouts } = options
     const record = stored?.record
     this.self = self
-    this.votersFromNodeList = options.votersFromNodeList
+    this.mayVote = options.mayVote
     this.protocolVersions = options.protocolVersions
     this.machineVersions = options.machineVersions
     this.guard = options.guard
@@ -408,8 +413,6 @@ export class State {
     this.storeId = record?.storeId ?? options.storeId
     this.group = record?.group ?? null
     this.voters = record?.group ? record.voters : options.voters
-    // The node list may contain a node that is not in the group's own voter set.
-    this.role = this.voters.nodeids.includes(self.nodeid) ? options.role : 'learner'
     this.promised = record?.promised ?? noBallot
     this.epoch = record?.epoch ?? { ballot: noBallot, participants: [] }
     this.blank = record?.blank ?? true
@@ -428,6 +431,10 @@ export class State {
     // Cluster time has gone on while this replica was away. The wall clock tells for how long (R11.8).
     const wallAheadMs = record?.wallAheadMs ?? null
     this.clusterOffsetMs = wallAheadMs === null ? null : options.wallOffsetMs - wallAheadMs
+  }
+
+  get role(): Role {
+    return roleUnder(this.voters, this.self.nodeid, this.mayVote)
   }
 }
 

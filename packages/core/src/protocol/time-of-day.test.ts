@@ -124,7 +124,7 @@ test('the clock of a learner has no effect', () => {
 
 test("a learner on a voter's node does not hide the voter's clock", () => {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
-  ensemble.start(2, { role: 'learner' })
+  ensemble.start(2, { mayVote: false })
   // Processes 2 and 102 run on node 2. Process 102 is the voter.
   for (const id of [1, 102, 3]) ensemble.start(id)
   ensemble.view([2, 1, 102, 3])

@@ -2,7 +2,7 @@
 
 import { noBallot, sameBallot } from '../model/ballot.ts'
 import type { ClockBody, VoterClock } from '../model/entry.ts'
-import type { VoterSet } from '../model/group.ts'
+import { allVoters, type VoterSet } from '../model/group.ts'
 import type { Process } from '../model/identity.ts'
 import { hasChanged, highMedian, timeOfDayOffset } from '../model/time-of-day.ts'
 import { timeMsMax } from '../wire/fields.ts'
@@ -58,8 +58,7 @@ export function noteVoterTime(state: State, from: Process, { ballot, timeMs }: P
   if (installed === null) return
   const { install, voterTimes } = installed
   voterTimes.set(from.nodeid, Math.max(timeMs, voterTimes.get(from.nodeid) ?? 0))
-  // Use the voter set in INSTALL: `state.voters` of a joiner may still belong to the earlier generation.
-  installed.votersMs = reachedByEnough(install.voters, installed, (nodeid) => voterTimes.get(nodeid) ?? 0)
+  installed.votersMs = reachedByEnough(install, (nodeid) => voterTimes.get(nodeid) ?? 0)
 }
 
 /**
@@ -101,13 +100,13 @@ export function tickDueMs(state: State): number | null {
 }
 
 /** Returns the cluster time with which a new group begins: the median of the voters' wall clocks (R11.3). */
-export const firstTime = (state: State, answers: readonly Answer[]): number =>
-  highMedian(votersOf(state, answers).map((answer) => answer.promise.wallMs + sinceMs(state, answer)))
+export const firstTime = (state: State, voters: VoterSet, answers: readonly Answer[]): number =>
+  highMedian(votersOf(voters, answers).map((answer) => answer.promise.wallMs + sinceMs(state, answer)))
 
 /** Returns the cluster time with which the next epoch begins; 0 if no member knows it (R11.3, R11.8). */
-export function newestTime(state: State, answers: readonly Answer[]): number {
+export function newestTime(state: State, voters: VoterSet, answers: readonly Answer[]): number {
   const known = answers.filter(({ promise }) => promise.timeMs > 0)
-  const newest = highestEpoch(votersOf(state, known))?.ballot ?? noBallot
+  const newest = highestEpoch(votersOf(voters, known))?.ballot ?? noBallot
   const ofNewest = known.filter(({ promise }) => sameBallot(promise.epoch.ballot, newest))
   const timesOf = (some: readonly Answer[]): number[] =>
     some.map((answer) => answer.promise.timeMs + sinceMs(state, answer))
@@ -119,9 +118,9 @@ export function newestTime(state: State, answers: readonly Answer[]): number {
 }
 
 /** Returns the answers of the voters; all answers if no voter has answered. */
-function votersOf(state: State, answers: readonly Answer[]): readonly Answer[] {
-  const voters = votingIn(state.voters, answers)
-  return voters.length > 0 ? voters : answers
+function votersOf(voters: VoterSet, answers: readonly Answer[]): readonly Answer[] {
+  const voting = votingIn(voters, answers)
+  return voting.length > 0 ? voting : answers
 }
 
 /** True if the member has kept running since it adopted its epoch. A blank member has adopted none. */
@@ -151,7 +150,7 @@ export function shownClocks(
   timeMs: number,
 ): VoterClock[] {
   const voting = votingIn(voters, answers)
-  return voters.nodeids.map((nodeid) => {
+  return allVoters(voters).map((nodeid) => {
     const answer = voting.find(({ from }) => from.nodeid === nodeid)
     if (answer === undefined || timeMs === 0) return { nodeid, aheadMs: null }
     return { nodeid, aheadMs: toMessageTime(answer.promise.wallMs + sinceMs(state, answer)) - timeMs }

@@ -8,6 +8,7 @@
 
 import { type Ballot, compareBallots, describeBallot, noBallot, sameBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
+import type { VoterSet } from '../model/group.ts'
 import type { Install } from '../wire/messages.ts'
 import type { State } from './state.ts'
 
@@ -17,7 +18,16 @@ export class BrokenInvariant extends Error {}
 /** Fields that are read-only everywhere else. */
 type Guarded = Pick<
   State,
-  'promised' | 'epoch' | 'blank' | 'active' | 'adoptions' | 'adoptedHere' | 'certain' | 'possible' | 'commit'
+  | 'promised'
+  | 'epoch'
+  | 'voters'
+  | 'blank'
+  | 'active'
+  | 'adoptions'
+  | 'adoptedHere'
+  | 'certain'
+  | 'possible'
+  | 'commit'
 >
 type Writable = { -readonly [Field in keyof Guarded]: Guarded[Field] }
 
@@ -30,8 +40,8 @@ export function promiseBallot(state: State, ballot: Ballot): void {
   state.unsaved = true
 }
 
-/** Adopts the epoch of an INSTALL (R5.15). Acks of earlier epochs do not count for its log (R7.4). */
-export function enterEpoch(state: State, { ballot, participants, base }: Install): void {
+/** Adopts an epoch with its voter set (R5.15, R5.36). Acks of earlier epochs do not count for its log (R7.4). */
+export function enterEpoch(state: State, { ballot, voters, participants, base }: Install): void {
   const writable: Writable = state
   const { promised, epoch, commit } = state
   if (!sameBallot(ballot, promised) || compareBallots(ballot, epoch.ballot) < 0)
@@ -39,6 +49,7 @@ export function enterEpoch(state: State, { ballot, participants, base }: Install
       `epoch ${describeBallot(ballot)} is adopted after epoch ${describeBallot(epoch.ballot)}, while ballot ${describeBallot(promised)} is promised`,
     )
   writable.epoch = { ballot, participants }
+  writable.voters = voters
   writable.adoptedHere = ballot
   writable.blank = false
   writable.active = true
@@ -96,6 +107,14 @@ export function giveUpLog(state: State): void {
   writable.commit = 0
   writable.certain = 0
   writable.possible = 0
+  state.unsaved = true
+}
+
+/** Gives a blank replica the voter set of the group that it joins. Other replicas keep that of their epoch (R5.36). */
+export function expectVoters(state: State, voters: VoterSet): void {
+  const writable: Writable = state
+  if (!state.blank) broken(`the voters change within epoch ${describeBallot(state.epoch.ballot)}`)
+  writable.voters = voters
   state.unsaved = true
 }
 

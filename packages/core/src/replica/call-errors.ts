@@ -142,6 +142,13 @@ export function copyOf({ code, message, cause }: QuorateError, outcome?: Outcome
   return new QuorateError(code, message, { cause, outcome })
 }
 
+export function needlessForce(): QuorateError {
+  return new QuorateError(
+    'Refused',
+    'Nothing is forced, because the group has a majority. To change its voters, use replica.changeVoters',
+  )
+}
+
 export function noQuorum(participation: Participation): QuorateError {
   return new QuorateError(
     'NoQuorum',

@@ -81,9 +81,8 @@ function loopOn(clock: Clock): Loop {
   const versions = { lowest: 1, highest: 1 }
   const options: LoopEngineOptions = {
     self: { nodeid: 1, pid: 1, incarnation: 1 as Incarnation },
-    role: 'voter',
+    mayVote: true,
     voters: { nodeids: [1], policy: 'majority' },
-    votersFromNodeList: false,
     storeId: 1 as StoreId,
     protocolVersions: versions,
     machineVersions: versions,

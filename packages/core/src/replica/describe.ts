@@ -25,6 +25,9 @@ const obstacleTexts: ObstacleTexts = {
       ? 'the quorum service reports no quorum: see corosync-quorumtool -s'
       : `${areMissing(missing)}: start ${them(missing)} or restore the network to ${them(missing)}. If ` +
         `${missing.length === 1 ? 'it is' : 'they are'} lost for good, see ${force}`,
+  'cut-off': ({ missing }) =>
+    `this node does not vote, and does not reach ${nodes(missing)}: check the group on a voter's node, and restore the ` +
+    'network. If this node was removed from the cluster, stop its replica',
   bootstrap: ({ missing }, force) =>
     missing.length === 0
       ? 'the voters in the view have no state, but another member knows of an earlier group: start the voters that ' +
@@ -97,8 +100,8 @@ const warningTexts: WarningTexts = {
   archived: () =>
     "The group no longer continues this replica's log: an operator has forced another one, or the voters have begun a new group. This replica archives its state, and fetches that of the group.",
   'voters-differ': ({ voters, configured }) =>
-    `The cluster is configured with ${nodes(configured)}, and the voters of the group are ${nodes(voters)}. Only ` +
-    'replica.force changes the voters.',
+    `This node is configured with ${nodes(configured)}, and the voters of the group are ${nodes(voters)}. The ` +
+    'configuration should list all voters. To let other nodes vote, use replica.changeVoters or `quorate members`.',
   'vote-held': ({ lock }) =>
     `Another replica on this node has the node's vote (${lock}). This replica waits until the other has ended. Close the other, or open this one with ` +
     "role: 'learner' (`ss -xlp | grep quorate-vote` shows the other process).",

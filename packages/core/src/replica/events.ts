@@ -8,6 +8,7 @@ import { badOption, isolated, QuorateError } from '../errors.ts'
 import type { DrainEnd } from '../machine/nodes.ts'
 import { type ReadonlyTable, Table, type TableChange } from '../machine/tables/table.ts'
 import type { Index } from '../model/entry.ts'
+import type { VoterSet } from '../model/group.ts'
 import type { Member } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Notice, Obstacle } from '../protocol/output.ts'
@@ -87,6 +88,8 @@ export interface ReplicaEventMap {
   readonly primary: object
   /** Nothing can be committed here. `obstacle` says why; `null` if this replica does not know, or Corosync is down. */
   readonly 'no-quorum': { readonly obstacle: Obstacle | null }
+  /** The group has committed other voters (`replica.changeVoters`), or this replica takes part for the first time. */
+  readonly voters: { readonly voters: VoterSet }
   /** The leader has changed. `leader` is `null` if nobody leads, or if this replica does not know. */
   readonly leader: { readonly leader: Leader | null }
   /** This replica has begun to drain: see `replica.drain`. `until` is `null` if it was resumed instead. */
@@ -125,6 +128,7 @@ const eventNames = namesOf<ReplicaEventMap>({
   view: true,
   primary: true,
   'no-quorum': true,
+  voters: true,
   leader: true,
   drain: true,
   metadata: true,

@@ -52,7 +52,7 @@ test(
 )
 
 test(
-  'when members return, they archive their old log, and take part as learners',
+  'when members return, they archive their old log, and take part as standbys',
   onCluster(async (cluster) => {
     const replicas = (await cluster.openAll()) as Three
     const [survivor, second, third] = replicas
@@ -65,7 +65,7 @@ test(
     assert.equal(warnings, ['archived'])
     assert.equal(
       replicas.map(({ status }) => status.role),
-      ['voter', 'learner', 'learner'],
+      ['voter', 'standby', 'standby'],
     )
     assert.is(await second.read((state) => state.value), 11)
     assert.is(await third.submit.add(1), 12)

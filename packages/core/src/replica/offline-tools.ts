@@ -129,7 +129,7 @@ function ballotAfter({ promised, epoch }: StorageRecord): Ballot {
 function voterSet(before: VoterSet, { voters, policy = before.policy }: NewGroupOptions): VoterSet {
   if (policy !== 'majority' && policy !== 'votequorum')
     bad(`policy must be 'majority' or 'votequorum' (got ${policy})`)
-  if (voters === undefined) return { nodeids: before.nodeids, policy }
+  if (voters === undefined) return { nodeids: before.next ?? before.nodeids, policy }
   refuseProblem('The group cannot be restored: voters ', nodeListProblem(voters))
   return { nodeids: [...voters].sort((a, b) => a - b), policy }
 }

@@ -5,7 +5,6 @@ import { QuorateError } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
-import { sameVoters, type VoterSet } from '../model/group.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Channel, FailureDetection } from '../ports/transport.ts'
 import { replay } from './apply.ts'
@@ -55,7 +54,8 @@ export async function openReplica<M extends Machine>(options: ReplicaOptions<M>)
     const { storage, transport } = complete
     const nodeid = await unlessAborted(signal, asked, transport.nodeid())
     const opened = storage && (await openStorage(storage, complete, nodeid))
-    const ready = { ...complete, voters: effectiveVoters(complete, opened), loopStorage: opened }
+    checkPolicy(complete, opened)
+    const ready = { ...complete, loopStorage: opened }
     return await join({ ...ready, vote: await takeVote(ready, nodeid) }, nodeid)
   } catch (error) {
     // Callers without TypeScript may pass no options, or something that is not a storage.
@@ -158,15 +158,12 @@ function startError(ended: QuorateError): QuorateError {
   return cause instanceof QuorateError ? new QuorateError(cause.code, message, { cause }) : ended
 }
 
-/** Returns the voters of the stored group. If no group is stored, returns those of the options (R3.4). */
-function effectiveVoters({ voters, configuredNodes }: CompleteOptions, opened: LoopStorage | null): VoterSet {
+/** Checks that the options name the quorum policy of the stored group (R3.4). */
+function checkPolicy({ voters: { policy } }: CompleteOptions, opened: LoopStorage | null): void {
   const record = opened?.stored?.record
-  if (!record?.group || sameVoters(record.voters, voters)) return voters
-  const before = record.voters
-  if (configuredNodes !== null && before.policy === voters.policy) return before
+  if (!record?.group || record.voters.policy === policy) return
   refuse(
-    `the stored group has the voters ${before.nodeids} and the policy ${before.policy}, but ` +
-      `this replica would use the voters ${voters.nodeids} and the policy ${voters.policy}. ` +
-      'Give the voters and the policy of the stored group',
+    `the stored group has the policy ${record.voters.policy}, but this replica would use the policy ${policy}. ` +
+      'Give the policy of the stored group',
   )
 }

@@ -122,11 +122,6 @@ const refusals: readonly [what: string, options: Wrong, message: RegExp][] = [
     { machine: narrow },
     /raise openCommandsMax in the machine's limits/,
   ],
-  [
-    'the role of a voter on a node that is not among the voters',
-    { voters: [2], role: 'voter' },
-    /node 1 is not among the voters \(2\)/,
-  ],
 ]
 
 for (const [what, options, message] of refusals) {
@@ -152,16 +147,15 @@ test('an option given as undefined has its default', async () => {
   await replica.close()
 })
 
-test('openReplica refuses other voters than the storage has, and closes the storage', async () => {
+test('a replica keeps the stored voters if the option `voters` lists others, and warns', async () => {
   const disk = new MemoryDisk()
   const replica = await openReplica({ ...good, storage: disk.open() })
   await replica.submit.add(1)
   await replica.close()
-  const error = await openReplica({ ...good, voters: [1, 2], storage: disk.open() }).catch(String)
-  assert.match(String(error), /the voters 1 and the policy majority, but .* the voters 1,2 and/)
-  // The disk can be opened again, so the storage was closed.
-  const again = await openReplica({ ...good, storage: disk.open() })
-  assert.is(await again.read((state) => state.value), 1)
+  const again = await openReplica({ ...good, voters: [1, 2], storage: disk.open() })
+  const warnings = differences(again)
+  assert.is(await again.submit.add(1), 2)
+  assert.equal(warnings, [{ notice: 'voters-differ', voters: [1], configured: [1, 2] }])
   await again.close()
 })
 
@@ -290,10 +284,7 @@ test('after the node list was edited, a replica keeps its voters and warns once.
   assert.equal(warnings, [{ notice: 'voters-differ', voters: [1], configured: [1, 2] }])
   await again.close()
   const other = open(network, [1], { storage: disk.open(), policy: 'votequorum' })
-  assert.match(
-    await refusal(other),
-    /the voters 1 and the policy majority, but this .* the voters 1 and the policy votequorum/,
-  )
+  assert.match(await refusal(other), /has the policy majority, but this .* the policy votequorum/)
 })
 
 for (const voters of [undefined, [1, 2]])
@@ -323,7 +314,7 @@ test('a voter continues to vote after it was removed from the node list', async 
 })
 
 test(
-  'a node that is added to the cluster after the group began is a learner, and emits a warning',
+  'a node that is added to the cluster after the group began is a standby, and emits a warning',
   onCluster(
     async (cluster) => {
       const [first] = await Promise.all(
@@ -333,7 +324,7 @@ test(
       const added = await cluster.open(1, { voters: undefined })
       const warnings = differences(added)
       await added.ready()
-      assert.equal([added.status.role, added.status.voters.nodeids], ['learner', [2, 3, 4]])
+      assert.equal([added.status.role, added.status.voters.nodeids], ['standby', [2, 3, 4]])
       assert.is(await added.read((state) => state.value), 1)
       assert.equal(warnings, [{ notice: 'voters-differ', voters: [2, 3, 4], configured: [1, 2, 3, 4] }])
     },

@@ -14,7 +14,7 @@ import type { Machine } from '../machine/define-machine.ts'
 import { defaultHistoryLimits, type HistoryLimits, HistoryLog } from '../machine/history.ts'
 import { guardByDefault } from '../machine/replicated-state.ts'
 import { checkGroupName, type QuorumPolicy, type VoterSet } from '../model/group.ts'
-import type { Member, Role } from '../model/identity.ts'
+import type { Role } from '../model/identity.ts'
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '../model/limits-and-timeouts.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Storage } from '../ports/storage.ts'
@@ -37,15 +37,18 @@ export interface ReplicaOptions<M extends Machine = Machine> {
   /** How replicas reach each other: `cpgTransport()` on Corosync, or a node of a `MemoryNetwork`. */
   readonly transport: Transport
   /**
-   * Ids of the nodes that vote, including those that are not running. Give every node the same list. Default: the nodes
-   * in the cluster's configuration, if the transport knows them.
+   * Ids of the nodes that vote in a new group, including those that are not running. Give every node the same list.
+   * Default: the nodes in the cluster's configuration, if the transport knows them.
    *
-   * Once a group exists, only `replica.force` changes its voters. A replica with another list cannot take part. A
-   * replica without a list uses the group's voters, and warns (`voters-differ`) if the cluster's configuration differs.
+   * A group that exists keeps its own voters, which `replica.changeVoters` changes. A replica warns (`voters-differ`)
+   * if its list differs. Keep the list up to date: a replica that has lost its data relies on it (R5.41).
    */
   readonly voters?: readonly number[] | undefined
-  /** A learner replicates, but does not vote. Default: `'voter'` on the nodes in `voters`, `'learner'` elsewhere. */
-  readonly role?: Role | undefined
+  /**
+   * `'voter'` (the default) votes while its node is among the voters, and is a standby otherwise. `'learner'` never
+   * votes, so a node can run any number of learners.
+   */
+  readonly role?: Exclude<Role, 'standby'> | undefined
   /**
    * The storage on disk for all data of the replica, such as the result of `openStorage()` of `@quorate/storage`. The
    * replica closes it. Default: RAM only.
@@ -85,10 +88,9 @@ export interface CompleteOptions extends ReplicaBounds {
   readonly machine: Machine
   readonly group: string
   readonly transport: Transport
+  /** The configured voters. The group's own voters may differ. */
   readonly voters: VoterSet
-  /** Nodes in the cluster's configuration, ascending; `null` if the option `voters` was given. */
-  readonly configuredNodes: readonly number[] | null
-  readonly role: Role | undefined
+  readonly role: ReplicaOptions['role']
   readonly storage: Storage | null
   readonly clock: Clock
   readonly overload: Overload
@@ -129,7 +131,6 @@ export async function completeOptions(options: ReplicaOptions): Promise<Complete
     voters,
     ...changeBounds(options, machine, voters.nodeids),
     group: checkGroupName(options.group),
-    configuredNodes: options.voters === undefined ? voters.nodeids : null,
     storage: options.storage ?? null,
     history: historyOf(options),
     clock: options.clock ?? systemClock,
@@ -164,15 +165,6 @@ function voterSet(voters: readonly number[], { policy = 'majority', storage }: R
   if (policy === 'votequorum' && (storage ?? null) === null)
     refuse("policy 'votequorum' needs a storage. Otherwise, a node loses its log when it is fenced")
   return { nodeids: [...voters].sort((a, b) => a - b), policy }
-}
-
-export function roleOf({ role, voters }: CompleteOptions, { nodeid }: Member): Role {
-  const votes = voters.nodeids.includes(nodeid)
-  if (role === 'voter' && !votes)
-    refuse(
-      `role is 'voter', but node ${nodeid} is not among the voters (${voters.nodeids}). Add it to voters on every node, or leave role out`,
-    )
-  return role ?? (votes ? 'voter' : 'learner')
 }
 
 /** Returns the nodes of the cluster's configuration, for a replica that is opened without `voters`. */
@@ -235,7 +227,7 @@ export interface ForceOrder {
    * unclear which log has all committed entries, Quorate takes the longest log of the latest epoch.
    */
   readonly logOf?: number | undefined
-  /** Nodes that vote from now on. The quorum policy stays. Default: the present voters. */
+  /** Nodes that vote from now on. The quorum policy stays. Default: the present voters, or the new ones of a change. */
   readonly voters?: readonly number[] | undefined
 }
 

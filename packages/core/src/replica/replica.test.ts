@@ -101,7 +101,7 @@ test(
     async (cluster) => {
       const voters = [1, 2, 3]
       const [one, two, learner] = await Promise.all(
-        [1, 2, 4].map((nodeid) => cluster.open(nodeid, { voters })),
+        [1, 2, 4].map((nodeid) => cluster.open(nodeid, { voters, role: nodeid === 4 ? 'learner' : 'voter' })),
       )
       await cluster.open(3, { voters })
       assert.is(await (learner as CounterReplica).submit.add(3), 3)

@@ -22,6 +22,7 @@ import { type EffectHandlers, type PerformOptions, workOf } from './perform-opti
 import type { ReplicaRuntime } from './runtime.ts'
 import { capture } from './snapshots.ts'
 import { type ReplicaStatus, statusOf } from './status.ts'
+import type { ChangeVotersOptions, VoterPlan } from './voter-changes.ts'
 
 /** Returns a part of the machine's state. It must not change the state. */
 export type Selector<M, T> = (state: StateOf<M>) => T
@@ -495,30 +496,52 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
   }
 
   /**
+   * Adds and removes voters while the group runs. No confirmed command is lost, and no replica restarts. The promise is
+   * fulfilled when the group has committed the new voters.
+   *
+   * ```ts
+   * await replica.changeVoters({ add: [4], remove: [2] })
+   * ```
+   *
+   * Open a replica on each new node first. It joins as a standby, and the change waits until it has caught up. A
+   * removed voter continues as a standby, and may be absent. Calls that overlap, also on different replicas, take
+   * effect one after the other. It is safe to repeat a call.
+   *
+   * For a moment, the group needs a majority of the old voters and one of the new voters. `status.voters.next` and the
+   * event `voters` show this. See "Changing the voters" in docs/protocol.md (R5.36 to R5.41).
+   *
+   * @throws {QuorateError} `Refused`: a new node is absent or runs only a learner, the new voters would have no
+   * majority, or the policy is `votequorum`; `NoQuorum`: the present voters have no majority; `Deadline`, `Aborted`:
+   * the change is cancelled if the error's outcome is `unapplied`. Otherwise the group may still complete it
+   */
+  changeVoters(options: ChangeVotersOptions): Promise<VoterPlan> {
+    return this.#runtime.voterChanges.change(options)
+  }
+
+  /**
    * Overrides the rules when a group cannot recover by itself, because
    *
    * - a majority of the voters is lost for good;
    * - some voters have never been started;
    * - only a lost node could tell which log is right.
    *
-   * It is also the only way to change the set of voters. Call it once, on one replica. The event `primary` reports
-   * success. The event `no-quorum` says what is still missing. If the membership changes before either event, call
-   * `force` again.
+   * Call it once, on one replica. The event `primary` reports success. The event `no-quorum` says what is still
+   * missing. If the membership changes before either event, call `force` again.
    *
    * **Confirmed commands can be lost,** if the chosen log does not contain them. First make sure that the nodes in
    * `missing` cannot continue among themselves. A node that returns with the old log archives it, emits the warning
    * `archived`, and starts over empty.
    *
-   * To add a voter, first open a replica on its node. This replica must be a member when you call `force`. Afterwards,
-   * close it and open it again with the new list of voters: then it begins to vote. Later, always open replicas with
-   * the new list. See "Forced rounds" in docs/protocol.md.
+   * A group that has a majority changes its voters with `changeVoters` instead. Never call `force` on a node that was
+   * removed from the group. See "Forced rounds" in docs/protocol.md.
    *
    * ```ts
    * replica.force({ missing: [2, 3], voters: [1] })
    * await replica.ready()
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`: the local daemon is down
+   * @throws {QuorateError} `NoQuorum`: the local daemon is down; `Refused`: the group has a majority even without the
+   * nodes in `missing`
    */
   force(order: ForceOrder): void {
     this.#runtime.force(order)

@@ -18,6 +18,7 @@ import type { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
 import { lowestVersion } from '../machine/versions.ts'
 import type { Index } from '../model/entry.ts'
+import { allVoters, isQuorum, sameNodes, sameVoters, type VoterSet } from '../model/group.ts'
 import type { Incarnation, Member, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { CancelTimer } from '../ports/clock.ts'
@@ -29,18 +30,19 @@ import {
   copyOf,
   describeMachineFailure,
   divergedAgainHint,
+  needlessForce,
   noQuorum,
   withCallerStack,
 } from './call-errors.ts'
 import { type CallOptions, checkCallOptions, type SubmitOptions } from './call-options.ts'
-import { changedNames, engineBounds, type Tunables, tuneBounds } from './change-bounds.ts'
+import { changeBounds, changedNames, engineBounds, type Tunables, tuneBounds } from './change-bounds.ts'
 import { CronSearch } from './cron-search.ts'
 import { Drains } from './drains.ts'
 import { type Leader, MachineEvents, ReplicaEvents, StateSubscriptions, type Warning } from './events.ts'
 import { Leadership, leaderIn } from './leadership.ts'
 import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop.ts'
 import { Metadata } from './metadata.ts'
-import { type CompleteOptions, completeForce, type ForceOrder, roleOf } from './options.ts'
+import { type CompleteOptions, completeForce, type ForceOrder } from './options.ts'
 import { Participation } from './participation.ts'
 import { EffectPerformer } from './performer.ts'
 import { Reads } from './reads.ts'
@@ -48,6 +50,7 @@ import { Reporter } from './reporter.ts'
 import { archiveOnFirstWrite, protocolVersions } from './stored-state.ts'
 import { Submissions } from './submissions.ts'
 import { ConsumerWatch, DiskWatch, Divergences } from './supervision.ts'
+import { VoterChanges } from './voter-changes.ts'
 
 /** The options of the replica, with what `openReplica` has opened so far. */
 export interface RuntimeOptions extends CompleteOptions {
@@ -74,6 +77,7 @@ export class ReplicaRuntime {
   readonly reads: Reads
   readonly performer: EffectPerformer
   readonly drains: Drains
+  readonly voterChanges: VoterChanges
   readonly metadata: Metadata
   readonly reporter: Reporter
   readonly #cronSearch: CronSearch
@@ -86,8 +90,8 @@ export class ReplicaRuntime {
   readonly nodeid: number
   readonly #diskWatch: DiskWatch
   #cancelStandstillWarning: CancelTimer = () => {}
-  /** The voters of the last warning `voters-differ`. */
-  #reportedVoters = ''
+  /** The voters at the last event `voters`; `null` before the replica's first epoch. */
+  #reportedVoters: VoterSet | null = null
   /** The metadata at the last event `metadata`. */
   #reportedMetadata: ReadonlyMap<string, string>
   #closing: Promise<void> | null = null
@@ -137,7 +141,7 @@ export class ReplicaRuntime {
       clock,
       effects,
       self,
-      voters: () => this.loop.engine.state.voters.nodeids,
+      voters: () => allVoters(this.loop.engine.state.voters),
       submit: (command, order, call) => this.submissions.submitOwn(command, order, call),
       finished: () => this.performer.finished(),
       changed: (until) => {
@@ -146,6 +150,14 @@ export class ReplicaRuntime {
         this.performer.drainChanged()
         this.events.publish('drain', { until })
       },
+    })
+    this.voterChanges = new VoterChanges({
+      clock,
+      state: () => this.loop.engine.state,
+      isPrimary: () => this.participation.primary,
+      barrier: (call) => this.read(() => undefined, call),
+      checkBounds: (voters) => changeBounds({}, options.machine, voters, this.bounds),
+      order: (change) => this.loop.input({ type: 'change', change }),
     })
     this.metadata = new Metadata({
       clock,
@@ -199,7 +211,11 @@ export class ReplicaRuntime {
         this.#cancelStandstillWarning()
         this.#cancelStandstillWarning = clock.setTimer(standstillMs, () => this.#warnOfStandstill())
       },
-      quorumFound: () => this.#cancelStandstillWarning(),
+      quorumFound: () => {
+        this.#cancelStandstillWarning()
+        this.#reportVoters()
+        this.voterChanges.update()
+      },
     })
   }
 
@@ -226,10 +242,7 @@ export class ReplicaRuntime {
 
   event(event: TransportEvent): void {
     if (this.ended !== null) return
-    if (event.type === 'view') {
-      this.participation.view(event)
-      this.#compareVoters()
-    }
+    if (event.type === 'view') this.participation.view(event)
     if (event.type === 'down') this.participation.down(event.error)
     if (event.type === 'up' && event.self.nodeid !== this.nodeid) {
       const changed = `its node returned with another id, ${event.self.nodeid}. Open the replica again`
@@ -282,9 +295,12 @@ export class ReplicaRuntime {
 
   force(order: ForceOrder): void {
     this.checkOpen()
-    const { view, voters } = this.loop.engine.state
+    const { view, voters, installed } = this.loop.engine.state
     const force = completeForce(order, voters)
     if (view === null) throw noQuorum(this.participation)
+    const working = [...(installed?.upToDate ?? [])].filter((nodeid) => !force.missing.includes(nodeid))
+    if (this.participation.primary && voters.policy === 'majority' && isQuorum(voters, working))
+      throw needlessForce()
     this.loop.input({ type: 'force', force })
   }
 
@@ -295,8 +311,8 @@ export class ReplicaRuntime {
     )
     this.checkOpen()
     const { bounds, options } = this
-    const { nodeids } = this.loop.engine.state.voters
-    this.bounds = tuneBounds(changes, options.machine, nodeids, bounds, options)
+    const voters = allVoters(this.loop.engine.state.voters)
+    this.bounds = tuneBounds(changes, options.machine, voters, bounds, options)
     const changed = changedNames(bounds, this.bounds)
     if (changed.length === 0) return
     this.loop.input({ type: 'tune', ...engineBounds(this.bounds, this.#commandBytesMax) })
@@ -363,8 +379,6 @@ export class ReplicaRuntime {
     if (notice.notice !== 'adopted') return
     this.machineEvents.startAfter(notice.base)
     this.subscriptions.startAfter(notice.base)
-    // This may be the replica's first contact with a group that has other voters.
-    this.#compareVoters()
   }
 
   #loopStopped(reason: Parameters<LoopListener['stopped']>[0], cause: Error): void {
@@ -373,13 +387,16 @@ export class ReplicaRuntime {
     else this.#stop(reason === 'storage' ? 'StorageFailed' : 'Stopped', cause)
   }
 
-  /** Warns if the group's voters differ from the cluster's node list, but not twice in a row for the same voters. */
-  #compareVoters(): void {
-    const { configuredNodes: configured } = this.options
-    const { nodeids: voters } = this.loop.engine.state.voters
-    if (configured === null || [`${configured}`, this.#reportedVoters].includes(`${voters}`)) return
-    this.#reportedVoters = `${voters}`
-    this.events.publish('warning', { notice: 'voters-differ', voters, configured })
+  /** Reports the voters of a committed epoch if they are new. The first ones are compared with the configuration. */
+  #reportVoters(): void {
+    const { voters } = this.loop.engine.state
+    const before = this.#reportedVoters
+    if (before !== null && sameVoters(before, voters)) return
+    this.#reportedVoters = voters
+    this.events.publish('voters', { voters })
+    const configured = this.options.voters.nodeids
+    if (before === null && !sameNodes(configured, allVoters(voters)))
+      this.events.publish('warning', { notice: 'voters-differ', voters: allVoters(voters), configured })
   }
 
   #stop(code: QuorateErrorCode, cause: Error): void {
@@ -400,9 +417,9 @@ export class ReplicaRuntime {
    */
   #startOver(): void {
     const { channel, loopStorage: opened } = this.options
-    // `replica.force` may have changed the voters since the replica was opened.
-    const { voters, role, view, quorum } = this.loop.engine.state
-    const engine = { ...this.#engineOptions(), voters, role }
+    // The voters may have changed since the replica was opened (R5.41).
+    const { voters, view, quorum } = this.loop.engine.state
+    const engine = { ...this.#engineOptions(), voters }
     this.loop = this.#makeLoop(engine, opened && archiveOnFirstWrite(opened))
     this.participation.reset()
     this.loop.start(channel.self)
@@ -429,16 +446,15 @@ export class ReplicaRuntime {
 
   /** Returns options for a new engine, with a new incarnation and a new store id. */
   #engineOptions(): LoopEngineOptions {
-    const { channel, machine, guard, voters, configuredNodes } = this.options
+    const { channel, machine, guard, voters, role } = this.options
     const { self, messageBytesMax } = channel
     return {
       ...engineBounds(this.bounds, this.#commandBytesMax),
       self: { ...self, incarnation: random53() as Incarnation },
-      role: roleOf(this.options, self),
+      mayVote: role !== 'learner',
       storeId: random53() as StoreId,
       voters,
       protocolVersions,
-      votersFromNodeList: configuredNodes !== null,
       machineVersions: { lowest: lowestVersion(machine), highest: machine.version },
       guard,
       messageBytesMax,
@@ -496,6 +512,7 @@ export class ReplicaRuntime {
     this.#diskWatch.end()
     this.performer.end(reason)
     this.drains.end(reason)
+    this.voterChanges.end(reason)
     this.reporter.end()
     this.#cronSearch.end()
     this.submissions.end((outcome) => copyOf(reason, outcome))

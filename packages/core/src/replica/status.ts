@@ -2,7 +2,7 @@ import type { QuorateError } from '../errors.ts'
 import type { DrainEnd } from '../machine/nodes.ts'
 import { describeBallot } from '../model/ballot.ts'
 import type { Index, Versions } from '../model/entry.ts'
-import type { VoterSet } from '../model/group.ts'
+import { unite, type VoterSet } from '../model/group.ts'
 import type { Member, Role } from '../model/identity.ts'
 import type { Consumer } from '../ports/transport.ts'
 import type { Obstacle } from '../protocol/output.ts'
@@ -17,8 +17,12 @@ export interface ReplicaStatus {
   /** Node id and pid of this process. */
   readonly self: Member
   readonly role: Role
-  /** The nodes that vote, and the quorum policy. */
+  /** The nodes that vote, and the quorum policy. `next` is present while the voters change. */
   readonly voters: VoterSet
+  /** Nodes that take part without a vote, and can be added to the voters. Ascending; empty between two epochs. */
+  readonly standbys: readonly number[]
+  /** Voters and standbys that have caught up in the present epoch. Ascending; empty between two epochs. */
+  readonly upToDate: readonly number[]
   /** Changes each time `replica.force` takes effect. `null` while this replica belongs to no group. */
   readonly generation: string | null
   /** Processes in the view, sorted by node id. Empty while the local daemon is down. */
@@ -86,7 +90,8 @@ export interface ReplicaStatus {
 
 export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
   const { loop, leader, submissions, ended } = runtime
-  const { self, role, voters, group, commit, written, backlog } = loop.engine.state
+  const { self, role, voters, group, commit, written, backlog, installed } = loop.engine.state
+  const standbys = installed?.install.participants.filter((each) => each.role === 'standby') ?? []
   const { members, primary, obstacle, catchingUp } = runtime.participation
   const { index, timeMs, versions, effects } = loop.replicated
   const { compaction: stored } = loop
@@ -94,6 +99,8 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     group: runtime.options.group,
     role,
     voters,
+    standbys: standbys.map(({ nodeid }) => nodeid),
+    upToDate: unite([...(installed?.upToDate ?? [])]),
     generation: group && describeBallot(group.generation),
     members,
     primary,

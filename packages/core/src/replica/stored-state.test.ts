@@ -301,6 +301,7 @@ function viewEntry(protocol: number, machine: number): Entry {
     type: 'view',
     ballot,
     group: { random: 1, generation: ballot },
+    voters: { nodeids: [1], policy: 'majority' },
     participants: [],
     members: [],
     left: [],

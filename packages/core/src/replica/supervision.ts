@@ -248,13 +248,11 @@ export class Divergences {
   }
 }
 
-/**
- * The cluster's node list differs from the voters of the group. Only `replica.force` changes the voters (R3.4, R3.5).
- */
+/** The group's voters differed from the configured ones when this replica first took part (R3.4, R3.5). */
 export interface VotersDiffer {
   readonly notice: 'voters-differ'
   /** The group's voters. */
   readonly voters: readonly number[]
-  /** Nodes in the list when the replica was opened. */
+  /** The option `voters`, or the nodes of the cluster's configuration when the replica was opened. */
   readonly configured: readonly number[]
 }

@@ -13,11 +13,9 @@ const noVote: HeldVote = { release: async () => {} }
 
 /** Waits until this process holds the node's vote. Returns at once if this replica can never vote. */
 export async function takeVote(options: CompleteOptions, nodeid: number): Promise<HeldVote> {
-  const { role, voters, configuredNodes, group, transport, signal } = options
+  const { role, group, transport, signal } = options
+  // A standby takes the vote, too, because its node can be added to the voters at any time (R5.38).
   if (role === 'learner') return noVote
-  // If the voters come from Corosync's node list, a node that is not listed may still vote: the group's own voter set
-  // can include it (R3.5).
-  if (configuredNodes === null && !voters.nodeids.includes(nodeid)) return noVote
   const name = { group, nodeid }
   const { voteLock = systemVoteLock } = transport
   const waiting = (lock: string): void =>

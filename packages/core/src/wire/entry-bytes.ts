@@ -13,6 +13,7 @@ const view: Codec<ViewBody> = struct({
   type: constant('view', viewCode),
   ballot: field.ballot,
   group: field.group,
+  voters: field.voters,
   participants: field.participants,
   members: field.viewMembers,
   left: field.departed,

@@ -27,7 +27,7 @@ export const incarnation: Codec<Incarnation, Incarnation> = integer(1)
 const incarnationOrNone: Codec<Incarnation | 0> = integer<Incarnation | 0>()
 export const storeId: Codec<StoreId> = integer<StoreId>(1)
 export const storeIdOrNone: Codec<StoreId | 0> = integer<StoreId | 0>()
-export const role: Codec<Role> = oneOf('voter', 'learner')
+export const role: Codec<Role> = oneOf('voter', 'learner', 'standby')
 
 export const position: Codec<Position> = struct({ index, chain })
 export const ballot: Codec<Ballot> = struct({
@@ -38,10 +38,23 @@ export const ballot: Codec<Ballot> = struct({
 export const ring: Codec<RingId> = struct({ nodeid: uint32, seq: uint64 })
 export const group: Codec<GroupId> = struct({ random: integer(1), generation: ballot })
 
-export const voters: Codec<VoterSet> = struct({
-  nodeids: where(list(uint32), 'the voter set must be ascending and not empty', isAscending),
+const voterList = where(list(uint32), 'the voter set must be ascending and not empty', isAscending)
+
+const voterFields = struct({
+  nodeids: voterList,
   policy: oneOf('majority', 'votequorum'),
+  next: nullable(voterList),
 })
+
+export const voters: Codec<VoterSet> = {
+  encode: ({ nodeids, policy, next }) => voterFields.encode({ nodeids, policy, next: next ?? null }),
+  decode(raw) {
+    const known = voterFields.decode(raw)
+    if (known === undefined) return undefined
+    const { next, ...single } = known
+    return next === null ? single : { ...single, next }
+  },
+}
 
 function isAscending(nodeids: readonly number[]): boolean {
   return nodeids.length > 0 && nodeids.every((nodeid, i) => nodeid > (nodeids[i - 1] ?? -1))

@@ -33,12 +33,14 @@ export interface VersionRange {
 export interface PromiseMessage {
   readonly type: 'promise'
   readonly ballot: Ballot
+  /** The sender's role under `voters`. The round may use another voter set. */
   readonly role: Role
   /** The sender's store. The format allows 0, but no replica sends it. */
   readonly storeId: StoreId | 0
   /** True if the sender has not adopted any epoch with this store. */
   readonly blank: boolean
   readonly group: GroupId | null
+  /** The voter set of `epoch`, unless the sender is blank. */
   readonly voters: VoterSet
   readonly epoch: EpochRecord
   /** True if the sender has not restarted since it adopted `epoch`. */
@@ -67,7 +69,7 @@ export interface PromiseMessage {
 export type RefuseReason =
   /** The sender has promised this ballot before, or a higher one. */
   | 'promised'
-  /** The coordinator has another voter set, or belongs to another group of the same name. */
+  /** The coordinator is a stranger: it belongs to another group of the same name, or would begin one (R5.28). */
   | 'stranger'
   /** The sender has not received a participant's PROMISE, or has not promised this ballot in this view. */
   | 'missed'
@@ -97,7 +99,6 @@ export interface Refuse {
 /** Begins an epoch with the log that the coordinator has chosen. `ViewBody` explains the inherited fields. */
 export interface Install extends Omit<ViewBody, 'type'> {
   readonly type: 'install'
-  readonly voters: VoterSet
   /** Index of the last entry of the chosen log. `chain` is the chain there. */
   readonly base: Index
   readonly chain: Chain
@@ -116,7 +117,7 @@ export interface Propose {
   readonly payload: Uint8Array
 }
 
-/** The sender, a voter, has its log on disk up to and including `index`. */
+/** The sender has its log on disk up to and including `index`. A standby sends one ACK in each epoch (R5.38). */
 export interface Ack extends Position {
   readonly type: 'ack'
   readonly ballot: Ballot

@@ -31,6 +31,7 @@ const ring = { nodeid: 1, seq: 2n ** 64n - 1n }
 const participants: readonly Participant[] = [
   { nodeid: 1, pid: 4711, incarnation, role: 'voter', storeId: largest as StoreId },
   { nodeid: 9, pid: largestUint32, incarnation: 1 as Incarnation, role: 'learner', storeId: 0 },
+  { nodeid: 10, pid: 1, incarnation: 2 as Incarnation, role: 'standby', storeId: 0 },
 ]
 const members = [
   { nodeid: 1, pid: 4711, incarnation },
@@ -52,6 +53,7 @@ const viewBody: ViewBody = {
   type: 'view',
   ballot,
   group,
+  voters: { ...voters, next: [2, 3] },
   participants,
   members,
   left,

@@ -205,6 +205,7 @@ export class MachineStage<M extends AnyMachine> {
       type: 'view',
       ballot: { number: this.#views, nodeid: first, incarnation: incarnationOf(first) },
       group: { random: 1, generation: noBallot },
+      voters: { nodeids: nodeids.toSorted((a, b) => a - b), policy: 'majority' },
       participants: members.map((member) => ({ ...member, role: 'voter', storeId: 0 })),
       members,
       left: left.map((nodeid) => ({ ...memberOf(nodeid), reason })),

@@ -11,7 +11,7 @@ import * as assert from 'uvu/assert'
 import { noBallot } from '../../model/ballot.ts'
 import type { Chain, Participant } from '../../model/entry.ts'
 import type { VoterSet } from '../../model/group.ts'
-import type { Incarnation, StoreId } from '../../model/identity.ts'
+import type { Incarnation, Role, StoreId } from '../../model/identity.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import { Ensemble, type Protocol } from '../ensemble.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
@@ -75,13 +75,19 @@ const participantOf = (nodeid: number): Participant => ({
   storeId: storeIdOf(nodeid),
 })
 
-function promiseOf(nodeid: number, voter: Voter, participants: readonly Participant[]): Promised {
+function promiseOf(
+  nodeid: number,
+  voter: Voter,
+  participants: readonly Participant[],
+  role: Role = 'voter',
+): Promised {
   const { log, commit, certain, possible } = voter
   const word = log ?? ''
   const chains = Array.from({ length: word.length - commit + 1 }, (_, i) =>
     chainOf(word.slice(0, commit + i)),
   )
   const promise = {
+    role,
     blank: log === null,
     storeId: log === null ? 1 : storeIdOf(nodeid),
     epoch: { ballot: log === null ? noBallot : epoch, participants },
@@ -202,7 +208,7 @@ test('chooseLog agrees with its twin for a voter that is not a participant, and 
           voter.isHere ? [promiseOf(i + 1, voter, participants)] : [],
         )
         for (const learner of learners) {
-          const all = learner === null ? here : [...here, promiseOf(4, learner, participants)]
+          const all = learner === null ? here : [...here, promiseOf(4, learner, participants, 'learner')]
           const chosen = describe(chooseLog(set, here, all), words)
           const expected = twin(voters, [true, true, false], learner)
           if (chosen !== expected) assert.is(chosen, expected, JSON.stringify([voters, learner]))
@@ -223,6 +229,21 @@ test('if every voter is here, chooseLog assumes that a majority still has its st
   assert.is(describe(chooseLog(five, here, here), words), 'bb')
   const fewer = here.slice(0, 4)
   assert.is(describe(chooseLog(five, fewer, fewer), words), '?1')
+})
+
+test('in a joint epoch, an entry may be committed only if a majority of each set can have acked it', () => {
+  const joint: VoterSet = { ...set, next: [3, 4, 5] }
+  const participants = [1, 2, 3, 4, 5].map(participantOf)
+  const choose = (...logs: readonly (readonly [log: string, possible: number] | null)[]): string => {
+    const here = logs.flatMap((each, i) =>
+      each ? [promiseOf(i + 1, { ...blankVoter, log: each[0], possible: each[1] }, participants)] : [],
+    )
+    return describe(chooseLog(joint, here, here), words)
+  }
+  assert.is(choose(['bb', 1], ['bb', 1], ['a', 1], ['a', 0], ['a', 0]), 'bb', 'none: the longest log')
+  assert.is(choose(['bb', 1], null, ['a', 1], ['a', 1], ['a', 0]), 'a', "'bb' lacks the new voters")
+  assert.is(choose(['a', 1], ['a', 0], ['a', 1], ['bb', 1], null), 'a', "'bb' lacks the old voters")
+  assert.is(choose(['a', 1], ['bb', 1], null, ['a', 1], ['bb', 1]), '?1')
 })
 
 test('only logs of the highest epoch are candidates', () => {

@@ -1,10 +1,11 @@
 // Chooses the log that the group continues, from PROMISEs alone (docs/protocol.md, section 6).
 
-import { compareBallots } from '../../model/ballot.ts'
+import { compareBallots, sameBallot } from '../../model/ballot.ts'
 import type { Chain, Index, Participant, Position } from '../../model/entry.ts'
-import { majorityOf, type VoterSet } from '../../model/group.ts'
+import { allVoters, electorates, majorityOf, type VoterSet } from '../../model/group.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
+import { mayNeverHaveBegun } from './strangers.ts'
 
 export interface Promised {
   readonly nodeid: number
@@ -36,8 +37,8 @@ export const shownChain = ({ commit, chains }: PromiseMessage, index: Index): Ch
 export const isHere = ({ nodeid, storeId }: Participant, voters: readonly Promised[]): boolean =>
   voters.some((voter) => voter.nodeid === nodeid && voter.promise.storeId === storeId)
 
-export const absentVoters = ({ nodeids }: VoterSet, voters: readonly Promised[]): number[] =>
-  nodeids.filter((nodeid) => !voters.some((voter) => voter.nodeid === nodeid))
+export const absentVoters = (set: VoterSet, voters: readonly Promised[]): number[] =>
+  allVoters(set).filter((nodeid) => !voters.some((voter) => voter.nodeid === nodeid))
 
 /** Returns the highest epoch of the members that are not blank. */
 export function highestEpoch(members: readonly Pick<Promised, 'promise'>[]): EpochRecord | undefined {
@@ -50,7 +51,16 @@ export function highestEpoch(members: readonly Pick<Promised, 'promise'>[]): Epo
   return highest
 }
 
-/** Whether the voter remembers everything that it ever acked (R2.2). `highest` is the highest epoch of all voters. */
+/** Returns the voters and standbys that show the highest epoch. Their logs are the candidates (R6.1). */
+export function candidatesOf<T extends Pick<Promised, 'promise'>>(all: readonly T[]): T[] {
+  const showing = all.filter(
+    ({ promise }) => promise.role !== 'learner' && !promise.blank && !mayNeverHaveBegun(promise),
+  )
+  const { ballot } = highestEpoch(showing) ?? {}
+  return showing.filter(({ promise }) => ballot !== undefined && sameBallot(promise.epoch.ballot, ballot))
+}
+
+/** Whether the voter remembers everything that it ever acked (R2.2). `highest` is the epoch of the candidates. */
 export function isIntact({ nodeid, promise }: Promised, highest: EpochRecord | undefined): boolean {
   const listed = highest?.participants.find((each) => each.nodeid === nodeid && each.role === 'voter')
   if (!promise.blank) return listed === undefined || listed.storeId === promise.storeId
@@ -60,27 +70,19 @@ export function isIntact({ nodeid, promise }: Promised, highest: EpochRecord | u
 /**
  * Returns the end of the chosen log.
  *
- * @param voters PROMISEs of the voters that count (see `Attendance`). At least one is intact and not blank
- * @param all PROMISEs of these voters and of the learners
+ * @param set the voter set of the candidates' epoch
+ * @param voters PROMISEs of the voters that count (see `Attendance`)
+ * @param all PROMISEs of all members that count. At least one is a candidate
  */
 export function chooseLog(set: VoterSet, voters: readonly Promised[], all: readonly Promised[]): Choice {
-  const epoch = highestEpoch(voters) as EpochRecord
-  const candidates = voters
-    .filter(
-      (voter) => isIntact(voter, epoch) && compareBallots(voter.promise.epoch.ballot, epoch.ballot) === 0,
-    )
-    .map(({ promise }) => promise)
+  const candidates = candidatesOf(all)
   const start = highestCommit(all)
   if (start === null)
     return { choice: 'broken-order', index: Math.max(...all.map(({ promise }) => promise.commit)) }
-  const followers = candidates.filter((candidate) => shownChain(candidate, start.index) === start.chain)
+  const followers = candidates.filter(({ promise }) => shownChain(promise, start.index) === start.chain)
   if (followers.length === 0) return { choice: 'base', base: start }
-  return climb(
-    followers,
-    start,
-    missingVoters(set, voters, epoch.participants),
-    acksNeeded(set, epoch.participants),
-  )
+  const { participants } = highestEpoch(candidates) as EpochRecord
+  return climb(followers, start, (ackers) => mayBeQuorum(set, voters, participants, ackers))
 }
 
 /** Returns the highest `commit` that any member shows; `null` if two members show different entries there (R6.2). */
@@ -90,45 +92,53 @@ function highestCommit(all: readonly Promised[]): Position | null {
   return new Set(chains).size === 1 ? { index, chain: chains[0] as Chain } : null
 }
 
-function acksNeeded(set: VoterSet, participants: readonly Participant[]): number {
-  if (set.policy === 'majority') return majorityOf(set)
-  return participants.filter(({ role }) => role === 'voter').length
-}
-
-/** Returns the number of voter participants whose acks nobody here remembers. They may have acked anything (R6.4). */
-function missingVoters(
+/**
+ * Whether an entry may be committed if these nodes can have acked it (R6.4). Voter participants whose acks nobody here
+ * remembers may have acked anything.
+ */
+function mayBeQuorum(
   set: VoterSet,
   voters: readonly Promised[],
   participants: readonly Participant[],
-): number {
-  const count = participants.filter((each) => each.role === 'voter' && !isHere(each, voters)).length
-  // If no voter is absent, `count` is the number of voters that have lost their stores. A high count could make the
-  // group wait (R6.5), but waiting does not bring lost stores back. So R6.4 limits the count to N − majority, where N
-  // is the number of voters.
+  ackers: readonly number[],
+): boolean {
+  const voting = participants.filter(({ role }) => role === 'voter')
+  const unknown = voting.filter((each) => !isHere(each, voters)).map(({ nodeid }) => nodeid)
   const everybodyIsHere = absentVoters(set, voters).length === 0
-  return everybodyIsHere ? Math.min(count, set.nodeids.length - majorityOf(set)) : count
+  return electorates(set).every((electorate) => {
+    const count = (nodeids: readonly number[]): number =>
+      electorate.filter((nodeid) => nodeids.includes(nodeid)).length
+    // If no voter is absent, the unknown ones have lost their stores. A high count could make the group wait (R6.5),
+    // but waiting does not bring lost stores back. So R6.4 limits the count to N − majority.
+    const unknownMax = electorate.length - (everybodyIsHere ? majorityOf(electorate) : 0)
+    const needed = set.policy === 'majority' ? majorityOf(electorate) : voting.length
+    return count(ackers) + Math.min(count(unknown), unknownMax) >= needed
+  })
 }
 
+/** Whether an entry may be committed if these nodes can have acked it. */
+type MayBeCommitted = (ackers: readonly number[]) => boolean
+
 /** Follows the logs from `at` until all have ended. At each conflict, drops some of them (R6.3 to R6.5). */
-function climb(logs: readonly PromiseMessage[], at: Position, missing: number, needed: number): Choice {
+function climb(logs: readonly Promised[], at: Position, mayBeCommitted: MayBeCommitted): Choice {
   let followers = logs
   let base = at
   for (;;) {
     const index = base.index + 1
     const contents = contentsAt(followers, index)
     if (contents.size === 0) return { choice: 'base', base }
-    const chosen = contents.size === 1 ? onlyKey(contents) : decide(contents, index, missing, needed)
+    const chosen = contents.size === 1 ? onlyKey(contents) : decide(contents, index, mayBeCommitted)
     if (typeof chosen !== 'number') return chosen
-    followers = contents.get(chosen) as PromiseMessage[]
+    followers = contents.get(chosen) as Promised[]
     base = { index, chain: chosen }
   }
 }
 
 /** Groups the logs that reach `index` by their chain there. */
-function contentsAt(logs: readonly PromiseMessage[], index: Index): Map<Chain, PromiseMessage[]> {
-  const contents = new Map<Chain, PromiseMessage[]>()
+function contentsAt(logs: readonly Promised[], index: Index): Map<Chain, Promised[]> {
+  const contents = new Map<Chain, Promised[]>()
   for (const log of logs) {
-    const chain = shownChain(log, index)
+    const chain = shownChain(log.promise, index)
     if (chain === undefined) continue
     contents.set(chain, [...(contents.get(chain) ?? []), log])
   }
@@ -139,25 +149,27 @@ const onlyKey = (contents: ReadonlyMap<Chain, unknown>): Chain => contents.keys(
 
 /** Returns the entry to follow among conflicting ones (R6.4, R6.5). */
 function decide(
-  contents: ReadonlyMap<Chain, readonly PromiseMessage[]>,
+  contents: ReadonlyMap<Chain, readonly Promised[]>,
   index: Index,
-  missing: number,
-  needed: number,
+  mayBeCommitted: MayBeCommitted,
 ): Chain | Choice {
   const all = [...contents]
-  const possible = all.filter(
-    ([, logs]) => logs.filter((log) => log.possible >= index).length + missing >= needed,
+  const possible = all.filter(([, logs]) =>
+    mayBeCommitted(logs.filter(({ promise }) => promise.possible >= index).map(({ nodeid }) => nodeid)),
   )
   if (possible.length === 0) return longest(all)
   if (possible.length === 1) return (possible[0] as (typeof all)[0])[0]
-  const certain = possible.filter(([, logs]) => logs.some((log) => log.certain >= index))
+  const certain = possible.filter(([, logs]) => logs.some(({ promise }) => promise.certain >= index))
   if (certain.length === 1) return (certain[0] as (typeof all)[0])[0]
   return { choice: certain.length === 0 ? 'ambiguous' : 'broken-order', index }
 }
 
 /** Returns the chain of the longest log, or the lowest chain among equally long ones. */
-function longest(contents: readonly (readonly [Chain, readonly PromiseMessage[]])[]): Chain {
-  const ranked = contents.map(([chain, logs]) => ({ chain, last: Math.max(...logs.map(lastIndex)) }))
+function longest(contents: readonly (readonly [Chain, readonly Promised[]])[]): Chain {
+  const ranked = contents.map(([chain, logs]) => ({
+    chain,
+    last: Math.max(...logs.map(({ promise }) => lastIndex(promise))),
+  }))
   ranked.sort((a, b) => b.last - a.last || a.chain - b.chain)
   return (ranked[0] as (typeof ranked)[0]).chain
 }

@@ -9,7 +9,7 @@ import {
   type Versions,
   type ViewMember,
 } from '../../model/entry.ts'
-import { type GroupId, majorityOf, type VoterSet } from '../../model/group.ts'
+import { allVoters, type GroupId, isQuorum, type VoterSet } from '../../model/group.ts'
 import type { Member, Process } from '../../model/identity.ts'
 import type { Install, PromiseMessage, Refuse } from '../../wire/messages.ts'
 import type { Force } from '../input.ts'
@@ -17,11 +17,12 @@ import { noVersions } from '../log.ts'
 import { notify, type Obstacle, reportObstacle, send } from '../output.ts'
 import { type Answer, memberKey, type RoundState, type State, type ViewState } from '../state.ts'
 import { firstTime, newestTime, shownClocks, toMessageTime } from '../time.ts'
+import { ended, nextVoters } from './change.ts'
 import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
 import { forcedBase } from './force.ts'
-import { type Attendance, attendanceOf, judgeView, roleIn, votingIn } from './primary.ts'
+import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
-import { claimantsOf, countable, groupOf, isStranger, latestClaim } from './strangers.ts'
+import { claimantsOf, countable, groupOf, isStranger, mayNeverHaveBegun } from './strangers.ts'
 import { raiseCollectionTimeout } from './takeover.ts'
 import { agreedAt, canRun, commonVersions, leastVersions } from './versions.ts'
 
@@ -113,13 +114,8 @@ export function onRefuse(state: State, from: Process, refusal: Refuse): void {
 
 /** Handles a stranger's REFUSE. The round no longer waits for the stranger (R5.25). */
 function meetStranger(state: State, refusal: Refuse): void {
-  // The sender may have refused this replica as a stranger. If this replica has copied the sender's voter set since
-  // then (R3.5), another round can succeed.
-  if (refusal.reason === 'stranger' && !isStranger(state, refusal) && state.group === null) startRound(state)
-  else {
-    if (refusal.group !== null && state.group === null) state.uncounted ??= 'beside-strangers'
-    decide(state)
-  }
+  if (refusal.group !== null && state.group === null) state.uncounted ??= 'beside-strangers'
+  decide(state)
 }
 
 interface Deciding {
@@ -128,7 +124,7 @@ interface Deciding {
   readonly view: ViewState
   /** The group that continues, or `null` for a new one. */
   readonly group: GroupId | null
-  /** Voter set of the group's latest generation. */
+  /** The voter set that the round uses (R5.37). */
   readonly voters: VoterSet
 }
 
@@ -141,8 +137,7 @@ export function decide(state: State): void {
   if (answers.length === 0) return
   state.force = null // This round carries out the operator's order, or rejects it (R5.30).
   if (group === 'two') return
-  const { voters } = latestClaim(state, answers)
-  const deciding = { state, round, view, group, voters }
+  const deciding = { state, round, view, group, voters: votersOf(state, group, answers) }
   if (round.force === null) install(deciding, answers)
   else installForced(deciding, answers, round.force)
 }
@@ -166,7 +161,7 @@ function install(deciding: Deciding, answers: readonly Answer[], leftOut: Obstac
   const attendance = attendanceOf(round, view, voters, answers)
   const verdict = judgeView(attendance)
   if (verdict.primary === 'no') {
-    reportObstacle(state, leftOut ?? explainMissing(voters, round, verdict.obstacle))
+    reportObstacle(state, leftOut ?? explainMissing(deciding, verdict.obstacle))
     return
   }
   const base = verdict.bootstrap ? beginning : chosenBase(state, attendance)
@@ -179,23 +174,29 @@ function install(deciding: Deciding, answers: readonly Answer[], leftOut: Obstac
     return
   }
   if (!verdict.isComplete) notify(state, { notice: 'intact-minority', intact: verdict.intact })
-  installAt(deciding, answers, base)
+  // A change begins only if the old voters are known to have all committed entries (R5.39).
+  const change = verdict.isComplete && !verdict.bootstrap ? state.change : null
+  installAt(deciding, answers, base, nextVoters(attendance, change))
 }
 
 /**
  * Returns the obstacle to report. Some of the missing voters may be in the view, but as strangers. If the group needs
  * them for a quorum, the obstacle names them. Otherwise, it names the other missing voters.
  */
-function explainMissing(voters: VoterSet, { refusals }: RoundState, obstacle: Obstacle): Obstacle {
+function explainMissing({ state, round: { refusals }, voters }: Deciding, obstacle: Obstacle): Obstacle {
   if (obstacle.reason !== 'no-quorum' && obstacle.reason !== 'bootstrap') return obstacle
   const strangers = [...refusals.values()].filter(({ stranger }) => stranger).map(({ from }) => from.nodeid)
   const nodeids = obstacle.missing.filter((nodeid) => strangers.includes(nodeid))
-  if (nodeids.length === 0) return obstacle
   const missing = obstacle.missing.filter((nodeid) => !strangers.includes(nodeid))
-  const others = voters.nodeids.length - nodeids.length
-  if (obstacle.reason === 'no-quorum' && missing.length > 0 && others >= majorityOf(voters))
-    return { reason: 'no-quorum', missing }
-  return { reason: 'strangers', nodeids }
+  const others = allVoters(voters).filter((nodeid) => !nodeids.includes(nodeid))
+  const othersSuffice = obstacle.reason === 'no-quorum' && missing.length > 0 && isQuorum(voters, others)
+  if (nodeids.length > 0 && !othersSuffice) return { reason: 'strangers', nodeids }
+  return { reason: missing.length > 0 && isBystander(state, voters) ? 'cut-off' : obstacle.reason, missing }
+}
+
+/** Whether this replica belongs to a group in which its node does not vote. */
+function isBystander(state: State, voters: VoterSet): boolean {
+  return state.group !== null && !mayNeverHaveBegun(state) && !allVoters(voters).includes(state.self.nodeid)
 }
 
 /** Sends the INSTALL that an operator has ordered (R5.30). */
@@ -207,17 +208,12 @@ function installForced(deciding: Deciding, answers: readonly Answer[], force: Fo
     return
   }
   const able = ableAt(state, base, answers)
-  const { nodeids } = force.voters ?? voters
+  const forced = force.voters ?? ended(voters)
   // At least one participant must vote. Otherwise the new epoch could commit nothing, and absent voters would join it
-  // later and archive their own state (R5.30). A node that is new in the voter set counts, because it votes from its
-  // next start (R5.32).
-  const canVote = able.some(
-    ({ from: { nodeid }, promise: { role } }) =>
-      nodeids.includes(nodeid) && (role === 'voter' || !voters.nodeids.includes(nodeid)),
-  )
+  // later and archive their own state (R5.30).
   if (able.length === 0) reportObstacle(state, versionObstacle(agreedAt(base, answers), answers))
-  else if (canVote) installAt(deciding, able, base)
-  else reportObstacle(state, { reason: 'no-voter', voters: nodeids })
+  else if (votingIn(forced, able).length > 0) installAt(deciding, able, base, forced)
+  else reportObstacle(state, { reason: 'no-voter', voters: forced.nodeids })
 }
 
 /** Returns the members that can run the versions agreed at `base`, and reports the others. */
@@ -233,14 +229,15 @@ function versionObstacle(needed: Versions, unable: readonly Answer[]): Obstacle 
   return { reason: 'version', needed, nodeids: unable.map(({ from }) => from.nodeid) }
 }
 
-function installAt(deciding: Deciding, answers: readonly Answer[], base: Position): void {
-  const { state, voters } = deciding
+/** @param voters the voter set of the new epoch */
+function installAt(deciding: Deciding, answers: readonly Answer[], base: Position, voters: VoterSet): void {
+  const { state } = deciding
   const agreed = agreedAt(base, answers)
-  const everyVoter = votingIn(voters, answers).length === voters.nodeids.length
+  const everyVoter = votingIn(voters, answers).length === allVoters(voters).length
   // A version of 0 means that nothing is agreed yet, as in a new group.
   const versions = everyVoter || agreed.machine === 0 ? commonVersions(answers) : agreed
   if (answers.every(({ promise }) => canRun(promise, versions))) {
-    sendInstall(deciding, answers, base, versions)
+    sendInstall(deciding, answers, base, { voters, versions })
     return
   }
   const needed = leastVersions(answers)
@@ -263,10 +260,9 @@ function sendInstall(
   { state, round, view, group, voters: before }: Deciding,
   answers: readonly Answer[],
   base: Position,
-  versions: Versions,
+  { voters, versions }: Pick<Install, 'voters' | 'versions'>,
 ): void {
-  const voters = round.force?.voters ?? before
-  const timeMs = toMessageTime(base.index === 0 ? firstTime(state, answers) : newestTime(state, answers))
+  const timeMs = toMessageTime((base.index === 0 ? firstTime : newestTime)(state, before, answers))
   const message: Install = {
     type: 'install',
     ballot: round.ballot,
@@ -286,6 +282,7 @@ function sendInstall(
     forced: round.force !== null,
   }
   round.install = message
+  if (state.change !== null && voters.next !== undefined) state.change.isInstalled = true
   state.lastInstallMs = state.nowMs
   send(state, message)
 }

@@ -144,23 +144,22 @@ for (const coordinator of ['new', 'old'] as const) {
   })
 }
 
-test('a node that is not in the forced voter set becomes a learner', () => {
+test('a node that is not in the forced voter set becomes a standby', () => {
   const ensemble = otherVoters()
   ensemble.view([1, 2, 3, 4])
   ensemble.pass(2000)
-  assert.is(ensemble.actor(4).state.role, 'learner')
+  assert.is(ensemble.actor(4).state.role, 'standby')
   assert.ok(ensemble.actor(4).state.active)
   assert.is(ensemble.words(4), 'both forced')
 })
 
-test('a node that is new in the forced voter set votes from its next start', () => {
-  const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
+test('a standby that is new in the forced voter set votes at once', () => {
+  const ensemble = Ensemble.running({ voters: [1, 2, 3], standbys: [4] }, 1, 2, 3, 4)
   const voters: VoterSet = { nodeids: [1, 2, 4], policy: 'majority' }
   ensemble.force(1, { voters })
   ensemble.pass(1000)
-  assert.is(ensemble.actor(4).state.role, 'learner')
-  assert.is(ensemble.actor(3).state.role, 'learner')
-  ensemble.start(4, { role: 'voter' }, ensemble.crash(4))
+  assert.is(ensemble.actor(4).state.role, 'voter')
+  assert.is(ensemble.actor(3).state.role, 'standby')
   ensemble.view([1, 4], [2], [3])
   ensemble.pass(1000)
   ensemble.submit(1, 'word')
@@ -304,7 +303,7 @@ test('a forced round raises the agreed versions if every voter participates', ()
 for (const learner of [4, 101]) {
   test(`a lone learner on node ${learner % 100} cannot force a round if the operator names no new voters`, () => {
     const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
-    ensemble.start(learner, { role: 'learner' })
+    ensemble.start(learner, { mayVote: false })
     ensemble.view([1, 2, 3, learner])
     ensemble.deliver()
     ensemble.view([1, 2, 3], [learner])
@@ -321,13 +320,11 @@ for (const learner of [4, 101]) {
   })
 }
 
-test('an operator can make a lone learner the only voter, from its next start on', () => {
+test('an operator can make a lone learner the only voter, after reopening it as a standby', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3, 4)
+  ensemble.start(4, { mayVote: true }, ensemble.crash(4))
   ensemble.view([4])
   ensemble.force(4, { missing: [1, 2, 3], voters: { nodeids: [4], policy: 'majority' } })
-  ensemble.pass(1000)
-  ensemble.start(4, { role: 'voter' }, ensemble.crash(4))
-  ensemble.view([4])
   ensemble.submit(4, 'alone')
   ensemble.pass(1000)
   assert.is(ensemble.words(4), 'alone')

@@ -10,10 +10,10 @@ import type { Force } from '../input.ts'
 import { Log } from '../log.ts'
 import { notify, type Obstacle } from '../output.ts'
 import type { State } from '../state.ts'
-import { giveUpLog } from '../transitions.ts'
-import { absentVoters, chooseLog, endOf, highestEpoch, lastIndex, type Promised } from './choose-log.ts'
+import { expectVoters, giveUpLog } from '../transitions.ts'
+import { absentVoters, candidatesOf, chooseLog, endOf, lastIndex, type Promised } from './choose-log.ts'
 import type { Attendance } from './primary.ts'
-import { type Claim, isLater, replaceVoters } from './strangers.ts'
+import { type Claim, isLater } from './strangers.ts'
 import { dropInstall, dropPartial, leaveEpoch } from './view.ts'
 
 /** Returns the end of the log that a forced round takes, or why it fails (R5.30). */
@@ -32,7 +32,7 @@ function logOf(all: readonly Promised[], nodeid: number): Position | Obstacle {
 
 /** Returns the end of the log that `chooseLog` chooses. If it cannot decide, the newest log is taken. */
 function bestOf({ set, voters, all }: Attendance): Position {
-  if (highestEpoch(voters) !== undefined) {
+  if (candidatesOf(all).length > 0) {
     const choice = chooseLog(set, voters, all)
     if (choice.choice === 'base') return choice.base
   }
@@ -53,7 +53,7 @@ export function isOfLaterGeneration(state: State, install: Install): boolean {
 }
 
 /**
- * Archives the state of a learner whose group may never have begun. Called when the learner's voters have begun another
+ * Archives the state of a member whose group may never have begun. Called when the member's voters have begun another
  * group (R5.27).
  */
 export function archiveState(state: State, claim: Claim): void {
@@ -74,8 +74,8 @@ export function archiveIfEarlier(state: State, install: Install): void {
 function startOver(state: State, { group, voters }: Claim): void {
   state.unsavedSnapshot = null
   state.group = group
-  replaceVoters(state, voters)
   giveUpLog(state)
+  expectVoters(state, voters)
   state.log = new Log()
   state.unsavedBegin = beginning
   state.written = 0

@@ -2,7 +2,7 @@
 
 import { type Ballot, compareBallots, describeBallot, sameBallot } from '../../model/ballot.ts'
 import type { Participant, ProposedBody } from '../../model/entry.ts'
-import { majorityOf } from '../../model/group.ts'
+import { isQuorum, sameVoters } from '../../model/group.ts'
 import { type Process, sameMember, sameProcess } from '../../model/identity.ts'
 import type { Install, Propose, RefuseReason } from '../../wire/messages.ts'
 import { participantOf } from '../counting.ts'
@@ -14,66 +14,62 @@ import { memberKey, type State } from '../state.ts'
 import { acceptTime, beginTime } from '../time.ts'
 import { archiveState, isOfLaterGeneration } from './force.ts'
 import { checkVersions, refuse } from './refuse.ts'
-import { isStranger, mayNeverHaveBegun, replaceVoters } from './strangers.ts'
+import { isStranger, mayNeverHaveBegun } from './strangers.ts'
 import { resetTakeover } from './takeover.ts'
 
 export function onInstall(state: State, _: Process, install: Install): void {
   state.highestBallotNumber = Math.max(state.highestBallotNumber, install.ballot.number)
   if (isOfLaterGeneration(state, install)) {
-    onLaterGeneration(state, install)
+    // Nothing is archived yet, because perhaps nobody adopts this epoch (R5.31).
+    if (mayAccept(state, install)) accept(state, install)
     return
   }
-  if (isFirstGroup(state, install)) replaceVoters(state, install.voters)
   if (isNewGroupOfOurVoters(state, install)) archiveState(state, { group: null, voters: install.voters })
-  if (isStranger(state, install)) {
+  if (isStranger(state, install) && !isFirstGroup(state, install)) {
     meetStranger(state, install)
     return
   }
-  // A REFUSE from a stranger (a member with another group or voter set) may have silenced this replica. This INSTALL is
-  // not a stranger's, so the replica may send PREPARE and REFUSE again, even if it is not listed (R5.6).
+  // A REFUSE from a stranger may have silenced this replica. This INSTALL is not a stranger's, so the replica may send
+  // PREPARE and REFUSE again, even if it is not listed (R5.6).
   if (state.uncounted === 'beside-strangers') state.uncounted = null
   if (state.view === null || !mayAccept(state, install)) return
   if (contradictsCommit(state, install)) return
   accept(state, install)
 }
 
-/** Whether this replica has no group yet, and must use the forced voter set of an INSTALL (R5.32). */
+/** Whether this replica has no group yet, and took part in the INSTALL's round. It then accepts any voters (R5.28). */
 function isFirstGroup(state: State, install: Install): boolean {
-  return install.forced && state.group === null && isListed(state, install) && promisedHere(state, install)
+  return state.group === null && isListed(state, install) && promisedHere(state, install)
 }
 
 /** True if this replica's voters have begun another group, and its own group may never have begun (R5.26, R5.27). */
-function isNewGroupOfOurVoters(state: State, { group, voters }: Install): boolean {
-  const isOther = isStranger(state, { group, voters }) && !isStranger(state, { group: null, voters })
-  return isOther && mayNeverHaveBegun(state)
+function isNewGroupOfOurVoters(state: State, install: Install): boolean {
+  if (state.group === null || !isStranger(state, install) || !mayNeverHaveBegun(state)) return false
+  return sameVoters(state.voters, install.voters) || hasOurQuorum(state, install.participants)
 }
 
-/**
- * Handles an INSTALL of a later generation (R5.31). Nothing is archived yet, because perhaps nobody adopts this epoch.
- */
-function onLaterGeneration(state: State, install: Install): void {
-  if (!mayAccept(state, install)) return
-  if (hasBase(state, install)) replaceVoters(state, install.voters)
-  accept(state, install)
+/** Whether these participants hold the votes of a quorum of this replica's voters. */
+function hasOurQuorum({ voters }: State, participants: readonly Participant[]): boolean {
+  const nodeids = participants.filter(({ role }) => role !== 'learner').map(({ nodeid }) => nodeid)
+  return isQuorum(voters, nodeids)
 }
 
 const hasBase = ({ log, commit }: State, { base, chain }: Install): boolean =>
   log.chainAt(base) === chain && commit <= base
 
 /** Stops this replica if a majority of its voters has begun another group (R5.27). */
-function meetStranger(state: State, { group, voters, participants }: Install): void {
-  if (isStranger(state, { group: null, voters })) return
+function meetStranger(state: State, { group, participants }: Install): void {
+  if (state.group === null) return
   const isPresent = (participant: Participant): boolean =>
     !sameMember(participant, state.self) &&
     state.view?.members.some((member) => sameMember(member, participant)) === true
   // An INSTALL of another group is forged if it lists this replica, or a process that is not in the view (R5.27).
   if (!participants.every(isPresent)) return
   const others = participants.filter(
-    (participant) =>
-      participant.role === 'voter' && !state.epoch.participants.some((own) => sameProcess(own, participant)),
+    (each) => !state.epoch.participants.some((own) => sameProcess(own, each)),
   )
-  if (others.length < majorityOf(voters)) return
-  const text = `A majority of the voters has begun another group of the same name (group id ${group.random}). This replica belongs to group id ${state.group?.random}. Its state is kept. If the other group is the right one, archive this state and restart this replica`
+  if (!hasOurQuorum(state, others)) return
+  const text = `A majority of the voters has begun another group of the same name (group id ${group.random}). This replica belongs to group id ${state.group.random}. Its state is kept. If the other group is the right one, archive this state and restart this replica`
   stop(state, 'other-group', text)
 }
 
@@ -130,6 +126,7 @@ function accept(state: State, install: Install): void {
   state.installed = {
     install,
     acks: new Map(),
+    upToDate: new Set(),
     sentAck: 0,
     seen: new Map(),
     probes: new Map(),

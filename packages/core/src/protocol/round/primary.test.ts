@@ -71,6 +71,7 @@ function attendance(
 ): Attendance {
   const here = voters.map(({ nodeid }) => nodeid)
   const set = { nodeids, policy }
+  for (const { promise } of voters) Object.assign(promise, { voters: set })
   return { set, voters, all: voters, silent: [], groupKnown: false, ring, nodeids: here }
 }
 

@@ -1,20 +1,31 @@
 // Decides whether the answers of a round make the view primary (docs/protocol.md, "When a view is primary").
 
 import { sameBallot } from '../../model/ballot.ts'
-import { majorityOf, type VoterSet } from '../../model/group.ts'
+import {
+  allVoters,
+  type GroupId,
+  isQuorum,
+  roleUnder,
+  sameGroup,
+  sameVoters,
+  unite,
+  type VoterSet,
+} from '../../model/group.ts'
 import { type RingId, type Role, sameRing } from '../../model/identity.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
+import type { PromiseMessage } from '../../wire/messages.ts'
 import type { Obstacle } from '../output.ts'
-import { type Answer, memberKey, type RoundState, type ViewState } from '../state.ts'
-import { absentVoters, highestEpoch, isHere, isIntact, type Promised } from './choose-log.ts'
-import { namesGroup } from './strangers.ts'
+import { type Answer, memberKey, type RoundState, type State, type ViewState } from '../state.ts'
+import { absentVoters, candidatesOf, highestEpoch, isHere, isIntact, type Promised } from './choose-log.ts'
+import { mayNeverHaveBegun, namesGroup } from './strangers.ts'
 
 /** Facts about the members, as the coordinator knows them when it decides. */
 export interface Attendance {
+  /** The voter set that the round uses (R5.37). */
   readonly set: VoterSet
   /** PROMISEs of the voters. Members that do not count, such as strangers (R5.25), are left out. */
   readonly voters: readonly Promised[]
-  /** PROMISEs of all members that count, voters and learners. */
+  /** PROMISEs of all members that count, whatever their role. */
   readonly all: readonly Promised[]
   /** Node ids of the members that have not answered. */
   readonly silent: readonly number[]
@@ -22,6 +33,15 @@ export interface Attendance {
   readonly groupKnown: boolean
   readonly ring: RingId
   readonly nodeids: readonly number[]
+}
+
+/**
+ * Returns the voter set that a round uses: that of the highest epoch shown, never the coordinator's own (R5.37). If no
+ * epoch is shown, the round can only begin a group, or be forced.
+ */
+export function votersOf(state: State, group: GroupId | null, answers: readonly Answer[]): VoterSet {
+  const ours = answers.filter(({ promise }) => group && promise.group && sameGroup(promise.group, group))
+  return (candidatesOf(ours)[0] ?? ours.find(namesGroup))?.promise.voters ?? state.voters
 }
 
 /** @param answers answers of the members that count */
@@ -37,8 +57,8 @@ export function attendanceOf(
     return !round.promises.has(key) && !round.refusals.has(key)
   })
   const groupKnown =
-    [...round.promises.values()].some((answer) => namesGroup(answer) || answer.promise.commit > 0) ||
-    [...round.refusals.values()].some(({ showsGroup }) => showsGroup)
+    [...round.promises.values()].some(({ promise }) => showsGroup(promise, voters)) ||
+    [...round.refusals.values()].some((refusal) => refusal.showsGroup)
   return {
     set: voters,
     voters: votingIn(voters, answers).map(promised),
@@ -48,6 +68,15 @@ export function attendanceOf(
     ring: view.ring,
     nodeids: view.nodeids,
   }
+}
+
+/**
+ * Whether a PROMISE forbids these voters to begin a new group (R5.23). A group that may never have begun does not, if
+ * all of its voters must answer anyway (R5.26).
+ */
+function showsGroup(promise: PromiseMessage, { nodeids }: VoterSet): boolean {
+  if (promise.group === null) return promise.commit > 0
+  return !mayNeverHaveBegun(promise) || !allVoters(promise.voters).every((nodeid) => nodeids.includes(nodeid))
 }
 
 type Primary =
@@ -62,26 +91,43 @@ type Primary =
 
 /** Decides whether the view is primary (R5.20, R5.21). */
 export function judgeView(attendance: Attendance): Primary {
-  const { set, voters } = attendance
-  const epoch = highestEpoch(voters)
+  const { set, voters, all } = attendance
+  const epoch = highestEpoch(candidatesOf(all))
   const missing = absentVoters(set, voters)
   const allowed = set.policy === 'majority' || servicesAgree(attendance)
   if (!allowed) return no({ reason: 'no-quorum', missing })
   if (epoch === undefined) return bootstrap(attendance, missing)
-  const intact = voters.filter((voter) => isIntact(voter, epoch))
-  const enough =
-    set.policy === 'majority' ? intact.length >= majorityOf(set) : nobodyElseGoesOn(attendance, epoch)
-  if (!enough && missing.length > 0) return no({ reason: 'no-quorum', missing })
-  return { primary: 'yes', bootstrap: false, intact: intact.map(({ nodeid }) => nodeid), isComplete: enough }
+  const intact = voters.filter((voter) => isIntact(voter, epoch)).map(({ nodeid }) => nodeid)
+  const enough = set.policy === 'majority' ? isQuorum(set, intact) : nobodyElseGoesOn(attendance, epoch)
+  if (!enough) {
+    const awaited = missing.length > 0 ? missing : absentListed(all)
+    if (awaited.length > 0) return no({ reason: 'no-quorum', missing: awaited })
+    // Only a standby has a log, which may be very old. An operator must decide.
+    if (intact.length === 0) return no({ reason: 'bootstrap', missing: [] })
+  }
+  return { primary: 'yes', bootstrap: false, intact, isComplete: enough }
+}
+
+/**
+ * Returns the absent nodes that blank members name as voters. Such a member may have forgotten a change that made these
+ * nodes voters (R5.41).
+ */
+function absentListed(all: readonly Promised[]): number[] {
+  const listed = unite(...all.map(({ promise }) => (promise.blank ? allVoters(promise.voters) : [])))
+  const present = all.filter(({ promise }) => promise.role !== 'learner').map(({ nodeid }) => nodeid)
+  return listed.filter((nodeid) => !present.includes(nodeid))
 }
 
 const no = (obstacle: Obstacle): Primary => ({ primary: 'no', obstacle })
 
 /** Decides whether a new group may begin (R5.23). */
-function bootstrap({ silent, groupKnown }: Attendance, missing: readonly number[]): Primary {
+function bootstrap({ set, voters, silent, groupKnown }: Attendance, missing: readonly number[]): Primary {
   if (missing.length > 0) return no({ reason: 'bootstrap', missing })
   if (silent.length > 0) return no({ reason: 'bootstrap', missing: silent })
   if (groupKnown) return no({ reason: 'bootstrap', missing: [] })
+  const dissenting = voters.filter(({ promise }) => !sameVoters(promise.voters, set))
+  if (dissenting.length > 0)
+    return no({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid) })
   return { primary: 'yes', bootstrap: true, intact: [], isComplete: true }
 }
 
@@ -110,9 +156,9 @@ function nobodyElseGoesOn({ voters, all }: Attendance, epoch: EpochRecord): bool
   return accounted && witness
 }
 
-/** Returns a member's role. It votes only if it was started as a voter, and its node is in the voter set. */
-export const roleIn = ({ nodeids }: VoterSet, { from, promise }: Answer): Role =>
-  nodeids.includes(from.nodeid) ? promise.role : 'learner'
+/** Returns a member's role under these voters, which may differ from those in its PROMISE. */
+export const roleIn = (voters: VoterSet, { from, promise }: Answer): Role =>
+  roleUnder(voters, from.nodeid, promise.role !== 'learner')
 
 export const votingIn = (voters: VoterSet, answers: readonly Answer[]): Answer[] =>
   answers.filter((answer) => roleIn(voters, answer) === 'voter')

@@ -17,7 +17,7 @@ import { dropInstall, leaveEpoch } from './view.ts'
 export function onPrepare(state: State, from: Process, prepare: Prepare): void {
   const { ballot, ring, collectionTimeoutMs } = prepare
   if (isStranger(state, prepare)) {
-    refuse(state, ballot, 'stranger', prepare.voters)
+    refuse(state, ballot, 'stranger')
     return
   }
   state.highestBallotNumber = Math.max(state.highestBallotNumber, ballot.number)

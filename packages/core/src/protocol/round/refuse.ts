@@ -2,26 +2,17 @@
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
 import type { Versions } from '../../model/entry.ts'
-import type { VoterSet } from '../../model/group.ts'
 import type { Process } from '../../model/identity.ts'
 import type { PromiseMessage, RefuseReason } from '../../wire/messages.ts'
 import { type Obstacle, reportObstacle, send } from '../output.ts'
 import type { PromiseState, State } from '../state.ts'
-import { isLater, isStranger, mayNeverHaveBegun } from './strangers.ts'
+import { isLater, isStranger } from './strangers.ts'
 import { canRun } from './versions.ts'
 
-/** @param theirs the coordinator's voter set, if the coordinator is a stranger (has another voter set or group) */
-export function refuse(state: State, ballot: Ballot, reason: RefuseReason, theirs?: VoterSet): void {
+export function refuse(state: State, ballot: Ballot, reason: RefuseReason): void {
   if (state.uncounted !== null) return
-  const { promised, voters, commit } = state
-  const group = mustHideGroup(state, theirs) ? null : state.group
+  const { promised, group, voters, commit } = state
   send(state, { type: 'refuse', ballot, promised, reason, group, voters, commit })
-}
-
-/** Whether a REFUSE must omit this replica's group, so that a stranger can begin a new group (R5.26). */
-function mustHideGroup(state: State, theirs: VoterSet | undefined): boolean {
-  if (theirs === undefined) return false
-  return mayNeverHaveBegun(state) && state.voters.nodeids.every((nodeid) => theirs.nodeids.includes(nodeid))
 }
 
 /** Learns from another member's PROMISE whether rounds ignore this replica (R5.29, R5.33). */
@@ -34,7 +25,7 @@ export function learnUncounted(
   if (state.active || from.incarnation === state.self.incarnation || isStranger(state, promise)) return
   // If the sender is of an earlier generation, the versions that it names do not apply here.
   if (promise.role === 'learner' || isLater(state, promise)) return
-  if (from.nodeid === state.self.nodeid && state.role === 'voter') {
+  if (from.nodeid === state.self.nodeid && state.mayVote) {
     noteLeftOut(state, { reason: 'two-votes', nodeids: [from.nodeid] })
     return
   }

@@ -1,5 +1,5 @@
 // Strangers and other misconfigured processes do not disturb a healthy group (R5.6, R5.25 to R5.29). A stranger is a
-// process with another voter set, or of another group.
+// process of another group, or one without a group whose voters are unrelated to the group's.
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -34,9 +34,9 @@ function besideOthers(one: Ensemble): Ensemble {
 }
 
 for (const stranger of [1, 5]) {
-  test(`node ${stranger} with another voter set does not disturb the group of nodes 2, 3 and 4`, () => {
+  test(`node ${stranger} with unrelated voters does not disturb the group of nodes 2, 3 and 4`, () => {
     const ensemble = Ensemble.running({ voters: [2, 3, 4] }, 2, 3, 4)
-    ensemble.start(stranger, others(...[2, 3, 4, stranger].sort()))
+    ensemble.start(stranger, others(stranger, 6))
     ensemble.view([2, 3, 4, stranger])
     ensemble.pass(60_000)
     ensemble.submit(3, 'word')
@@ -138,24 +138,32 @@ test('no round starts if a second process claims a vote after the epoch has begu
   assert.equal(ensemble.takeTranscript(), ['102: promise 2.1', '1! two-votes'])
 })
 
-test('a replica with voters from the node list uses the voter set of the group that it meets', () => {
+test('a replica with a longer list of voters uses the voter set of the group that it meets', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
-  ensemble.start(4, { ...others(1, 2, 3, 4), role: 'voter', votersFromNodeList: true })
+  ensemble.start(4, { ...others(1, 2, 3, 4), mayVote: true })
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
   const { state } = ensemble.actor(4)
   assert.equal(state.voters.nodeids, [1, 2, 3])
-  assert.is(state.role, 'learner')
+  assert.is(state.role, 'standby')
   assert.is(state.commit, 2)
 })
 
-test("a replica with voters from the node list uses the group's voter set even if it begins as the coordinator", () => {
+test("a replica with a longer list of voters uses the group's voter set even if it begins as the coordinator", () => {
   const ensemble = Ensemble.running({ voters: [2, 3, 4] }, 2, 3, 4)
-  ensemble.start(1, { ...others(1, 2, 3, 4), role: 'voter', votersFromNodeList: true })
+  ensemble.start(1, { ...others(1, 2, 3, 4), mayVote: true })
   ensemble.view([1, 2, 3, 4])
   ensemble.deliver()
-  assert.is(ensemble.actor(1).state.role, 'learner')
+  assert.is(ensemble.actor(1).state.role, 'standby')
   assert.is(ensemble.actor(1).state.commit, 2)
+})
+
+test('a replica without a group does not join one with another quorum policy', () => {
+  const ensemble = Ensemble.running(three, 1, 2, 3)
+  ensemble.start(4, { voters: { nodeids: [1, 2, 3], policy: 'votequorum' } })
+  ensemble.view([1, 2, 3, 4])
+  ensemble.pass(1000)
+  assert.equal([ensemble.actor(1).state.active, ensemble.actor(4).state.group], [true, null])
 })
 
 test('a ballot far above all others is ignored', () => {
@@ -249,7 +257,7 @@ test('the log of a group that never began cannot be forced on another group', ()
 
 test('a node that became a voter by force can continue the group after its restart', () => {
   const ensemble = new Ensemble({ voters: [1, 2, 3] })
-  for (const id of [1, 2, 4]) ensemble.start(id, { votersFromNodeList: true })
+  for (const id of [1, 2, 4]) ensemble.start(id, { mayVote: true })
   ensemble.view([1, 2, 4])
   ensemble.pass(100)
   // Node 1 does not receive the INSTALL.
@@ -262,7 +270,7 @@ test('a node that became a voter by force can continue the group after its resta
   assert.ok(group)
   const disk = ensemble.crash(4)
   ensemble.crash(2)
-  ensemble.start(4, { role: 'voter' }, disk)
+  ensemble.start(4, { mayVote: true }, disk)
   ensemble.view([1, 4])
   ensemble.pass(3000)
   assert.is(ensemble.actor(4).state.group?.random, group?.random)
@@ -271,7 +279,7 @@ test('a node that became a voter by force can continue the group after its resta
 
 test("a new group can begin although a learner on a voter's node remembers a group that never began", () => {
   const ensemble = blankMembers(1, 2, 3)
-  ensemble.start(103, { role: 'learner' })
+  ensemble.start(103, { mayVote: false })
   ensemble.view([1, 2, 3, 103])
   onlyStoredBy(ensemble, 103)
   ensemble.restartBlank(1, 2, 3)
@@ -362,7 +370,7 @@ test('of two groups that never began, a forced round continues the one whose log
 test('blank voters do not begin a group if a learner names a group of other voters, which may exist elsewhere', () => {
   const ensemble = blankMembers(1, 2, 3)
   const voters: VoterSet = { nodeids: [5, 6, 7], policy: 'majority' }
-  for (const id of [5, 6, 7]) ensemble.start(id, { voters, role: 'voter' })
+  for (const id of [5, 6, 7]) ensemble.start(id, { voters, mayVote: true })
   ensemble.start(4, { voters })
   ensemble.view([4, 5, 6, 7])
   ensemble.deliverUntil(({ type }) => type === 'ack')

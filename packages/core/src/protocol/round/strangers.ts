@@ -1,9 +1,9 @@
 // Compares the groups and voter sets of members, and decides whose answers count in a round (docs/protocol.md,
 // "Strangers" and "Forced rounds").
 
-import { compareBallots, noBallot, sameBallot } from '../../model/ballot.ts'
+import { compareBallots, noBallot } from '../../model/ballot.ts'
 import { emptyChain } from '../../model/entry.ts'
-import { type GroupId, sameVoters, type VoterSet } from '../../model/group.ts'
+import { allVoters, type GroupId, sameVoters, type VoterSet } from '../../model/group.ts'
 import { type Process, sameMember } from '../../model/identity.ts'
 import type { Install, Prepare, PromiseMessage, Refuse } from '../../wire/messages.ts'
 import { noVersions } from '../log.ts'
@@ -29,13 +29,14 @@ export function isImpostor(
 }
 
 /**
- * Whether a member is a stranger: it has another voter set, or another group. Members of another generation are not
- * strangers, although their voters may differ (R5.31).
+ * Whether a member is a stranger (R5.28). Within a group, voter sets may differ, because members miss changes of the
+ * voters and forced rounds.
  */
-export function isStranger(state: State, { group, voters }: Claim): boolean {
-  if (group === null || state.group === null) return !sameVoters(voters, state.voters)
-  if (group.random !== state.group.random) return true
-  return sameBallot(group.generation, state.group.generation) && !sameVoters(voters, state.voters)
+export function isStranger(own: Claim, { group, voters }: Claim): boolean {
+  if (group !== null && own.group !== null) return group.random !== own.group.random
+  if (group === null && own.group === null) return !sameVoters(voters, own.voters)
+  const ours = allVoters(own.voters)
+  return voters.policy !== own.voters.policy || !allVoters(voters).some((nodeid) => ours.includes(nodeid))
 }
 
 /** Whether both claims name the same group, and `claim` names a later generation of it. */
@@ -46,27 +47,16 @@ export function isLater(claim: Claim, than: Claim): boolean {
 
 type StoredLog = Pick<PromiseMessage, 'role' | 'storeId' | 'blank' | 'certain' | 'epoch'>
 
-/** True for a learner whose group may never have begun: perhaps no voter has stored the first epoch (R5.26). */
+/** True if a member's group may never have begun: perhaps no voter has stored the first epoch (R5.26). */
 export function mayNeverHaveBegun({ role, storeId, blank, certain, epoch }: StoredLog): boolean {
   const counted = epoch.participants.some((each) => each.role === 'voter' && each.storeId === storeId)
-  return role === 'learner' && !blank && certain === 0 && !counted
-}
-
-/** A replica whose voters come from the node list adopts the voters of the first group it learns of (R3.5). */
-export function learnVoters(state: State, { group, voters }: Claim): void {
-  if (group !== null && state.group === null && state.votersFromNodeList) replaceVoters(state, voters)
-}
-
-/** Replaces the voter set. A replica that is not in the new one becomes a learner at once (R5.32). */
-export function replaceVoters(state: State, voters: VoterSet): void {
-  state.voters = voters
-  if (!voters.nodeids.includes(state.self.nodeid)) state.role = 'learner'
+  return role !== 'voter' && !blank && certain === 0 && !counted
 }
 
 /** Returns the number of processes that claim the vote of a node (R5.29). */
 export function claimantsOf({ promises }: RoundState, nodeid: number): number {
   return [...promises.values()].filter(
-    ({ from, promise }) => from.nodeid === nodeid && promise.role === 'voter',
+    ({ from, promise }) => from.nodeid === nodeid && promise.role !== 'learner',
   ).length
 }
 
@@ -75,7 +65,7 @@ export function countable(state: State, round: RoundState, { members }: ViewStat
   const answers = members.flatMap((member) => round.promises.get(memberKey(member)) ?? [])
   const ours = ofBegun(answers.filter(({ promise }) => !isStranger(state, promise)))
   const isDoubled = ({ from, promise }: Answer): boolean =>
-    promise.role === 'voter' && claimantsOf(round, from.nodeid) > 1
+    promise.role !== 'learner' && claimantsOf(round, from.nodeid) > 1
   const nodeids = [...new Set(ours.filter(isDoubled).map(({ from }) => from.nodeid))]
   if (nodeids.length > 0) reportObstacle(state, { reason: 'two-votes', nodeids })
   const counted = ours.filter((answer) => !isDoubled(answer))
@@ -117,7 +107,7 @@ const nothing = {
 }
 
 /** Returns the claim with the latest generation of the group that `own` names. */
-export function latestClaim(own: Claim, others: readonly { readonly promise: Claim }[]): Claim {
+function latestClaim(own: Claim, others: readonly { readonly promise: Claim }[]): Claim {
   return others.reduce((latest, { promise }) => (isLater(promise, latest) ? promise : latest), own)
 }
 

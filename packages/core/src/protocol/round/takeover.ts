@@ -1,7 +1,9 @@
 // Decides which member coordinates, and when the next one takes over (docs/protocol.md, "The coordinator").
 
+import { allVoters } from '../../model/group.ts'
 import { compareMembers, type Member } from '../../model/identity.ts'
 import { memberKey, type State } from '../state.ts'
+import { mayEndChange } from './change.ts'
 
 // Parts of the takeover timeout, as multiples of the collection timeout (R5.5).
 
@@ -21,13 +23,13 @@ export function rankOf(state: State): number {
 /** Whether `a` ranks before `b` (R5.3, R5.4). */
 function precedes(state: State, a: Member, b: Member): boolean {
   const failed = Number(hasFailed(state, a)) - Number(hasFailed(state, b))
-  const learner = Number(isLearner(state, a)) - Number(isLearner(state, b))
-  return (failed || learner || compareMembers(a, b)) < 0
+  const voteless = Number(isVoteless(state, a)) - Number(isVoteless(state, b))
+  return (failed || voteless || compareMembers(a, b)) < 0
 }
 
 const hasFailed = (state: State, member: Member): boolean => state.failedCoordinators.has(memberKey(member))
 
-const isLearner = (state: State, { nodeid }: Member): boolean => !state.voters.nodeids.includes(nodeid)
+const isVoteless = (state: State, { nodeid }: Member): boolean => !allVoters(state.voters).includes(nodeid)
 
 /** Restarts the takeover timer (R5.5). */
 export function resetTakeover(state: State): void {
@@ -41,8 +43,12 @@ export function raiseCollectionTimeout(state: State, ms: number): void {
   state.collectionMs = Math.max(state.collectionMs, Math.min(ms, state.timeouts.collectionMsMax))
 }
 
-/** True for a member without an epoch, unless it waits for its disk or does not count in this view (R5.6). */
-export function mayTakeOver({ view, active, promise, lagging, joiner, uncounted }: State): boolean {
+/**
+ * True for a member without an epoch, or in a joint epoch that can end (R5.40). False while it waits for its disk, or
+ * does not count in this view (R5.6).
+ */
+export function mayTakeOver(state: State): boolean {
+  const { view, active, promise, lagging, joiner, uncounted } = state
   const waitsForDisk = (promise?.pending ?? null) !== null || lagging || joiner?.waitsForDisk === true
-  return view !== null && !active && !waitsForDisk && uncounted === null
+  return view !== null && (!active || mayEndChange(state)) && !waitsForDisk && uncounted === null
 }
