@@ -16,8 +16,13 @@ npm run simulate -- --machine FILE ...   plays runs of your own machine; see --m
 
 /** Options that determine the setting of a run. */
 const settings = [
-  new Option('--nodes <n>', 'number of voters').choices(['3', '5', '7'] as const),
-  new Option('--learners <n>', 'nodes that do not vote').argParser(wholeNumber()),
+  new Option('--nodes <n>', 'number of voters at the start').choices(['1', '2', '3', '5', '7'] as const),
+  new Option('--standbys <n>', 'further nodes that can become voters').argParser(wholeNumber()),
+  new Option('--changes <yes|no>', 'whether the voters change; not with the policy votequorum').choices([
+    'yes',
+    'no',
+  ] as const),
+  new Option('--learners <n>', 'nodes that never vote').argParser(wholeNumber()),
   new Option('--no-disks', 'replicas without disks; not with the policy votequorum'),
   new Option('--policy <policy>', 'quorum policy').choices(['majority', 'votequorum'] as const),
   new Option(
@@ -34,7 +39,7 @@ const settings = [
 const parseSeededFault = faultParser(seededFaultNames)
 const settingNames = settings.map((option) => option.attributeName())
 
-const [nodes, learners, disks, policy, operator, strangers, upgrade, steps] = settings
+const [nodes, standbys, changes, learners, disks, policy, operator, strangers, upgrade, steps] = settings
 const program = createProgram('npm run simulate --', 'Plays the protocol in simulated clusters with faults.')
   .option('--seeds <n>', 'number of runs', wholeNumber({ min: 1 }), 1000)
   .option('--from <s>', 'the first seed', wholeNumber(), 1)
@@ -46,6 +51,8 @@ const program = createProgram('npm run simulate --', 'Plays the protocol in simu
   )
   .option('--trace', 'with --seed: prints the end of the trace')
   .addOption(nodes)
+  .addOption(standbys)
+  .addOption(changes)
   .addOption(learners)
   .addOption(disks)
   .addOption(policy)
@@ -85,6 +92,8 @@ const program = createProgram('npm run simulate --', 'Plays the protocol in simu
       )
     const choice = {
       nodes: options.nodes === undefined ? undefined : Number(options.nodes),
+      standbys: options.standbys,
+      changes: options.changes === undefined ? undefined : options.changes === 'yes',
       learners: options.learners,
       steps: options.steps,
       policy: options.policy,

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { runJobs, type SettingChoice } from '@quorate/testkit/simulation'
 import { type SeededFault, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultsInEffects } from '../../packages/core/seeded-faults/effects.ts'
+import { faultsInVoters } from '../../packages/core/seeded-faults/voters.ts'
 import { root } from '../root.ts'
 import { type FaultResult, type Job, worker } from './worker-jobs.ts'
 
@@ -98,7 +99,8 @@ const settings: readonly (readonly [RegExp, SettingChoice])[] = [
 function choiceFor(fault: string): SettingChoice {
   const plain: SettingChoice = { policy: 'majority', operator: 'asked', upgrade: false, strangers: 0 }
   const special = settings.find(([pattern]) => pattern.test(fault))?.[1]
-  return { nodes: 3, steps: 1500, ...plain, ...special }
+  const voters = fault in faultsInVoters ? { changes: true } : { nodes: 3, standbys: 0, changes: false }
+  return { steps: 1500, ...voters, ...plain, ...special }
 }
 
 function lineOf({ fault, seed, violation, shownBy }: Shown): string {

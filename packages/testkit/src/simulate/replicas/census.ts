@@ -1,7 +1,14 @@
 // Counts what happens to the replicas of a run, and so shows which situations the runs have tested.
 
-import { compareBallots, type Notice, type Output, type State } from '@quorate/core/simulation'
-import { Statistics } from '../world/statistics.ts'
+import {
+  allVoters,
+  compareBallots,
+  type Notice,
+  type Output,
+  type State,
+  sameVoters,
+} from '@quorate/core/simulation'
+import { Statistics, type WorldEventKind } from '../world/statistics.ts'
 import type { Step } from './replica.ts'
 
 type Message = Extract<Output, { type: 'send' }>['message']
@@ -16,13 +23,34 @@ const kindsOfNotices: Readonly<Partial<Record<Notice['notice'], ReplicaEventKind
   'intact-minority': 'installed with fewer than a majority of intact logs',
 }
 
+/** Faults of the world, and the kinds under which they are counted while the voters change. */
+const faultsInChanges: readonly (readonly [WorldEventKind, ReplicaEventKind])[] = [
+  ['process crashed', 'during a change: process crashed'],
+  ['power lost', 'during a change: power lost'],
+  ['daemon died', 'during a change: daemon died'],
+  ['connectivity changed', 'during a change: network divided'],
+  ['disk lost', 'during a change: disk lost'],
+  ['store lost, on disk or in memory', 'during a change: store lost, on disk or in memory'],
+]
+
 export class Census {
   readonly statistics: Statistics<ReplicaEventKind> = new Statistics(replicaEventKinds)
   /** By node: how its process is catching up. */
   readonly #transfers = new Map<number, Transfer>()
+  /** The world's counts of `faultsInChanges` after the last step. */
+  readonly #faults = faultsInChanges.map(() => 0)
 
   count(kind: ReplicaEventKind): void {
     this.statistics.count(kind)
+  }
+
+  /** Called after each step of the world. Counts the step's faults if a change of the voters is in flight. */
+  faultsSeen(world: Statistics<WorldEventKind>, isChanging: boolean): void {
+    for (const [place, [fault, kind]] of faultsInChanges.entries()) {
+      const count = world.of(fault)
+      if (isChanging && count !== this.#faults[place]) this.count(kind)
+      this.#faults[place] = count
+    }
   }
 
   started(nodeid: number, state: State): void {
@@ -95,6 +123,13 @@ export class Census {
     if (before.last > (state.installed?.install.base ?? before.last)) this.count('tail cut at adoption')
     if (state.unsent.length > 0) this.count('commands sent again at adoption')
     if (before.hasOpenReads) this.count('reads asked again at adoption')
+    if (
+      before.voters.next === undefined &&
+      state.voters.next === undefined &&
+      !before.blank &&
+      !sameVoters(before.voters, state.voters)
+    )
+      this.count('rejoined after a missed change of the voters')
     if (views > 0) this.count(bySnapshot ? 'joined by a snapshot' : 'joined by entries')
     if (hasQueued) this.count('joined with queued proposals')
     if (views > 1) this.count('catch-up through several views')
@@ -102,7 +137,10 @@ export class Census {
   }
 
   /** Counts what was special about the log that a coordinator has chosen for its INSTALL. */
-  #installed({ round, voters }: State, { participants }: Extract<Message, { type: 'install' }>): void {
+  #installed(
+    { round }: State,
+    { participants, voters, forced }: Extract<Message, { type: 'install' }>,
+  ): void {
     const promises = [...(round?.promises.values() ?? [])]
       .map(({ promise }) => promise)
       .filter(({ role }) => role === 'voter')
@@ -114,7 +152,10 @@ export class Census {
     const candidates = remembered.filter(
       (promise) => compareBallots(promise.epoch.ballot, epoch.ballot) === 0,
     )
+    this.#changed((candidates[0] as Promised).voters, voters, forced)
     const conflict = firstConflict(candidates)
+    if (conflict !== null && candidates[0]?.voters.next !== undefined)
+      this.count('divergent tails of a joint epoch')
     if (conflict !== null) this.count('divergent tails of one epoch')
     if (conflict !== null && candidates.some(({ certain }) => certain >= conflict))
       this.count('divergent tails, one of them certain')
@@ -122,10 +163,20 @@ export class Census {
     if (promises.some(({ blank, storeId }) => blank && stores.has(storeId)))
       this.count('blank voter counted as intact')
     const present = new Set(participants.map(({ nodeid }) => nodeid))
-    if (voters.nodeids.every((nodeid) => present.has(nodeid))) return
+    if (allVoters(voters).every((nodeid) => present.has(nodeid))) return
     this.count('installed without all voters')
     const absent = epoch.participants.filter(({ role, nodeid }) => role === 'voter' && !present.has(nodeid))
     if (voters.policy === 'votequorum' && absent.length > 0) this.count('installed without fenced voters')
+  }
+
+  #changed(before: State['voters'], { next }: State['voters'], forced: boolean): void {
+    if (before.next === undefined) {
+      if (next === undefined) return
+      this.count('joint epoch installed')
+      if (!next.some((nodeid) => before.nodeids.includes(nodeid)))
+        this.count('joint epoch replaces all voters')
+    } else if (forced) this.count('joint epoch ended by force')
+    else this.count(next === undefined ? 'joint epoch ended' : 'joint epoch installed again')
   }
 
   #transferOf(nodeid: number): Transfer {
@@ -195,6 +246,7 @@ export const replicaEventKinds = [
   'round begun',
   'round begun by a timer',
   'obstacle: no-quorum',
+  'obstacle: cut-off',
   'obstacle: bootstrap',
   'obstacle: ambiguous',
   'log ambiguous although all voters are present: waits for the operator',
@@ -264,6 +316,22 @@ export const replicaEventKinds = [
   'forced epoch adopted',
   'state archived',
   'committed entries given up by force',
+  'change of the voters ordered',
+  'change of the voters withdrawn',
+  'joint epoch installed',
+  'joint epoch replaces all voters',
+  'joint epoch installed again',
+  'joint epoch ended',
+  'joint epoch ended by force',
+  'divergent tails of a joint epoch',
+  'rejoined after a missed change of the voters',
+  'process restarted, because it lists none of the voters',
+  'during a change: process crashed',
+  'during a change: power lost',
+  'during a change: daemon died',
+  'during a change: network divided',
+  'during a change: disk lost',
+  'during a change: store lost, on disk or in memory',
   'write confirmed',
   'read confirmed',
 ] as const

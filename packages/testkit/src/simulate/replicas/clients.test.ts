@@ -27,6 +27,7 @@ const view: EntryBody = {
   type: 'view',
   ballot: { number: 1, nodeid: 1, incarnation: origin },
   group: { random: 1, generation: noBallot },
+  voters: { nodeids: [1], policy: 'majority' },
   participants: [{ nodeid: 1, pid: 100, incarnation: origin, role: 'learner', storeId: 0 }],
   members: [{ nodeid: 1, pid: 100, incarnation: origin }],
   left: [],

@@ -2,16 +2,12 @@
 // the clients.
 
 import {
-  type Ballot,
-  compareBallots,
   type Incarnation,
   type Index,
   type LoopEngineOptions,
   listVersions,
   lowestVersion,
   type Machine,
-  majorityOf,
-  noBallot,
   Loop as ProductionLoop,
   type ReplicatedState,
   type StoreId,
@@ -21,10 +17,11 @@ import type { Place } from '../world/process.ts'
 import type { Random } from '../world/random.ts'
 import type { World } from '../world/world.ts'
 import { Census } from './census.ts'
+import { FaultModel } from './fault-model.ts'
 import { Invariants } from './invariants/invariants.ts'
 import { openingBounds, Programs } from './operators.ts'
 import type { Replica } from './replica.ts'
-import type { Setting } from './setting.ts'
+import { eligibleCount, type Setting } from './setting.ts'
 
 export class Group {
   readonly programs: Programs
@@ -36,6 +33,8 @@ export class Group {
   readonly census: Census = new Census()
   /** The latest replica of each node. Wrongly configured nodes (strangers) are not included. */
   readonly replicas: Map<number, Replica> = new Map()
+  /** The voters in the configuration, which a process reads at its start. An operator lists a node before adding it. */
+  configured: VoterSet
   /** True once an operator has forced a round. From then on, replicas may have archived their state. */
   hasForced = false
   /** True once the configuration of all strangers was corrected. */
@@ -52,6 +51,7 @@ export class Group {
     Loop: typeof ProductionLoop = ProductionLoop,
   ) {
     this.setting = setting
+    this.configured = setting.voters
     this.Loop = Loop
     this.programs = new Programs(setting.upgrade ? listVersions(machine) : [machine], this)
     this.invariants = new Invariants(this)
@@ -92,7 +92,7 @@ export interface Workload {
   finish?(): void
 }
 
-/** Returns the options for a new process, which votes if its node is one of `voters`. */
+/** Returns the options for a new process whose configuration lists `voters`. */
 export function engineOptions(
   { nodeid, pid, random }: Place,
   { setting, workload }: Group,
@@ -101,64 +101,13 @@ export function engineOptions(
 ): LoopEngineOptions {
   return {
     self: { nodeid, pid, incarnation: (random.bits53() || 1) as Incarnation },
-    role: voters.nodeids.includes(nodeid) ? 'voter' : 'learner',
+    mayVote: nodeid <= eligibleCount(setting) || voters.nodeids.includes(nodeid),
     voters,
-    votersFromNodeList: false,
     storeId: (random.bits53() || 1) as StoreId,
     protocolVersions: { lowest: 1, highest: 1 },
     machineVersions: { lowest: lowestVersion(machine), highest: machine.version },
     guard: workload.guard,
     ...openingBounds(setting, random),
     messageBytesMax: Number.POSITIVE_INFINITY,
-  }
-}
-
-/**
- * Permits the loss of a store only if the protocol must survive it (docs/protocol.md, section 13). A majority of the
- * voters must keep the group's data, and the others may be blank. With the policy `votequorum`, no voter may lose its
- * data: a single voter can continue the group, and then only its store has the latest entries.
- */
-class FaultModel {
-  readonly #voters: VoterSet
-  /** By voter: the generation of the group that its store contains. Voters that have lost their store are left out. */
-  readonly #remembered = new Map<number, Ballot>()
-  /** The latest generation. A voter with an earlier one counts as blank, because an operator has given up its data. */
-  #latest = noBallot
-  #hasArchived = false
-
-  constructor(voters: VoterSet) {
-    this.#voters = voters
-  }
-
-  /** Returns whether the node may lose its store now. */
-  mayLose(nodeid: number): boolean {
-    const { nodeids, policy } = this.#voters
-    const blank = nodeids.filter((each) => this.#isBlank(each))
-    // If all voters have archived their state, the only copy may be that of a learner.
-    if (this.#hasArchived && blank.length === nodeids.length) return false
-    if (!nodeids.includes(nodeid) || blank.includes(nodeid)) return true
-    if (policy === 'votequorum') return false
-    return blank.length + 1 <= nodeids.length - majorityOf(this.#voters)
-  }
-
-  archived(nodeid: number): void {
-    this.#hasArchived = true
-    this.lost(nodeid)
-  }
-
-  lost(nodeid: number): void {
-    this.#remembered.delete(nodeid)
-  }
-
-  /** Called when the node has stored an epoch of this generation. */
-  remembers(nodeid: number, generation: Ballot): void {
-    if (!this.#voters.nodeids.includes(nodeid)) return
-    if (compareBallots(generation, this.#latest) > 0) this.#latest = generation
-    this.#remembered.set(nodeid, generation)
-  }
-
-  #isBlank(nodeid: number): boolean {
-    const generation = this.#remembered.get(nodeid)
-    return generation === undefined || compareBallots(generation, this.#latest) < 0
   }
 }

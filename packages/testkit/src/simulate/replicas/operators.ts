@@ -1,12 +1,67 @@
-// The work of operators, including their mistakes: they force a round, fence nodes, tune limits, and upgrade the
-// program on a few nodes at a time.
+// The work of operators, including their mistakes: they change the voters, force a round, fence nodes, tune limits, and
+// upgrade the program on a few nodes at a time.
 
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '@quorate/core'
-import type { Machine } from '@quorate/core/simulation'
+import { allVoters, type Machine, sameNodes, unite } from '@quorate/core/simulation'
 import type { Random } from '../world/random.ts'
 import type { Group } from './group.ts'
 import type { Replica } from './replica.ts'
-import { replicaCount, type Setting } from './setting.ts'
+import { eligibleCount, replicaCount, type Setting } from './setting.ts'
+
+/** With probability `1 / changeOneIn`, an operator orders a change of the voters when a client acts. */
+const changeOneIn = 6
+const withdrawnOneIn = 8
+
+/**
+ * Lets an operator order a change of the voters at this replica, or withdraw the order (docs/protocol.md, R5.39). Half
+ * of the orders add or remove one node, and the others name any nodes. The operator does not check whether they run.
+ */
+export function changeVoters(group: Group, { isStarted, state, loop }: Replica, random: Random): void {
+  const { setting, census, configured, invariants } = group
+  if (!setting.changes || !isStarted || !random.oneIn(changeOneIn)) return
+  // The list in the configuration must not change before the group has begun, because a bootstrap needs equal lists.
+  if (!invariants.generations.hasCommits) return
+  if (state.change !== null && random.oneIn(withdrawnOneIn)) {
+    census.count('change of the voters withdrawn')
+    loop.input({ type: 'change', change: null })
+    return
+  }
+  const from = state.voters.nodeids
+  const eligible = Array.from({ length: eligibleCount(setting) }, (_, place) => place + 1)
+  const toggled = random.oneIn(2) ? [random.pick(eligible)] : eligible.filter(() => random.oneIn(2))
+  const to = eligible.filter((nodeid) => from.includes(nodeid) !== toggled.includes(nodeid))
+  if (to.length === 0 || sameNodes(from, to)) return
+  census.count('change of the voters ordered')
+  group.configured = { ...configured, nodeids: unite(configured.nodeids, to) }
+  loop.input({ type: 'change', change: { from, to } })
+}
+
+/** While the voters change, each step is followed by one of these faults with probability `1 / strikeOneIn`. */
+const strikes = ['crash', 'crash', 'powerLoss', 'partition', 'partition', 'ringAlone', 'heal'] as const
+const strikeOneIn = 150
+
+/** Causes additional faults during a change of the voters, because a change is too short to meet many by chance. */
+export function strikeDuringChange({ world, faultModel, setting }: Group): void {
+  const { calm, random } = world.environment
+  if (calm || !faultModel.isChanging || !random.oneIn(strikeOneIn)) return
+  world.cause(random.pick(strikes), 1 + random.below(eligibleCount(setting)))
+}
+
+/**
+ * Restarts a process that has never met its group, and lists none of the present voters. It is a stranger to the group
+ * until it has read the new configuration (R5.28).
+ */
+export function restartOutdated({ replicas, world, census }: Group): void {
+  const all = [...replicas.values()]
+  const working = all.find(({ state }) => state.active)
+  if (working === undefined) return
+  const voters = allVoters(working.state.voters)
+  for (const { nodeid, state } of all) {
+    if (state.group !== null || allVoters(state.voters).some((each) => voters.includes(each))) continue
+    census.count('process restarted, because it lists none of the voters')
+    world.cause('crash', nodeid)
+  }
+}
 
 /**
  * A hasty operator usually gives the order for a forced round to a replica that cannot continue. With probability
@@ -48,7 +103,7 @@ export function removeObstacle(group: Group, replica: Replica): void {
 function force(group: Group, replica: Replica, logOf: number | null): void {
   const { loop, state } = replica
   const present = state.view?.members.map(({ nodeid }) => nodeid) ?? []
-  const missing = state.voters.nodeids.filter((nodeid) => !present.includes(nodeid))
+  const missing = allVoters(state.voters).filter((nodeid) => !present.includes(nodeid))
   if (logOf !== null) group.census.count('operator chooses whose log the group continues')
   else if (missing.length > 0) group.census.count('operator forces a round although voters are missing')
   group.hasForced = true

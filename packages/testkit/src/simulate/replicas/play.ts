@@ -6,7 +6,7 @@ import type { FaultPlan } from '../world/faults.ts'
 import type { Statistics } from '../world/statistics.ts'
 import type { ReplicaEventKind } from './census.ts'
 import { Group, type Workload } from './group.ts'
-import { fence, forceInHaste, tune } from './operators.ts'
+import { changeVoters, fence, forceInHaste, strikeDuringChange, tune } from './operators.ts'
 import { calmStepsMax, Progress } from './progress.ts'
 import { Replica } from './replica.ts'
 import { nodeCount, type Setting } from './setting.ts'
@@ -65,7 +65,9 @@ export function play(options: PlayOptions): Played {
     },
     client: (nodeid, random) => {
       const replica = replicas.get(nodeid)
-      if (replica !== undefined) group.workload.act(replica, random)
+      if (replica === undefined) return
+      group.workload.act(replica, random)
+      changeVoters(group, replica, random)
     },
     disturb: (nodeid, random) => {
       fence(group, nodeid, random)
@@ -78,7 +80,11 @@ export function play(options: PlayOptions): Played {
     },
     mayLose: (nodeid) => group.faultModel.mayLose(nodeid),
     storeLost: (nodeid) => group.faultModel.lost(nodeid),
-    step: () => group.workload.look?.(),
+    step: () => {
+      strikeDuringChange(group)
+      group.census.faultsSeen(group.world.environment.statistics, group.faultModel.isChanging)
+      group.workload.look?.()
+    },
     calm: { reached: (world) => progress.reached(world), stepsMax: calmStepsMax, what: 'an agreement' },
   })
   return {

@@ -1,11 +1,12 @@
 // I7: once faults have stopped, the group recovers within a bounded number of steps and rounds. All replicas are then
-// in one epoch, with one log and one time of day, and all requests of clients are answered.
+// in one epoch, with one log and one time of day, all requests of clients are answered, and all orders to change the
+// voters are carried out or outdated.
 
 import type { State } from '@quorate/core/simulation'
 import type { World } from '../world/world.ts'
 import type { Group } from './group.ts'
 import type { Generation } from './invariants/generations.ts'
-import { removeObstacle } from './operators.ts'
+import { removeObstacle, restartOutdated } from './operators.ts'
 import type { Replica } from './replica.ts'
 import { replicaCount } from './setting.ts'
 import { isStranger, mendStrangers } from './strangers.ts'
@@ -35,6 +36,7 @@ export class Progress {
     this.#countRounds()
     if (!world.isAtRest) return false
     this.#upgrade()
+    restartOutdated(this.#group)
     if (this.#group.workload.actAtRest?.()) return false
     const stuck = [...this.#group.replicas.values()].find((replica) => this.#needsOperator(replica))
     const isOver = stuck === undefined ? this.#hasRecovered() : this.#putToOperator(stuck)
@@ -127,8 +129,10 @@ export class Progress {
   }
 }
 
-const agrees = ({ active, commit, log, epoch }: State, other: State): boolean =>
+const agrees = ({ active, commit, log, epoch, voters, change }: State, other: State): boolean =>
   active &&
+  voters.next === undefined &&
+  change === null &&
   commit === log.last &&
   commit === other.commit &&
   epoch.ballot.number === other.epoch.ballot.number

@@ -27,6 +27,9 @@ const rare: readonly ReplicaEventKind[] = [
   'committed entries given up by force',
   'installed with fewer than a majority of intact logs',
   'installed without fenced voters',
+  'joint epoch ended by force',
+  'divergent tails of a joint epoch',
+  'process restarted, because it lists none of the voters',
 ]
 
 test(`${seeds} seeds reach every kind of event`, () => {

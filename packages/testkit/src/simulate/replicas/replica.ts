@@ -187,6 +187,7 @@ export class Replica implements Subject, LoopListener {
   #look(step: Step): void {
     this.#group.invariants.stepped(step)
     this.#group.census.stepped(step)
+    this.#group.faultModel.stepped(step)
     if (step.before.adoptions !== step.state.adoptions) this.#adopted()
   }
 
@@ -204,9 +205,9 @@ export class Replica implements Subject, LoopListener {
 
   #makeLoop(): Loop {
     const { nodeid, storage, clock } = this.#place
-    const { setting, programs, workload } = this.#group
+    const { configured, programs, workload } = this.#group
     const machine = programs.of(nodeid)
-    const options = engineOptions(this.#place, this.#group, machine, setting.voters)
+    const options = engineOptions(this.#place, this.#group, machine, configured)
     const ports = {
       clock,
       send: (bytes: Uint8Array) => this.#place.send(bytes),
@@ -228,7 +229,7 @@ export class Replica implements Subject, LoopListener {
   }
 
   #remembers(group: State['group']): void {
-    if (group !== null) this.#group.faultModel.remembers(this.nodeid, group.generation)
+    if (group !== null && this.state.mayVote) this.#group.faultModel.remembers(this.nodeid, group.generation)
   }
 }
 
@@ -252,7 +253,11 @@ interface Command extends Submitted {
 }
 
 /** Values of the state before a step. Checks compare them with the state after the step. */
-export interface Before extends Pick<State, 'active' | 'adoptions' | 'promised' | 'certain' | 'possible'> {
+export interface Before
+  extends Pick<
+    State,
+    'active' | 'adoptions' | 'blank' | 'voters' | 'sawCommit' | 'promised' | 'certain' | 'possible'
+  > {
   readonly epoch: Ballot
   readonly last: Index
   /** True if linearizable reads wait for the answer to a PROBE. */
@@ -275,6 +280,9 @@ export function watch({ engine }: Loop, nodeid: number, look: (step: Step) => vo
     const before = {
       active: state.active,
       adoptions: state.adoptions,
+      blank: state.blank,
+      voters: state.voters,
+      sawCommit: state.sawCommit,
       promised: state.promised,
       epoch: state.epoch.ballot,
       certain: state.certain,

@@ -11,8 +11,13 @@ import {
 import { mixSeeds, Random } from '../world/random.ts'
 
 export interface Setting extends ReplicaBounds {
+  /** The first voters. */
   readonly voters: VoterSet
+  /** Number of nodes that may vote, but are not among the first voters. Their ids follow those of the voters. */
+  readonly standbys: number
   readonly learners: number
+  /** True if an operator changes the voters at random. */
+  readonly changes: boolean
   readonly disks: boolean
   /** Voters that make a ring quorate: more than half of them, or any one, as with corosync's `two_node`. */
   readonly quorate: 'majority' | 'any'
@@ -27,7 +32,10 @@ export interface Setting extends ReplicaBounds {
   readonly steps: number
 }
 
-type Chosen = Pick<Setting, 'learners' | 'disks' | 'steps' | 'operator' | 'upgrade' | 'strangers'> & {
+type Chosen = Pick<
+  Setting,
+  'standbys' | 'changes' | 'learners' | 'disks' | 'steps' | 'operator' | 'upgrade' | 'strangers'
+> & {
   /** Number of voters. Their node ids start at 1. */
   readonly nodes: number
   readonly policy: VoterSet['policy']
@@ -44,18 +52,28 @@ const withoutDisksOneIn = 3
 const hastyOneIn = 4
 const upgradeOneIn = 4
 const strangerCounts = [0, 0, 0, 0, 1, 2]
+const standbyCounts = [0, 0, 0, 1]
+const changesOneIn = 2
+/** A run with changes begins with few voters, so that it has room to grow. */
+const changingNodeCounts = [1, 2, 3, 3, 3, 5]
+const changingStandbyCounts = [1, 2, 2, 3]
 
 export function drawSetting(seed: number, choice: SettingChoice = {}): Setting {
   const random = new Random(mixSeeds(seed, 0x5e77))
-  const nodes = random.pick(nodeCounts)
+  const drawnNodes = random.pick(nodeCounts)
   const learners = random.pick(learnerCounts)
   const disks = !random.oneIn(withoutDisksOneIn)
   // The policy `votequorum` needs disks.
   const policy =
     choice.policy ??
     (disks && random.oneIn(votequorumOneIn) && choice.disks !== false ? 'votequorum' : 'majority')
-  return {
-    voters: { nodeids: Array.from({ length: choice.nodes ?? nodes }, (_, place) => place + 1), policy },
+  const ofChanges = new Random(mixSeeds(seed, 0xc4a9))
+  const changes = policy === 'majority' && (choice.changes ?? ofChanges.oneIn(changesOneIn))
+  const nodes = choice.nodes ?? (changes ? ofChanges.pick(changingNodeCounts) : drawnNodes)
+  const setting: Setting = {
+    changes,
+    standbys: choice.standbys ?? ofChanges.pick(changes ? changingStandbyCounts : standbyCounts),
+    voters: { nodeids: Array.from({ length: nodes }, (_, place) => place + 1), policy },
     learners: choice.learners ?? learners,
     disks: policy === 'votequorum' || (choice.disks ?? disks),
     limits: drawLimits(random),
@@ -70,9 +88,17 @@ export function drawSetting(seed: number, choice: SettingChoice = {}): Setting {
     strangers: choice.strangers ?? random.pick(strangerCounts),
     steps: choice.steps ?? defaultSteps,
   }
+  // Without disks, one or two voters cannot be upgraded: each restart would lose the majority of the stores.
+  if (!setting.upgrade || setting.disks || (nodes >= 3 && !changes)) return setting
+  return choice.disks === false
+    ? { ...setting, upgrade: choice.upgrade ?? false }
+    : { ...setting, disks: true }
 }
 
-export const replicaCount = ({ voters, learners }: Setting): number => voters.nodeids.length + learners
+/** Number of nodes that can be voters. Their ids start at 1. */
+export const eligibleCount = ({ voters, standbys }: Setting): number => voters.nodeids.length + standbys
+
+export const replicaCount = (setting: Setting): number => eligibleCount(setting) + setting.learners
 
 export const nodeCount = (setting: Setting): number => replicaCount(setting) + setting.strangers
 

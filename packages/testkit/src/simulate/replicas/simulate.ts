@@ -131,7 +131,14 @@ function playOnce(
   // Without disks, one or two voters would lose the state when one of them restarts with the new program.
   const { disks = upgrade && nodes !== undefined && nodes < 3 ? true : undefined } = options
   // No operator forces a round, so confirmed commands are never lost.
-  const fixed = { policy: 'majority', operator: 'never', upgrade, strangers: 0 } as const
+  const fixed = {
+    policy: 'majority',
+    operator: 'never',
+    upgrade,
+    strangers: 0,
+    standbys: 0,
+    changes: false,
+  } as const
   const played = play({
     machine,
     seed,

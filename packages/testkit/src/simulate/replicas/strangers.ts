@@ -31,8 +31,9 @@ export const isStranger = ({ setting }: Group, nodeid: number): boolean => nodei
 /**
  * Starts the process of a stranger. It runs the same code as a replica of the group, and has no clients.
  *
- * A stranger can become a member once an operator has corrected its configuration. With `other-group`, it can also
- * archive the other group's state by itself, and then join (R5.27). As a member, it can be the first to commit an
+ * A stranger can become a member once an operator has corrected its configuration. With `other-voters`, it also joins
+ * a group that has begun (R5.28). With `other-group`, it can archive the other group's state by itself, and then join
+ * (R5.27). As a member, it can be the first to commit an
  * entry, and pass it on as a donor. So the invariants watch it, too.
  */
 export function startStranger(group: Group, place: Place): Subject {
@@ -40,8 +41,8 @@ export function startStranger(group: Group, place: Place): Subject {
   const mistake = group.areStrangersMended ? null : place.random.pick(mistakes)
   group.census.count(`stranger started, configuration mistake: ${mistake ?? 'none'}`)
   /** The group that the process can join, if any. */
-  const joins = mistake === null || mistake === 'other-group' ? group : undefined
-  const voters = votersOf(mistake, nodeid, group.setting.voters)
+  const joins = mistake === 'own-group' ? undefined : group
+  const voters = votersOf(mistake, nodeid, group.configured)
   const machine = group.programs.newest
   const options = engineOptions(place, group, machine, voters)
   const record = mistake === 'other-group' ? recordOfOtherGroup(place, voters) : null
@@ -76,7 +77,10 @@ export function startStranger(group: Group, place: Place): Subject {
   }
   const loop = new group.Loop(() => new ReplicatedState(machine, { guard: false }), options, ports, listener)
   joins?.invariants.started(nodeid, loop.engine.state)
-  watch(loop, nodeid, (step) => joins?.invariants.stepped(step))
+  watch(loop, nodeid, (step) => {
+    joins?.invariants.stepped(step)
+    joins?.faultModel.stepped(step)
+  })
   let isStarted = false
   return {
     event(event) {

@@ -8,6 +8,7 @@ import { Violation } from '../violation.ts'
 import { AppliedCommands, RealTime } from './answers.ts'
 import { CommittedEntries, EpochLogs, StateDigests } from './log.ts'
 import { keyOf } from './promises.ts'
+import { VoterSets } from './voters.ts'
 
 /** Finds the generation that a replica is in. */
 export class Generations {
@@ -111,6 +112,7 @@ export class Generation {
   readonly digests: StateDigests
   readonly commands: AppliedCommands
   readonly realTime: RealTime
+  readonly voterSets: VoterSets = new VoterSets()
 
   /**
    * @param parent the earlier generation, if an operator has forced a round

@@ -1,7 +1,7 @@
 // Checks the invariants of docs/protocol.md, section 13, after each step of a replica. A broken invariant throws a
 // `Violation`. I7 is checked at the end of a run (progress.ts), and I5 and I6 when clients receive answers.
 
-import type { Chain, Index, Notice, Output, State } from '@quorate/core/simulation'
+import type { Chain, EntryBody, Index, Notice, Output, State } from '@quorate/core/simulation'
 import type { Group } from '../group.ts'
 import type { Step } from '../replica.ts'
 import { Violation } from '../violation.ts'
@@ -67,15 +67,23 @@ export class Invariants {
     this.generations.of(nodeid, state)?.digests.applied(nodeid, index, digest)
   }
 
-  #commit(nodeid: number, state: State, first: Index, entries: readonly { readonly chain: Chain }[]): void {
+  #commit(
+    nodeid: number,
+    state: State,
+    first: Index,
+    entries: readonly { readonly chain: Chain; readonly body?: EntryBody }[],
+  ): void {
     const generation = this.generations.of(nodeid, state)
     if (generation === undefined) return
     const { active, installed } = state
     // The highest epoch that can have committed the entries. For a joiner, this is the epoch that it joins.
     const epoch = (active ? undefined : installed?.install.ballot) ?? state.epoch.ballot
-    for (const [place, { chain }] of entries.entries())
-      if (generation.entries.commit(nodeid, first + place, chain, epoch))
-        generation.epochLogs.committed(nodeid, first + place, chain, epoch)
+    for (const [place, entry] of entries.entries()) {
+      const index = first + place
+      if (!generation.entries.commit(nodeid, index, entry.chain, epoch)) continue
+      generation.epochLogs.committed(nodeid, index, entry.chain, epoch)
+      if (entry.body !== undefined) generation.voterSets.committed(index, entry.body)
+    }
   }
 }
 
