@@ -534,10 +534,10 @@ async function roles(): Promise<string> {
     .join(' ')
 }
 
-test('an additional host is a learner, and becomes a voter after `quorate force` and a restart', async () => {
+test('an additional host is a standby, and becomes a voter by `quorate members add`', async () => {
   await replace(4)
   is(await greeting(4), 'hello')
-  is(await roles(), 'voter voter voter learner')
+  is(await roles(), 'voter voter voter standby')
   await runCase('further-host')
   await until('four voters', async () => (await roles()) === 'voter voter voter voter')
 })

@@ -1,4 +1,4 @@
-// The answers that every service gives about its group: /identity, /identities, /status, /drains and /log.
+// The answers that every service gives about its group: /identity, /identities, /status, /drains, /voters and /log.
 
 /**
  * Prefixes of the names that an identity may use, by kind: `{ keys: ['app/'], locks: ['app/'] }`. It may use no name of
@@ -75,6 +75,18 @@ export interface DrainAnswer {
   readonly drain: Drain | null
 }
 
+/** The answer of POST /voters. All lists are ascending node ids. */
+export interface VotersAnswer {
+  /** The voters before the change. */
+  readonly from: number[]
+  /** The voters after the change. */
+  readonly to: number[]
+  /** Nodes that must catch up before the change can begin. */
+  readonly waitingFor: number[]
+  /** False after a dry run, and while nodes catch up. */
+  readonly isDone: boolean
+}
+
 /** A node as another one sees it. */
 export interface NodeReport {
   /** Node id. */
@@ -85,7 +97,8 @@ export interface NodeReport {
   readonly url: string | null
   /** Version of the program. */
   readonly version: string | null
-  readonly role: 'voter' | 'learner'
+  /** A standby has all data, and can be added to the voters. A learner never votes. */
+  readonly role: 'voter' | 'standby' | 'learner'
   /** `silent`: the node has left, or has not reported for three seconds. The other fields then describe its last report. */
   readonly state: 'ready' | 'catching-up' | 'no-quorum' | 'silent'
   readonly standing: Standing
@@ -127,7 +140,12 @@ export interface Status {
   readonly standing: Standing
   /** Whether this node is part of a majority. */
   readonly quorum: boolean
-  readonly voters: { readonly nodeids: number[]; readonly policy: 'majority' | 'votequorum' }
+  readonly voters: {
+    readonly nodeids: number[]
+    readonly policy: 'majority' | 'votequorum'
+    /** The new voters while the voters change; otherwise `null`. */
+    readonly next: number[] | null
+  }
   /** Id of the node that leads; `null` if there is none. */
   readonly leader: number | null
   /** Default lifetime of a lease, such as a lock session. It follows Corosync's timeouts. */

@@ -96,9 +96,9 @@ function Row({
                   : 'drained'}
             </span>
           )}
-          {role === 'learner' && (
-            <span class="tag" title="Learners have no vote">
-              learner
+          {role !== 'voter' && (
+            <span class="tag" title="This node has no vote">
+              {role}
             </span>
           )}
         </th>

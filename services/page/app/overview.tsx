@@ -45,7 +45,7 @@ function Facts({
       )}
       <div>
         <dt>Voters</dt>
-        <dd>{`${voters.nodeids.join(', ')} (${voters.policy})`}</dd>
+        <dd>{`${voters.nodeids.join(', ')} (${voters.policy})${voters.next === null ? '' : `, changing to ${voters.next.join(', ')}`}`}</dd>
       </div>
       <div>
         <dt>Ring</dt>

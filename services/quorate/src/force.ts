@@ -19,12 +19,15 @@ import { quote } from './job/shell-words.ts'
 const notes = `
 CONFIRMED CHANGES CAN BE LOST if only the missing nodes have them, or if the node in --log-of lacks them.
 First try to start the missing nodes, or to restore the network to them. If they are lost for good, make
-sure that they cannot continue as a group of their own. Then run this command on one of the other nodes.`
+sure that they cannot continue as a group of their own. Then run this command on one of the other nodes.
+Never run it on a host that was removed from the group: if it returns, its old data replaces the group's.
+
+While the group has a majority, use "quorate members" instead: it changes the voters, and loses nothing.`
 
 export function forceCommand(program: Command, io: Io): void {
   program
     .command('force')
-    .description('continue without lost nodes, or change voters')
+    .description('continue without a majority that is lost for good')
     .option('--missing <nodes>', 'all nodes that are lost, such as 2,3', nodeids)
     .option(
       '--voters <nodes>',
@@ -41,7 +44,7 @@ export function forceCommand(program: Command, io: Io): void {
     .addHelpText('after', notes)
     .action(async ({ missing, voters, logOf, operator, json: asJson }) => {
       if (missing === undefined && voters === undefined && logOf === undefined)
-        throw new UsageError('Name the lost nodes with --missing, or new voters with --voters.')
+        throw new UsageError('Name the lost nodes with --missing, and the voters that remain with --voters.')
       const answer = await send(operator, { missing, voters, logOf }, io.signal)
       await io.out(asJson ? JSON.stringify(answer) : describe(answer))
     })
@@ -58,8 +61,7 @@ function describe({ primary, members, voters }: Forced): string {
   const voting = voters.nodeids.join(', ')
   return primary
     ? `The group continues. Present nodes: ${members.map(({ nodeid }) => nodeid).join(', ')}; voters: ${voting}`
-    : `The voters are now ${voting}. The group continues when a majority of them votes. New voters vote only after a ` +
-        'restart: run "systemctl restart quorate" on their hosts'
+    : `The voters are now ${voting}. The group continues when a majority of them is running`
 }
 
 /** Time to wait for the answer. The node may first wait 10 s for the group to continue. */

@@ -64,8 +64,8 @@ export function nodeCommands(program: Command, io: Io): void {
  *
  * @throws {UsageError} no node has this host name, or several have it
  */
-async function findNode(client: GroupClient, given: string | undefined): Promise<string> {
-  if (given !== undefined && /^\d+$/.test(given)) return given
+export async function findNode(client: GroupClient, given: string | undefined): Promise<string> {
+  if (given !== undefined && /^[1-9]\d*$/.test(given)) return given
   const { nodes } = await client.status()
   const host = given ?? hostname()
   const [found, other] = nodes.filter(({ name }) => name === host)

@@ -9,8 +9,9 @@ import { forceCommand } from './force.ts'
 import type { Io } from './io.ts'
 import { kvCommands } from './kv/commands.ts'
 import { lockCommands } from './lock/commands.ts'
+import { membersCommands } from './members.ts'
 import { nodeCommands } from './node.ts'
-import { statusCommands } from './status.ts'
+import { statusCommand } from './status.ts'
 import { backupCommand, storageCommands } from './storage/commands.ts'
 import { version } from './version.ts'
 
@@ -31,7 +32,8 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   // Load `serve` and `job` only if they are needed. Loading them takes longer than running most other commands.
   if (args.includes('serve')) program.addCommand((await import('./serve.ts')).serve)
   else program.command('serve').description('run a node of the service')
-  statusCommands(program, io)
+  statusCommand(program, io)
+  membersCommands(program, io)
   nodeCommands(program, io)
   lockCommands(program, io)
   kvCommands(program, io)

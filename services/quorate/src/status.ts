@@ -1,4 +1,4 @@
-// `quorate status` and `quorate members`: the group as one of its nodes sees it.
+// `quorate status`: the group as one of its nodes sees it.
 
 import {
   type ClientOptions,
@@ -6,30 +6,43 @@ import {
   type NodeReport,
   ServiceError,
   type Status,
+  type VotersAnswer,
 } from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
 import { type Command, ProgramError, plain, table } from '@quorate/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 
-export function statusCommands(program: Command, io: Io): void {
-  const command = (name: string, description: string, textOf: (status: Status) => string): void =>
-    addConnectionOptions(
-      program
-        .command(name)
-        .description(description)
-        .option('--json', 'print the answer of GET /status')
-        .action(({ json }, self) =>
-          withClient(GroupClient, self, io, async (client) => {
-            const status = await client.status()
-            await io.out(json ? JSON.stringify(status) : textOf(status))
-            if (!status.standing.ok) throw new ProgramError(1)
-          }),
-        ),
-    )
-  command('status', 'show whether the group works, and its load', loadText)
-  command('members', 'list the nodes of the group', membersText)
+export function statusCommand(program: Command, io: Io): void {
+  showStatus(
+    program.command('status').description('show whether the group works, and its load'),
+    io,
+    loadText,
+  )
 }
+
+/** Lets a command print the group's status, and fail if something is wrong with the group. */
+export function showStatus(command: Command, io: Io, textOf: (status: Status) => string): void {
+  addConnectionOptions(
+    command.option('--json', 'print the answer of GET /status').action(({ json }, self) =>
+      withClient(GroupClient, self, io, async (client) => {
+        const status = await client.status()
+        await io.out(json ? JSON.stringify(status) : `${standingText(status)}\n\n${textOf(status)}`)
+        if (!status.standing.ok) throw new ProgramError(1)
+      }),
+    ),
+  )
+}
+
+/** The body of POST /voters. */
+export interface VotersRequest {
+  readonly add: readonly number[]
+  readonly remove: readonly number[]
+  readonly dryRun: boolean
+}
+
+/** A change of the voters takes two rounds, which can last some seconds if a node has just died. */
+const changeMs = 30_000
 
 /** Asks about the group itself, and not about one of its services. */
 export class GroupClient {
@@ -46,6 +59,12 @@ export class GroupClient {
   /** `PUT` drains a node, `DELETE` resumes it, and `GET` changes nothing. */
   async drain(method: 'GET' | 'PUT' | 'DELETE', nodeid: string): Promise<DrainAnswer> {
     return resultOf(await this.nodes.ask(() => ({ method, path: `/drains/${nodeid}` })))
+  }
+
+  async changeVoters(body: VotersRequest): Promise<VotersAnswer> {
+    return resultOf(
+      await this.nodes.ask(() => ({ method: 'POST', path: '/voters', body, answerMs: changeMs })),
+    )
   }
 
   async close(): Promise<void> {
@@ -74,7 +93,7 @@ export async function standstillMsMax(connection: ClientOptions): Promise<number
 function loadText(status: Status): string {
   const head = ['NODE', 'STATE', 'APPLIED', 'COMMITS/S', 'P99', 'MEMORY', 'STARTED']
   const rows = status.nodes.map((node) => [`${node.node}`, stateText(node), ...valuesOf(node)])
-  return `${standingText(status)}\n\n${table([head, ...rows])}`
+  return table([head, ...rows])
 }
 
 function valuesOf(node: NodeReport): string[] {
@@ -89,25 +108,10 @@ function valuesOf(node: NodeReport): string[] {
   ]
 }
 
-function membersText(status: Status): string {
-  const { nodes, leader } = status
-  const head = ['NODE', 'HOST', 'ROLE', 'STATE', 'REACHES', 'VERSION', 'URL']
-  const rows = nodes.map((node) => [
-    `${node.node}`,
-    node.name ?? '-',
-    node.node === leader ? 'leader' : node.role,
-    stateText(node),
-    node.reaches.join(' '),
-    node.version ?? '-',
-    node.url ?? '-',
-  ])
-  return `${standingText(status)}\n\n${table([head, ...rows])}`
-}
-
 const standingText = ({ standing, group, node }: Status): string =>
   plain(`${standing.message}. (Group ${group}, as node ${node} sees it)`)
 
-function stateText({ state, heardMs, drain }: NodeReport): string {
+export function stateText({ state, heardMs, drain }: NodeReport): string {
   const text = state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state
   if (drain === null) return text
   return `${text}, ${drain.effects.length > 0 || drain.isLeading ? 'draining' : 'drained'}`

@@ -42,6 +42,7 @@ import type { GroupStatus } from './status/group-status.ts'
 import { statusRoutes } from './status/routes.ts'
 import { Endpoint, type EndpointOptions } from './tls/endpoint.ts'
 import { certificateRoute, checkEncrypted, tlsRoutes } from './tls/routes.ts'
+import { votersRoute } from './voters.ts'
 
 /**
  * Adds the routes of a service. This is a fastify plugin, which receives the node as its options. Its hooks, error
@@ -145,6 +146,7 @@ export async function openApp<M extends Machine>(
   statusRoutes(app, node, status)
   timeRoute(app, node)
   drainRoutes(app, node)
+  votersRoute(app, node)
   logRoutes(app, node)
   tlsRoutes(app, node, endpoint)
   certificateRoute(app, node, prefixKinds)

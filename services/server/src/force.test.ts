@@ -20,9 +20,10 @@ const counter = defineMachine({
 })
 
 const voters = [1, 2, 3]
+const timeouts = { noQuorumMs: 120_000 }
 
 const open = (network: MemoryNetwork, node: number): Promise<Replica<typeof counter>> =>
-  openReplica({ machine: counter, group: 'counter', transport: network.node(node), voters })
+  openReplica({ machine: counter, group: 'counter', transport: network.node(node), voters, timeouts })
 
 interface Context {
   network: MemoryNetwork
@@ -70,45 +71,26 @@ for (const [given, why] of [
     is(context.survivor.status.primary, true)
   })
 
-test('a second order lets new replicas vote in place of the lost ones', async (context) => {
-  const { network, survivor } = context
+test('an order is refused while the group has a majority', async (context) => {
   await refusal(context, { missing: [2, 3], voters: [1] })
-  const others = await Promise.all([2, 3].map((node) => open(network, node)))
-  while (!others.some(({ status }) => status.obstacle?.reason === 'strangers')) await sleep(5)
-  is(await refusal(context, { voters: [1, 2, 3] }), null)
-  await Promise.all(others.map((replica) => replica.ready()))
-  equal(survivor.status.voters.nodeids, voters)
-  await Promise.all(others.map((replica) => replica.close()))
+  const standbys = await Promise.all([2, 3].map((node) => open(context.network, node)))
+  await Promise.all([context.survivor, ...standbys].map((replica) => replica.barrier()))
+  const error = await refusal(context, { voters })
+  equal([error?.status, error?.code, context.survivor.status.voters.nodeids], [409, 'refused', [1]])
+  match(error?.message ?? '', 'quorate members')
+  await Promise.all(standbys.map((replica) => replica.close()))
 })
 
-/** Lets node 1 continue alone, and then opens learners on the other nodes. */
-async function openLearners(context: Context): Promise<readonly Replica[]> {
-  await refusal(context, { missing: [2, 3], voters: [1] })
-  const open = (node: number) =>
-    openReplica({ machine: counter, group: 'counter', transport: context.network.node(node), voters: [1] })
-  const learners = await Promise.all([2, 3].map(open))
-  await Promise.all(learners.map((replica) => replica.ready()))
-  return learners
-}
-
-test('an order that turns learners into voters succeeds, although the group then waits for their restart', async (context) => {
-  const { survivor } = context
-  const learners = await openLearners(context)
-  // On a slow host, the round can outlast the deadline. So the order is repeated until it succeeds.
-  const order = { voters: [3, 1, 2] }
-  while ((await refusal(context, order, 100)) !== null);
-  equal([survivor.status.voters.nodeids, survivor.status.primary], [voters, false])
-  await Promise.all(learners.map((replica) => replica.close()))
-})
-
-test('an order that has taken effect succeeds, even if a new voter leaves before the answer', async (context) => {
-  const { survivor } = context
-  const learners = await openLearners(context)
-  const { generation } = survivor.status
-  const answer = refusal(context, { voters })
-  while (survivor.status.generation === generation) await sleep(5)
-  await Promise.all(learners.map((replica) => replica.close()))
-  is(await answer, null)
+test('an order that has taken effect succeeds, even if the group cannot commit yet', async ({ survivor }) => {
+  const { status } = survivor
+  const replica = {
+    status,
+    on: () => () => {},
+    force() {
+      replica.status = { ...status, generation: 'another' }
+    },
+  }
+  is((await force(replica, { missing: [2, 3], voters: [1] }, 10)).primary, false)
 })
 
 test('an order that is never carried out fails at its deadline, even if the group already has the voters that it lists', async (context) => {

@@ -79,7 +79,7 @@ type ForcedReplica = Pick<Replica, 'on' | 'force' | 'status'>
 
 /**
  * Forces a group to continue; see `replica.force`. Returns its members and voters. `primary` is `false` if the order
- * has taken effect, but the group has no majority yet: new voters vote only after a restart (R5.32).
+ * has taken effect, but the group has no majority yet.
  *
  * @throws {RequestError} nothing is forced; says why
  * @throws {QuorateError} the replica has ended
@@ -90,11 +90,12 @@ export async function force(
   deadlineMs: number,
 ): Promise<Pick<ReplicaStatus, 'primary' | 'members' | 'voters'>> {
   if (replica.status.members.length === 0) throw new RequestError(503, ...whyNot(replica.status))
-  refuseHopeless(order, replica.status)
+  // With a majority, no order is suggested: the replica refuses one that is needless.
+  if (!replica.status.primary) refuseHopeless(order, replica.status)
   const { generation: before } = replica.status
   const obstacle = await firstOutcome(replica, order, deadlineMs)
   const { primary, members, voters, generation } = replica.status
-  // After the order has taken effect, the group can still have an obstacle, for example while a new voter restarts.
+  // After the order has taken effect, the group can still have an obstacle, for example if a voter has just left.
   if (obstacle === null || generation !== before) return { primary, members, voters }
   if (obstacle === 'undecided') throw new RequestError(504, obstacle, undecidedMessage(deadlineMs))
   throw new RequestError(409, obstacle.reason, `Nothing is forced: ${describeObstacle(obstacle)}`)
@@ -107,8 +108,10 @@ export async function force(
  */
 function refuseHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): void {
   const isHere = (nodeid: number): boolean => members.some((member) => member.nodeid === nodeid)
-  const { missing = [], voters: voting = voters.nodeids, logOf } = order
-  const unnamed = voters.nodeids.filter((nodeid) => !isHere(nodeid) && !missing.includes(nodeid))
+  const { missing = [], voters: voting = voters.next ?? voters.nodeids, logOf } = order
+  const unnamed = [...new Set([...voters.nodeids, ...(voters.next ?? [])])].filter(
+    (nodeid) => !isHere(nodeid) && !missing.includes(nodeid),
+  )
   const present = voting.filter(isHere)
   const isMinority = present.length > 0 && present.length * 2 <= voting.length
   const isIncomplete = unnamed.length > 0 && logOf === undefined
@@ -121,6 +124,9 @@ function refuseHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): 
     details: { order: better },
   })
 }
+
+const needless =
+  'Nothing is forced, because the group has a majority. To change its voters, see `quorate members --help`'
 
 const instead =
   'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a group of their own, and then give the following order'
@@ -137,7 +143,7 @@ const undecidedMessage = (deadlineMs: number): string =>
  * Gives the order to the replica. Returns `null` once the replica is part of a majority. Otherwise, returns its
  * obstacle, or `'undecided'` if it has none at the deadline.
  *
- * @throws {RequestError} `bad-request`
+ * @throws {RequestError} `bad-request`, `refused`
  */
 async function firstOutcome(
   replica: ForcedReplica,
@@ -174,6 +180,8 @@ async function firstOutcome(
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'BadOption')
       throw new RequestError(400, 'bad-request', error.message)
+    if (error instanceof QuorateError && error.code === 'Refused')
+      throw new RequestError(409, 'refused', needless)
     throw error
   } finally {
     for (const end of ends) end()

@@ -85,7 +85,7 @@ test('log prints how many commands of an entry it omits', async () => {
 test('log --json names the node of each command, even if the log has no VIEW entry', async () => {
   const lines = (await done('log', small, '--json')).split('\n').map((line) => JSON.parse(line))
   for (const { index, nodeid, commands, committed } of lines) {
-    ok(index > 3 && [1, 2, 3].includes(nodeid) && typeof committed === 'boolean')
+    ok(index > 1 && [1, 2, 3].includes(nodeid) && typeof committed === 'boolean')
     equal(Object.keys(commands[0]), ['name', 'input'])
   }
 })

@@ -128,15 +128,15 @@ export const timeText = (timeMs: number, { wallAheadMs }: StorageRecord): string
 const ownerText = ({ group, nodeid, machine }: StorageOwner): string =>
   `of group '${group}' on node ${nodeid}, machine '${machine}'`
 
-const votersText = ({ nodeids, policy }: StorageRecord['voters']): string =>
-  `${nodeids.join(', ')} by ${policy}`
+const votersText = ({ nodeids, policy, next }: StorageRecord['voters']): string =>
+  `${nodeids.join(', ')} by ${policy}${next === undefined ? '' : `, changing to ${next.join(', ')}`}`
 
 type Participants = StorageRecord['epoch']['participants']
 
 export function participantsText(participants: Participants): string {
   if (participants.length === 0) return 'nobody'
   return participants
-    .map(({ nodeid, pid, role }) => `${nodeid}:${pid}${role === 'learner' ? ' (learner)' : ''}`)
+    .map(({ nodeid, pid, role }) => `${nodeid}:${pid}${role === 'voter' ? '' : ` (${role})`}`)
     .join(', ')
 }
 

@@ -26,6 +26,7 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'A copy asks for the state that the first request has made': [
     'PUT /drains/{nodeid}',
     'DELETE /drains/{nodeid}',
+    'POST /voters',
     'POST /identities/{identity}/tokens',
     'DELETE /identities/{identity}',
     'POST /page-tokens',

@@ -52,7 +52,12 @@ interface Field extends Leaf {
 }
 
 /** The service calls these fields by other names. */
-const otherNames: Readonly<Record<string, string>> = { election: 'lock', prefix: 'lock' }
+const otherNames: Readonly<Record<string, string>> = {
+  election: 'lock',
+  prefix: 'lock',
+  'old-node': 'node',
+  'new-node': 'node',
+}
 
 function* fields(): Iterable<Field> {
   for (const leaf of commands)

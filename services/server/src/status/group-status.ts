@@ -14,6 +14,8 @@ const intervalMs = 1_000
 
 const lagIntervals = lagMs / intervalMs
 
+const roleOf = (votes: boolean): Report['role'] => (votes ? 'voter' : 'standby')
+
 export class GroupStatus {
   readonly load: Load
   /** URL of this node for clients on other hosts; `null` if they cannot reach it. */
@@ -59,6 +61,7 @@ export class GroupStatus {
   /** Returns the present status. The keys of effects may contain names, so an identity with prefixes sees none. */
   show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
     const { self, group, nowMs, primary, voters, leader, leaseMs } = this.#replica.status
+    const voting = [...voters.nodeids, ...(voters.next ?? [])]
     const { view } = this.#reports
     const { parts } = this.#machine as { readonly parts?: object }
     const status = {
@@ -68,14 +71,20 @@ export class GroupStatus {
       timeMs: Date.now(),
       clusterTimeMs: Math.round(nowMs),
       quorum: primary,
-      voters: { policy: voters.policy, nodeids: [...voters.nodeids] },
+      voters: {
+        policy: voters.policy,
+        nodeids: [...voters.nodeids],
+        next: voters.next ? [...voters.next] : null,
+      },
       leader: leader?.nodeid ?? null,
       leaseMs,
       ring: view && { id: describeRing(view.ring), nodeids: [...view.nodeids] },
       first: this.#replica.history.first,
-      nodes: this.#reports.nodes(self.nodeid, voters.nodeids).map((each) => {
+      nodes: this.#reports.nodes(self.nodeid, voting).map((each) => {
         const drain = findDrain(this.#replica, each.node)
-        return { ...each, drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain }
+        // A report may be older than the last change of the voters.
+        const role = each.role === 'learner' ? each.role : roleOf(voting.includes(each.node))
+        return { ...each, role, drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain }
       }),
     }
     return { ...status, standing: standingOfGroup(status, this.#appliedBefore) }

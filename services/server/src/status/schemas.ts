@@ -27,7 +27,7 @@ export const report = z.object({
     .nullable()
     .describe('URL of the node for clients on other hosts; null if they cannot reach it'),
   version: z.string().nullable().describe('Version of the program'),
-  role: z.enum(['voter', 'learner']),
+  role: z.enum(['voter', 'standby', 'learner']),
   state: z.enum(['ready', 'catching-up', 'no-quorum']),
   standing: standing.describe('The worst problem of this node'),
   reaches: nodeids.describe('Nodes whose services this node reaches, itself included'),
@@ -83,7 +83,11 @@ export const status = z.object({
   ),
   standing: standing.describe('The worst problem that this node knows of'),
   quorum: z.boolean().describe('Whether this node is part of a majority'),
-  voters: z.object({ nodeids, policy: z.enum(['majority', 'votequorum']) }),
+  voters: z.object({
+    nodeids,
+    policy: z.enum(['majority', 'votequorum']),
+    next: nodeids.nullable().describe('The new voters while the voters change; otherwise null'),
+  }),
   leader: z.int().nullable().describe('Id of the node that leads; null if there is none'),
   leaseMs: count.describe(
     "Default lifetime of a lease, such as a lock session. It follows Corosync's timeouts",

@@ -1,0 +1,152 @@
+// `quorate members`: lists the nodes of the group, and changes which of them vote.
+
+import type { NodeReport, Status, VotersAnswer } from '@quorate/client'
+import { pause } from '@quorate/client/base'
+import { type Command, plain, table, UsageError } from '@quorate/command-line'
+import { addConnectionOptions, withClient } from './connection.ts'
+import type { Io } from './io.ts'
+import { findNode } from './node.ts'
+import { GroupClient, showStatus, stateText, type VotersRequest } from './status.ts'
+
+const notes = `
+The group keeps working during a change, loses nothing, and needs no restart. To add a host, first list it
+in corosync.conf of all hosts, and start its service. It joins as a standby, which has all data but no
+vote. A removed voter becomes a standby, too. It is safe to repeat a command after an interruption.`
+
+/** Pause between two looks at nodes that catch up, in milliseconds. */
+const lookMs = 500
+
+export function membersCommands(program: Command, io: Io): void {
+  const group = program
+    .command('members')
+    .description('list the nodes of the group, and change its voters')
+    .addHelpText('after', notes)
+
+  showStatus(
+    group.command('ls', { isDefault: true }).description('list the nodes (the default)'),
+    io,
+    listText,
+  )
+
+  const changeCommand = (name: string, description: string) =>
+    group
+      .command(name)
+      .description(description)
+      .option('--dry-run', 'only check the change, and show it')
+      .option('--json', 'print one JSON object for each step')
+      .addHelpText('after', notes)
+
+  changeCommand('add', 'let standbys vote; waits until they have caught up')
+    .argument('<node...>', 'node ids or host names')
+    .action((add, options, self) =>
+      withClient(GroupClient, self, io, (client) => change(client, { add, remove: [], ...options }, io)),
+    )
+
+  changeCommand('remove', 'take the vote from nodes, which may be down')
+    .argument('<node...>', 'node ids or host names')
+    .action((remove, options, self) =>
+      withClient(GroupClient, self, io, (client) => change(client, { add: [], remove, ...options }, io)),
+    )
+
+  changeCommand('replace', "give a voter's place to a standby, in one change")
+    .argument('<old-node>', 'node id or host name of the voter, which may be down')
+    .argument('<new-node>', 'node id or host name of the standby')
+    .action((old, added, options, self) =>
+      withClient(GroupClient, self, io, (client) =>
+        change(client, { add: [added], remove: [old], ...options }, io),
+      ),
+    )
+
+  for (const each of group.commands.slice(1)) addConnectionOptions(each)
+}
+
+interface Order {
+  /** Node ids or host names. */
+  readonly add: readonly string[]
+  readonly remove: readonly string[]
+  readonly dryRun?: boolean
+  readonly json?: boolean
+}
+
+/** Changes the voters, and prints the progress. */
+async function change(client: GroupClient, order: Order, io: Io): Promise<void> {
+  const { dryRun = false, json = false } = order
+  const request = {
+    add: await findAll(client, order.add),
+    remove: await findAll(client, order.remove),
+    dryRun,
+  }
+  let printed = ''
+  const print = async (answer: VotersAnswer, text: string): Promise<void> => {
+    const line = json ? JSON.stringify(answer) : plain(text)
+    if (line !== printed) await io.out(line)
+    printed = line
+  }
+  await checkReplaced(client, request)
+  let answer = await client.changeVoters(request)
+  while (!answer.isDone && !dryRun) {
+    const { nodes } = await client.status()
+    const waiting = nodes.filter(({ node }) => answer.waitingFor.includes(node))
+    if (waiting.length > 0) await print(answer, waiting.map(progressText).join('. '))
+    await pause(lookMs, io.signal)
+    io.signal.throwIfAborted()
+    // The node's log has an audit of each request, so a long transfer is followed in the status.
+    const isBusy = waiting.some(({ state }) => state === 'catching-up')
+    if (!isBusy) answer = await client.changeVoters(request)
+  }
+  await print(answer, resultText(answer))
+}
+
+async function findAll(client: GroupClient, given: readonly string[]): Promise<number[]> {
+  const nodeids: number[] = []
+  for (const each of given) nodeids.push(Number(await findNode(client, each)))
+  return nodeids
+}
+
+/** Refuses to replace a node that does not vote: a wrong number would only add the new node. */
+async function checkReplaced(
+  client: GroupClient,
+  { add: [added], remove: [old] }: VotersRequest,
+): Promise<void> {
+  if (added === undefined || old === undefined) return
+  const { to: voters } = await client.changeVoters({ add: [], remove: [], dryRun: true })
+  if (!voters.includes(old) && !voters.includes(added))
+    throw new UsageError(
+      `Node ${old} is not a voter, so it cannot be replaced. The voters are ${list(voters)}.`,
+    )
+}
+
+const list = (nodeids: readonly number[]): string => nodeids.join(', ')
+
+const progressText = ({ node, standing }: NodeReport): string =>
+  `Waiting for node ${node}${standing.ok ? '' : `: ${standing.message}`}`
+
+function resultText({ from, to, waitingFor, isDone }: VotersAnswer): string {
+  if (list(from) === list(to)) return `Nothing to change: the voters are ${list(to)}`
+  if (isDone) return `The voters are now ${list(to)} (before: ${list(from)}). ${toleranceText(to)}`
+  const wait = waitingFor.length === 0 ? '' : `, after node ${waitingFor.join(' and ')} has caught up`
+  return `The voters would change from ${list(from)} to ${list(to)}${wait}. ${toleranceText(to)}`
+}
+
+function toleranceText({ length }: readonly number[]): string {
+  const spare = Math.floor((length - 1) / 2)
+  return spare === 0
+    ? 'The group stops if any voter fails'
+    : `The group survives the loss of ${spare} of them`
+}
+
+function listText({ nodes, leader, voters }: Status): string {
+  const head = ['NODE', 'HOST', 'ROLE', 'STATE', 'REACHES', 'VERSION', 'URL']
+  const rows = nodes.map((node) => [
+    `${node.node}`,
+    node.name ?? '-',
+    node.node === leader ? `${node.role}, leader` : node.role,
+    stateText(node),
+    node.reaches.join(' '),
+    node.version ?? '-',
+    node.url ?? '-',
+  ])
+  const { nodeids, next } = voters
+  const changing = next === null ? '' : `The voters are changing from ${list(nodeids)} to ${list(next)}\n\n`
+  return `${changing}${table([head, ...rows])}`
+}
