@@ -11,6 +11,8 @@ const forLongTests = [
   ...hostTools,
   'chromium',
   'nginx-light',
+  'spin',
+  'gcc',
   'libcorosync-common-dev',
   'libcpg-dev',
   'libcmap-dev',
