@@ -1,7 +1,7 @@
 // A node as the routes of its service see it.
 
 import type { Status } from '@quorate/client'
-import { type ConfigMap, liveConfig, replicatedConfig } from '@quorate/cmap-config'
+import { type ConfigMap, type LiveConfig, liveConfig, replicatedConfig } from '@quorate/cmap-config'
 import {
   type Commands,
   type Idempotency,
@@ -201,6 +201,17 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
+   * Returns settings of this node alone, which follow Corosync's map until the node closes; `null` if it has no map. The
+   * keys are those of `shareConfig`. Reducers must not read these settings.
+   *
+   * @param schema each setting needs a default
+   */
+  async trackConfig<Value>(schema: z.ZodType<Value>): Promise<LiveConfig<Value> | null> {
+    const { map, keep } = this.#host
+    return map && keep(await liveConfig({ map, prefix: this.#prefix, schema }))
+  }
+
+  /**
    * Keeps settings in the state equal to the configuration of the leader. By default, their keys in Corosync's map are
    * `quorate.GROUP.NAME`, or `quorate.GROUP.PART.NAME` for a part. A leader without a map does not change the settings.
    */
@@ -209,9 +220,9 @@ export class ServiceNode<M extends Machine = Machine> {
     select,
     submit,
   }: SharedConfig<StateOf<M>, Schema>): Promise<void> {
-    const { map, log, keep } = this.#host
-    if (map === null) return
-    const config = keep(await liveConfig({ map, prefix: this.#prefix, schema }))
+    const { log, keep } = this.#host
+    const config = await this.trackConfig(schema as z.ZodType<z.output<Schema>>)
+    if (config === null) return
     const submitAudited = async (settings: z.output<Schema>): Promise<void> => {
       const before = select(this.state)
       await submit(settings)

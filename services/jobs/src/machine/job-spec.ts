@@ -53,7 +53,9 @@ const instant = z.iso.datetime({
 })
 
 /** Name of a job, tag, user or handler. */
-const word = z.string().regex(/^[\w.@/-]{1,100}$/, 'must have 1 to 100 letters, digits, or any of _ . @ / -')
+export const word = z
+  .string()
+  .regex(/^[\w.@/-]{1,100}$/, 'must have 1 to 100 letters, digits, or any of _ . @ / -')
 
 export const jobName = word
   .regex(/^(?!\.{1,2}$)/, "must not be '.' or '..', because browsers remove these from URLs")

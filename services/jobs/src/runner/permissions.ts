@@ -24,6 +24,8 @@ export interface PermissionOptions {
 export class Permissions {
   readonly permitsHandlers: boolean
   readonly permitsCommands: boolean
+  /** Tags that this node has at present, besides those of its options. */
+  liveTags: readonly string[] = []
   readonly #nodeid: number
   /** Labels that never change. */
   readonly #labels: readonly string[]
@@ -43,11 +45,17 @@ export class Permissions {
   /** Returns the labels of this node while its launcher has these users. The runner adds one for each handler. */
   labels(users: readonly string[]): readonly string[] {
     const runsCommands = this.permitsCommands && users.length > 0
-    return [...this.#labels, ...(runsCommands ? [label.command, ...users.map(label.user)] : [])]
+    const commands = runsCommands ? [label.command, ...users.map(label.user)] : []
+    return [...this.#labels, ...commands, ...this.liveTags.map(label.tag)]
+  }
+
+  /** Returns whether this node has the tag at present, or the job needs none. */
+  hasTag({ tag }: JobSpec): boolean {
+    return tag === undefined || this.labels([]).includes(label.tag(tag))
   }
 
   /**
-   * Checks a job from the log. Its user is checked later, by the launcher.
+   * Checks a job from the log. Its user is checked later, by the launcher, and its tag by `hasTag`.
    *
    * @param target the only node that may run it, or `null`
    * @throws {Error} it is not valid, or this node does not permit it
@@ -60,7 +68,7 @@ export class Permissions {
     const labels = this.labels([spec.user ?? ''])
     const isPermitted = (needed: string): boolean =>
       labels.includes(needed) || (this.permitsHandlers && needed === label.handler(`${spec.handler}`))
-    const refused = labelsOf(spec, target).filter((needed) => !isPermitted(needed))
+    const refused = labelsOf({ ...spec, tag: undefined }, target).filter((needed) => !isPermitted(needed))
     if (refused.length === 0) return spec
     throw new Error(
       `The configuration of node ${this.#nodeid} does not permit this job: ${refused.join(', ')}`,

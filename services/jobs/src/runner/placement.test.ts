@@ -12,6 +12,8 @@ import { runJobs } from './runner.ts'
 const nodes = [1, 2, 3]
 
 class Group {
+  /** For each node, the function that replaces its tags. */
+  readonly setTags: ((tags: readonly string[]) => void)[] = []
   readonly #replicas: JobsReplica[] = []
 
   get #replica(): JobsReplica {
@@ -23,7 +25,7 @@ class Group {
     for (const nodeid of nodes) {
       const transport = network.node(nodeid)
       const replica = await openReplica({ machine: jobs, group: 'jobs', transport, voters: nodes })
-      runJobs(replica, { kinds: ['command'] })
+      runJobs(replica, { kinds: ['command'], liveTags: (use) => this.setTags.push(use) })
       this.#replicas.push(replica)
     }
     await until(() => this.#replica.state.nodes.size === nodes.length)
@@ -38,6 +40,17 @@ class Group {
     const name = `job-${this.#replica.state.lastRun}`
     await this.#replica.submit.put({ name, spec, condition: 'any', by: 'ann' })
     return (await this.#replica.submit.run({ name, by: 'ann' })).runs[0] as number
+  }
+
+  /** Calls `act` at once when the first node has applied the start of the next run. */
+  atNextRun(act: () => void): void {
+    const stop = this.#replica.subscribe(
+      ({ lastRun }) => lastRun,
+      () => {
+        stop()
+        act()
+      },
+    )
   }
 
   get = (run: number): Run => this.#replica.state.runs.get(runKey(run)) as Run
@@ -63,6 +76,19 @@ test('idle nodes take turns', async ({ group }) => {
   const used = []
   for (const _ of nodes) used.push((await group.ended(await group.start({ command: 'true' }))).node)
   equal(used.sort(), nodes)
+})
+
+test('a run follows its tag, even if the tag moves just as the run is assigned', async ({ group }) => {
+  const spec = { command: 'true', tag: 'primary', whenLost: 'fail' } as const
+  const moveTo = (nodeid: number): void => {
+    for (const [place, set] of group.setTags.entries()) set(place + 1 === nodeid ? ['primary'] : [])
+  }
+  const waiting = await group.start(spec)
+  moveTo(1)
+  equal((await group.ended(waiting)).node, 1)
+  group.atNextRun(() => moveTo(2))
+  const { node, status } = await group.ended(await group.start(spec))
+  equal([node, status], [2, 'succeeded'])
 })
 
 test('a retry goes to another node, even if it is the turn of the node that has failed', async ({

@@ -19,11 +19,16 @@ import { type PermissionOptions, Permissions } from './permissions.ts'
 import { Reports } from './reports.ts'
 import { sendRequest } from './request.ts'
 
+/** Calls `use` with the present tags, and again after each change. */
+export type LiveTags = (use: (tags: readonly string[]) => void) => void
+
 export interface RunnerOptions extends PermissionOptions {
   /** Number of attempts that this node performs at the same time. Waiting for a lock does not count. Default: 200. */
   readonly concurrency?: number | undefined
   /** Gets the locks that jobs need. Without this function, jobs with a `lock` fail on this node. */
   readonly holdLock?: HoldLock | undefined
+  /** Further tags of this node, which come and go. A run that has begun continues without its tag. */
+  readonly liveTags?: LiveTags | undefined
   /** Returns the URL of the web page, for links in alerts. Default: alerts have no links. */
   readonly pageUrl?: (() => string | null) | undefined
   /** Receives problems that an operator must solve. Default: `process.emitWarning`. */
@@ -78,6 +83,10 @@ class Runner {
         announce()
       },
     )
+    options.liveTags?.((tags) => {
+      this.#permissions.liveTags = tags
+      announce()
+    })
     announce()
     const drainChanged = (): void => {
       const isDraining = replica.status.drainingUntil !== null
@@ -117,6 +126,9 @@ class Runner {
     if (spec.lock !== undefined && lock === null)
       return { ok: false, exitCode: null, message: 'Its lock is busy', awaitsLockOn: this.#nodeid }
     try {
+      // The group may have assigned the attempt just before the tag went away. Another node can still begin it.
+      if (!this.#permissions.hasTag(spec))
+        return lost(`Node ${this.#nodeid} does not have the tag '${spec.tag}'`)
       const begin = (): Promise<void> => orAborted(this.#reports.begin({ run, attempt, token }), signal)
       // An attempt with a handler begins later: when the application asks for its first lease.
       if (spec.handler === undefined) await begin()

@@ -9,6 +9,7 @@ import { workRoutes } from './routes/attempts.ts'
 import { jobListRoutes } from './routes/jobs.ts'
 import { runRoutes } from './routes/runs.ts'
 import { scheduleRoutes } from './routes/schedule.ts'
+import { trackTags } from './tags.ts'
 
 export type JobsNode = ServiceNode<typeof jobs>
 
@@ -36,5 +37,6 @@ export const jobRoutes =
     runRoutes(app, node)
     scheduleRoutes(app, node)
     const warn = (message: string): void => app.log.warn(message)
-    workRoutes(app, node, runJobs(node.replica, { pageUrl: () => node.pageUrl, warn, ...options }))
+    const liveTags = await trackTags(node)
+    workRoutes(app, node, runJobs(node.replica, { pageUrl: () => node.pageUrl, warn, liveTags, ...options }))
   }

@@ -1,0 +1,20 @@
+// The tags of a node that follow Corosync's map, for example because Pacemaker sets them where a resource runs.
+
+import type { ServiceNode } from '@quorate/server'
+import { z } from 'zod'
+import { word } from '../machine/job-spec.ts'
+import type { LiveTags } from '../runner/runner.ts'
+
+/** Each writer has a key `tags.NAME` of its own, so that none overwrites the tag of another. The value is the tag. */
+const schema = z.object({ tags: z.record(z.string(), word).default({}) })
+
+/** Returns `undefined` if the node has no map. */
+export async function trackTags(node: Pick<ServiceNode, 'trackConfig'>): Promise<LiveTags | undefined> {
+  const config = await node.trackConfig(schema)
+  if (config === null) return undefined
+  return (use) => {
+    const report = (): void => use([...new Set(Object.values(config.value.tags))])
+    config.on('change', report)
+    report()
+  }
+}
