@@ -11,6 +11,8 @@ const forLongTests = [
   ...hostTools,
   'chromium',
   'nginx-light',
+  'pacemaker',
+  'pacemaker-cli-utils',
   'spin',
   'gcc',
   'libcorosync-common-dev',

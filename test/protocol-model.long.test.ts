@@ -33,6 +33,7 @@ test('no schedule of three nodes loses a committed entry', async () => {
 })
 
 for (const name of new Set(readFileSync(model, 'utf8').match(/WITHOUT_[A-Z_]+/g)))
-  test(`${name} loses an entry`, async () => match(await verify([name], ['-bfs', '-O0']), 'assertion violated'))
+  test(`${name} loses an entry`, async () =>
+    match(await verify([name], ['-bfs', '-O0']), 'assertion violated'))
 
 uvu.test.run()

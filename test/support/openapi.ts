@@ -43,7 +43,7 @@ export interface Route {
   /** Names of the headers that the route declares. */
   readonly headers: readonly string[]
   /** Lowest role that may use the route; `undefined` if it is public. */
-  readonly role: 'reader' | 'client' | 'operator' | undefined
+  readonly role: 'reader' | 'client' | 'operator' | 'fencer' | undefined
   /** How the route treats identities with prefixes; `undefined` if it does not say. */
   readonly prefixes: unknown
 }

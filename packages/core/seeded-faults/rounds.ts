@@ -168,6 +168,13 @@ export const faultsInRounds = {
     text: 'fenced.has(incarnation)',
     becomes: 'true',
   },
+  'outdated-fencing-report': {
+    rule: 'R5.22',
+    fault: 'A fencing report also applies to a process that has started after the fencing.',
+    file: 'protocol/engine.ts',
+    text: 'isOutdated || ',
+    becomes: '',
+  },
   'alone-restarted': {
     rule: 'R5.21',
     fault: 'The last voter continues after a restart, although it may have missed the end of the epoch.',

@@ -8,8 +8,8 @@ export type Prefixes = Readonly<Record<string, readonly string[]>>
 
 /** The rights of an identity. */
 export interface Permissions {
-  /** A reader may read, a client may also change data, and an operator may do everything. */
-  readonly role: 'reader' | 'client' | 'operator'
+  /** A reader may read, a client may also change data, and an operator may do everything. A fencer may only report fenced nodes. */
+  readonly role: 'reader' | 'client' | 'operator' | 'fencer'
   /** `null` if the identity may use all names. */
   readonly prefixes: Prefixes | null
 }

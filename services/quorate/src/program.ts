@@ -5,6 +5,7 @@ import { type AnyCommand, createProgram, runProgram } from '@quorate/command-lin
 import { tokenCommands } from './access.ts'
 import { completionCommands } from './completion.ts'
 import { examples } from './examples.ts'
+import { fencedCommand } from './fenced.ts'
 import { forceCommand } from './force.ts'
 import type { Io } from './io.ts'
 import { kvCommands } from './kv/commands.ts'
@@ -41,6 +42,7 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   else program.command('job').description('schedule commands, and see how they ran')
   tokenCommands(program, io)
   completionCommands(program, io)
+  fencedCommand(program, io)
   forceCommand(program, io)
   backupCommand(program, io)
   program.commandsGroup('Commands for the storage of a stopped node:')

@@ -26,6 +26,7 @@ import { boundClients } from './bounds/bound-clients.ts'
 import type { Turns } from './bounds/turns.ts'
 import { drainRoutes } from './drains.ts'
 import { answerFailures, answerUnparsable, endLines, jsonLine, RequestError } from './failures.ts'
+import { fencingRoute } from './fencing.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
 import { measure, monitoringRoutes } from './health-and-metrics.ts'
 import { timeRoute } from './idempotency.ts'
@@ -147,6 +148,7 @@ export async function openApp<M extends Machine>(
   timeRoute(app, node)
   drainRoutes(app, node)
   votersRoute(app, node)
+  fencingRoute(app, node)
   logRoutes(app, node)
   tlsRoutes(app, node, endpoint)
   certificateRoute(app, node, prefixKinds)

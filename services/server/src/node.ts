@@ -41,6 +41,8 @@ export interface NodeOptions extends AccessOptions {
   readonly transport: Transport
   /** Node ids of the voters. Default: the nodes of corosync.conf. */
   readonly voters?: readonly number[]
+  /** How a new group determines its quorum, as in `openReplica`. Default: `majority`. */
+  readonly policy?: ReplicaOptions['policy']
   readonly storage?: Storage | undefined
   /** Limits of the entries and past states that /log shows. Default: `defaultHistoryLimits`. */
   readonly history?: ReplicaOptions['history']
@@ -120,6 +122,7 @@ async function open<M extends Machine>(
     group,
     transport,
     voters,
+    policy,
     storage,
     history = {},
     map = null,
@@ -133,7 +136,9 @@ async function open<M extends Machine>(
   }
   const http = map && keep(await liveConfig({ map, prefix: `${prefix}http.`, schema: httpLimits }))
   const limits = (): HttpLimits => http?.value ?? { ...defaultHttpLimits, ...options.limits }
-  const replica = keep(await openReplica({ machine, group, transport, voters, storage, history, signal }))
+  const replica = keep(
+    await openReplica({ machine, group, transport, voters, policy, storage, history, signal }),
+  )
   const endReport = log && report(replica, log)
   if (map !== null) keep(await tuneReplica(replica, map, { prefix }))
   const polls = new Polls(limits, () => replica.status.primary)

@@ -8,7 +8,7 @@ import { describeObstacle as describe, type Obstacle, type Replica, type Replica
  * read may have timed out. No message ends with a full stop.
  */
 export function whyNot(status: ReplicaStatus): readonly [code: string, message: string] {
-  const { ended, primary, members, catchingUp, obstacle } = status
+  const { ended, primary, members, catchingUp, obstacle, voters } = status
   if (ended !== null)
     return [ended.code, `This replica has ended, and the service must be restarted: ${ended.message}`]
   if (primary) return ['no-answer', noAnswer]
@@ -21,7 +21,9 @@ export function whyNot(status: ReplicaStatus): readonly [code: string, message: 
     ]
   if (obstacle === null)
     return ['no-quorum', 'This replica is not part of a majority. Ask /healthz of the other nodes']
-  return [obstacle.reason, `Nothing can be committed here: ${describeObstacle(obstacle)}`]
+  const awaitsFencing = obstacle.reason === 'no-quorum' && voters.policy === 'votequorum'
+  const advice = awaitsFencing ? '. If a missing node is switched off, `quorate fenced` may be enough' : ''
+  return [obstacle.reason, `Nothing can be committed here: ${describeObstacle(obstacle)}${advice}`]
 }
 
 /** Describes an obstacle, and what to do. The text may name `quorate force`, which every service supports. */

@@ -66,6 +66,7 @@ interface Options extends DevOption {
   readonly host?: string | undefined
   readonly port: number
   readonly storage?: string | undefined
+  readonly policy?: 'majority' | 'votequorum' | undefined
   readonly insecure?: true | undefined
   readonly advertise?: string | undefined
   /** Host names in lower case. */
@@ -125,6 +126,14 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       'where clients and web pages on other hosts reach this node (default: the address that it listens on; if it listens on all, the address of this node in corosync.conf)',
     )
     .option('--storage <dir>', 'keep the state in this folder, so that it survives a restart of all nodes')
+    .addOption(
+      program
+        .createOption(
+          '--policy <policy>',
+          'how a new group determines its quorum (default: majority). votequorum lets one of two nodes continue after "quorate fenced", and needs --storage',
+        )
+        .choices(['majority', 'votequorum'] as const),
+    )
     .option('--insecure', 'let everybody who reaches the port act as an operator, without a token')
     .option(
       '--allow-host <name>',
@@ -159,7 +168,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       new Option(
         '--dev',
         'run three nodes in this process, without Corosync, at --port and the next two ports. They lose their data when they end',
-      ).conflicts(['advertise', 'storage', 'operator', 'configPrefix']),
+      ).conflicts(['advertise', 'storage', 'policy', 'operator', 'configPrefix']),
     )
     .action((options) => run(service, options as typeof options & Own))
 }
@@ -191,6 +200,7 @@ async function runOne<M extends Machine>(
     advertise,
     operator: givenSocket,
     storage: path,
+    policy,
     configPrefix: prefix,
     drainTimeout,
   }: Options,
@@ -203,6 +213,7 @@ async function runOne<M extends Machine>(
   const node = await openNode(service, {
     ...access,
     map,
+    policy,
     log,
     signal: interrupted,
     transport: cpgTransport(),

@@ -56,6 +56,7 @@ export class Engine {
     const { state } = this
     if (state.stopped) return []
     state.nowMs = nowMs
+    state.epochKnownMs ??= nowMs
     try {
       const handle = handlers[input.type] as (state: State, input: Input) => void
       handle(state, input)
@@ -157,8 +158,9 @@ function onApplied(state: State, applied: AppliedInput): void {
  * Notes that the processes of a fenced node have ended (R5.22). With policy `votequorum`, the group may now continue
  * without that node. So if this replica is not in an epoch, a new round follows.
  */
-function onFenced(state: State, { nodeid }: InputOf<'fenced'>): void {
-  if (state.view?.members.some((member) => member.nodeid === nodeid)) {
+function onFenced(state: State, { nodeid, agoMs }: InputOf<'fenced'>): void {
+  const isOutdated = state.nowMs - agoMs < (state.epochKnownMs ?? state.nowMs)
+  if (isOutdated || state.view?.members.some((member) => member.nodeid === nodeid)) {
     notify(state, { notice: 'fencing-refused', fenced: nodeid })
     return
   }

@@ -48,8 +48,8 @@ export type Input =
   | { readonly type: 'withdraw'; readonly request: number }
   /** The application requests a linearizable read. The output `readable` names it by this number. */
   | { readonly type: 'read'; readonly read: number }
-  /** A fencing report: all processes that have run on node `nodeid` until now have ended (R5.22). */
-  | { readonly type: 'fenced'; readonly nodeid: number }
+  /** A fencing report: all processes that ran on node `nodeid` until `agoMs` ago have ended (R5.22). */
+  | { readonly type: 'fenced'; readonly nodeid: number; readonly agoMs: number }
   | { readonly type: 'force'; readonly force: Force }
   /** An order to change the voters. It replaces the previous order. `null` only withdraws that one (R5.39). */
   | { readonly type: 'change'; readonly change: VoterChange | null }

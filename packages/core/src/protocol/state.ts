@@ -302,6 +302,8 @@ export class State {
   readonly adoptions: number = 0
   /** The last epoch that this process has adopted. */
   readonly adoptedHere: Ballot = noBallot
+  /** Time by which all participants of `epoch` had started; `null` before the first step (R5.22). */
+  epochKnownMs: number | null = null
   /** The last epoch of which this process has seen an entry committed. */
   sawCommit: Ballot = noBallot
   /** Incarnations that were reported as fenced (R5.22). */

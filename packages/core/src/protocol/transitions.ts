@@ -51,6 +51,7 @@ export function enterEpoch(state: State, { ballot, voters, participants, base }:
   writable.epoch = { ballot, participants }
   writable.voters = voters
   writable.adoptedHere = ballot
+  state.epochKnownMs = state.nowMs
   writable.blank = false
   writable.active = true
   writable.adoptions += 1

@@ -486,13 +486,20 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
   }
 
   /**
-   * Confirms that a node was fenced: all processes that have run there until now have ended. See R5.22 and section 16
-   * of docs/protocol.md.
+   * Confirms that a node was fenced: all processes that had run there by then have ended. The report may come late, and
+   * more than once. It is ignored with the warning `fencing-refused` if the node is in the view, or if this replica has
+   * entered an epoch since the fencing. **A false report can lose confirmed commands** (R5.22).
+   *
+   * @param atMs time at which the fencing was confirmed, by this host's clock, in milliseconds since 1970. Default: now
+   * @throws {QuorateError} `BadOption`: the node id is not valid, or the time lies in the future
    */
-  reportFenced(nodeid: number): void {
+  reportFenced(nodeid: number, atMs?: number): void {
     this.#runtime.checkOpen()
     refuseProblem('replica.reportFenced ', nodeidsProblem([nodeid]))
-    this.#runtime.loop.input({ type: 'fenced', nodeid })
+    const agoMs = atMs === undefined ? 0 : this.#runtime.options.clock.wallMs() - atMs
+    if (!(agoMs >= 0))
+      refuseProblem('replica.reportFenced ', `needs a time that is not in the future (got ${atMs})`)
+    this.#runtime.loop.input({ type: 'fenced', nodeid, agoMs })
   }
 
   /**

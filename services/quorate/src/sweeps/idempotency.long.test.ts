@@ -39,6 +39,7 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'The request concerns only its node, and is no command': [
     'POST /attempts/{run}/lease',
     'POST /attempts/{run}/outcome',
+    'POST /fenced',
     'POST /force',
   ],
 }

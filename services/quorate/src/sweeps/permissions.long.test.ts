@@ -86,7 +86,8 @@ const sampleRequest = (route: Route, name: string, sender: string): Parts =>
 const namesRun = ({ template }: Route): boolean => template.includes('{run}')
 
 const isOpenTo = ({ role: needed, prefixes }: Route, role: Role): boolean =>
-  needed === undefined || (roles.indexOf(role) >= roles.indexOf(needed) && prefixes !== 'unrestricted')
+  needed === undefined ||
+  (roles.indexOf(role) >= roles.indexOf(needed as Role) && prefixes !== 'unrestricted')
 
 /** Restores the things of `app/`, which the previous route may have changed. */
 async function plantOwn(): Promise<void> {
@@ -153,6 +154,19 @@ test('only public routes answer without a token, or with an expired or revoked o
       if ((status === 401) !== (route.role !== undefined))
         fault(`${title} answers ${status} to a ${kind} token`)
     }
+  })
+})
+
+test('a fencer may report a fencing and nothing else, and only an operator may do that, too', async () => {
+  const create = (role: Role | 'fencer') => group.nodes.createToken(`whole-${role}`, { role, prefixes: null })
+  const [fencer, client] = [await create('fencer'), await create('client')]
+  await sweep(async (route, fault) => {
+    const request = sampleRequest(route, names.own, 'rival')
+    const { status, title } = await ask(route, request, fencer)
+    if ((status !== 403) !== (route.role === undefined || route.template === '/fenced'))
+      fault(`${title} answers ${status}`)
+    if (route.template === '/fenced' && (await ask(route, request, client)).status !== 403)
+      fault(`${title} admits a client`)
   })
 })
 

@@ -26,9 +26,9 @@ export function auditRoutes(app: FastifyInstance): void {
     const { audit: fields = isOperatorsChange(route) ? [] : null } = route
     if (fields === null) return
     // Other roles may use such a route all the time, and would fill the log.
-    const needsOperator = (route.config?.role ?? 'operator') === 'operator'
+    const isPrivileged = ['operator', 'fencer'].includes(route.config?.role ?? 'operator')
     const isAudited = ({ identity }: FastifyRequest): boolean =>
-      identity !== undefined && (needsOperator || identity.role === 'operator')
+      identity !== undefined && (isPrivileged || identity.role === 'operator')
     // This line precedes the action. So the action leaves a trace even if the process dies before it answers.
     route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
       if (!isAudited(request)) return done()

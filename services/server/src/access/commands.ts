@@ -89,7 +89,7 @@ export const identityPath = (name: string): string => `/identities/${encodeURICo
 
 /** Adds the options that say what a new token or certificate may do, and for how long. */
 export function addCredentialOptions(command: AnyCommand, prefixKinds: readonly string[]): void {
-  const roles = ['reader', 'client', 'operator']
+  const roles = ['reader', 'client', 'operator', 'fencer']
   command.addOption(
     new Option('--role <role>', 'default: the identity exists, and keeps its permissions').choices(roles),
   )

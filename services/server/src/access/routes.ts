@@ -7,7 +7,7 @@ import { RequestError } from '../failures.ts'
 import { type Describes, failures, type Routes, stale, strict } from '../schemas.ts'
 import type { ServiceNode } from '../service-node.ts'
 import { anybody, checkProven, operator, usesOperatorSocket } from './authenticate.ts'
-import { allow, roles } from './rules.ts'
+import { allow, identityRoles } from './rules.ts'
 
 // A colon is not allowed, because it ends the client's name in session ids such as `ann:backup`.
 export const identityName = z
@@ -23,7 +23,7 @@ const prefixes = z
   .nullable()
   .describe('By kind, the prefixes of the names that the identity may use; null if it may use all')
 
-const permissions = { role: z.enum(roles), prefixes }
+const permissions = { role: z.enum(identityRoles), prefixes }
 
 export const identityInfo = z.object({
   name: z.string(),
@@ -53,7 +53,10 @@ const lifetimeMsMax = 36_500 * 86_400_000
 export function credentialFields(prefixKinds: readonly string[]) {
   const list = z.array(z.string().max(1_024)).max(100).optional()
   return {
-    role: z.enum(roles).optional().describe('Default: the identity exists, and keeps its permissions'),
+    role: z
+      .enum(identityRoles)
+      .optional()
+      .describe('Default: the identity exists, and keeps its permissions'),
     prefixes: strict(Object.fromEntries(prefixKinds.map((kind) => [kind, list])))
       .optional()
       .describe(

@@ -15,6 +15,9 @@ declare module 'fastify' {
 export const roles = ['reader', 'client', 'operator'] as const satisfies Role[]
 export type Role = Identity['role']
 
+/** `fencer` stands beside the others. It includes none of them, and only `operator` includes it. */
+export const identityRoles = [...roles, 'fencer'] as const satisfies Role[]
+
 interface Rule {
   readonly role: Role | null
   readonly prefixes: PrefixRule | undefined
@@ -34,9 +37,16 @@ export const allow = (role: Role | null, prefixes?: PrefixRule): { readonly conf
 export const describeRule = ({ role = 'operator', prefixes }: Partial<Rule> = {}): object =>
   role === null ? { security: [] } : { 'x-role': role, 'x-prefixes': prefixes }
 
-/** @throws {RequestError} the client's role is lower than `role` */
+const includedRoles: Readonly<Record<Role, readonly Role[]>> = {
+  reader: ['reader'],
+  client: ['reader', 'client'],
+  operator: identityRoles,
+  fencer: ['fencer'],
+}
+
+/** @throws {RequestError} the client's role does not include `role` */
 export function checkRole(identity: Identity, role: Role): void {
-  if (roles.indexOf(identity.role) >= roles.indexOf(role)) return
+  if (includedRoles[identity.role].includes(role)) return
   throw new RequestError(
     403,
     'forbidden',

@@ -9,6 +9,7 @@ import type { Socket } from 'node:net'
 import type { FastifyBaseLogger } from 'fastify'
 import { writeAudit } from '../access/audit.ts'
 import { type Admission, anybody, readToken } from '../access/authenticate.ts'
+import { checkRole } from '../access/rules.ts'
 import type { Backlog } from '../bounds/backlog.ts'
 import { PacedSocket } from '../bounds/paced-socket.ts'
 import type { Turns } from '../bounds/turns.ts'
@@ -190,6 +191,7 @@ export class GrpcServer {
     }
     const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`)
     const { identity, watch } = await admission.admit(socket, token, true)
+    checkRole(identity, 'reader')
     const audit: RpcCall['audit'] = (body) =>
       writeAudit(log, identity.name, `requests ${path}`, { from: address, method: 'gRPC', url: path, body })
     const call = calls.begin(identity, audit, () => exchange.exempt())

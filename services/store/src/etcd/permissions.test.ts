@@ -62,6 +62,7 @@ test.before(async (context) => {
   await group.createToken('root', { role: 'operator', token: 'root' })
   await group.createToken('ann', { role: 'operator', prefixes: { keys: ['ann/'] }, token: 'ann' })
   await group.createToken('reader', { role: 'reader', token: 'reader' })
+  await group.createToken('fencer', { role: 'fencer', token: 'fencer' })
   await group.createToken('old', { role: 'operator', token: 'old', expiresAtMs: 1 })
   using client = new GrpcClient(group.url(1), { token: 'root' })
   await client.ask('Lease/LeaseGrant', { ID: 7, TTL: 600 })
@@ -111,6 +112,7 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
       for (const [token, refusal] of [
         [null, 'user name is empty'],
         ['old', 'invalid auth token'],
+        ['fencer', 'permission denied'],
       ] as const)
         for (const answer of await askBoth(group.url(1), token, method, request))
           match(answer, refusal, `${method}: ${answer}`)

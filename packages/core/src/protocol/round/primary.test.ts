@@ -198,8 +198,8 @@ function isolateNode1(ensemble: Ensemble): void {
   ensemble.pass(1000)
 }
 
-const fence = (ensemble: Ensemble, id: number, nodeid: number): void => {
-  ensemble.input(id, { type: 'fenced', nodeid })
+const fence = (ensemble: Ensemble, id: number, nodeid: number, agoMs = 0): void => {
+  ensemble.input(id, { type: 'fenced', nodeid, agoMs })
   ensemble.pass(1000)
 }
 
@@ -374,12 +374,38 @@ test('policy votequorum: a commit needs every participating voter', () => {
   assert.is(ensemble.words(1), 'both word')
 })
 
+test('a fencing report that comes late still counts', () => {
+  const ensemble = pair()
+  isolateNode1(ensemble)
+  ensemble.pass(60_000)
+  fence(ensemble, 1, 2, 60_000)
+  assert.ok(isPrimary(ensemble, 1))
+})
+
+testRule(
+  test,
+  'a repeated fencing report does not apply to the next process of the node',
+  'outdated-fencing-report',
+  (protocol) => {
+    const ensemble = pair(protocol)
+    continueAlone(ensemble)
+    ensemble.start(2, {}, ensemble.crash(2))
+    reunite(ensemble)
+    ensemble.submit(1, 'again')
+    ensemble.deliver()
+    isolateNode1(ensemble)
+    // Each of the three steps has taken a second.
+    fence(ensemble, 1, 2, 3000)
+    assert.not(isPrimary(ensemble, 1))
+  },
+)
+
 test('policy majority: a fencing report starts no round', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
   ensemble.view([1], [2, 3])
   ensemble.deliver()
   ensemble.takeTranscript()
-  ensemble.input(1, { type: 'fenced', nodeid: 2 })
+  ensemble.input(1, { type: 'fenced', nodeid: 2, agoMs: 0 })
   assert.equal(ensemble.takeTranscript(), [])
 })
 

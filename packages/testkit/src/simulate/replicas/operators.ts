@@ -128,7 +128,7 @@ export function fence({ world, setting, replicas, census }: Group, by: number, r
   for (const each of ring) {
     const replica = replicas.get(each)
     if (!world.isRunning(each) || replica?.isStarted !== true) continue
-    replica.loop.input({ type: 'fenced', nodeid })
+    replica.loop.input({ type: 'fenced', nodeid, agoMs: 0 })
     replica.settle()
   }
 }

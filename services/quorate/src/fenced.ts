@@ -1,0 +1,57 @@
+// `quorate fenced`: tells the node on this host that another one was switched off. See docs/pacemaker.md.
+
+import { ServiceError } from '@quorate/client'
+import { pause, resultOf } from '@quorate/client/base'
+import { type Command, InvalidArgumentError } from '@quorate/command-line'
+import { addConnectionOptions, withClient } from './connection.ts'
+import type { Io } from './io.ts'
+import { findNode } from './node.ts'
+import { GroupClient } from './status.ts'
+
+const notes = `
+Only for a group with the policy votequorum. Run it on the surviving host, once the other one was switched
+off or reset. IF THAT HOST STILL RUNS, CONFIRMED CHANGES CAN BE LOST. Pacemaker's alert agent
+/usr/share/quorate/alert_fenced runs this command by itself.`
+
+/** Fencing can be faster than Corosync, which excludes a dead node after 7 s by default. */
+const exclusionMsMax = 60_000
+const retryMs = 500
+
+export function fencedCommand(program: Command, io: Io): void {
+  const command = program
+    .command('fenced')
+    .description('report that a node was switched off, so that the other of two nodes continues')
+    .argument('<node>', 'node id or host name')
+    .option('--at <s>', 'time of the fencing, in seconds since 1970; default: now', parseTime)
+    .option('--json', 'print the answer as JSON')
+    .addHelpText('after', notes)
+    .action((given, { at: atMs = Date.now(), json }, self) =>
+      withClient(GroupClient, self, io, async (client) => {
+        const node = Number(await findNode(client, given))
+        await report(client, { node, atMs }, io)
+        await io.out(json ? JSON.stringify({ node }) : `Node ${node} counts as fenced`)
+      }),
+    )
+  addConnectionOptions(command)
+}
+
+function parseTime(text: string): number {
+  if (/^\d{1,10}(\.\d+)?$/.test(text)) return Math.floor(Number(text) * 1000)
+  throw new InvalidArgumentError('It must be the seconds since 1970, as "date +%s" prints them.')
+}
+
+async function report({ nodes }: GroupClient, body: { node: number; atMs: number }, io: Io): Promise<void> {
+  const endMs = performance.now() + exclusionMsMax
+  for (let attempt = 1; ; attempt++) {
+    try {
+      resultOf(await nodes.ask(() => ({ method: 'POST', path: '/fenced', body })))
+      return
+    } catch (error) {
+      if (!(error instanceof ServiceError && error.code === 'in-view') || performance.now() > endMs)
+        throw error
+    }
+    if (attempt === 1) io.problem(`Waiting for Corosync to exclude node ${body.node} ...`)
+    await pause(retryMs, io.signal)
+    io.signal.throwIfAborted()
+  }
+}

@@ -1,0 +1,57 @@
+// The route with which a cluster manager reports a fenced node (R5.22). See docs/pacemaker.md.
+
+import { setImmediate } from 'node:timers/promises'
+import { z } from 'zod'
+import { allow } from './access/rules.ts'
+import { RequestError } from './failures.ts'
+import { failures, type Routes, strict } from './schemas.ts'
+import type { ServiceNode } from './service-node.ts'
+
+export function fencingRoute(app: Routes, { replica }: ServiceNode): void {
+  app.post(
+    '/fenced',
+    {
+      schema: {
+        summary: 'Reports that a node was switched off or reset. A false report can lose confirmed changes',
+        body: strict({
+          node: z.int().min(1).max(0xffff_ffff).describe('Node id'),
+          atMs: z.number().describe("Time of the fencing by this node's clock, in milliseconds since 1970"),
+        }),
+        response: { 200: z.object({ node: z.int() }), ...failures },
+      },
+      ...allow('fencer', 'unrestricted'),
+      audit: ['node', 'atMs'],
+    },
+    async ({ body: { node, atMs } }) => {
+      const { voters, members } = replica.status
+      if (voters.policy !== 'votequorum')
+        refuse('wrong-policy', 'This group has the policy majority, and needs no reports of fencing')
+      if (!voters.nodeids.includes(node))
+        refuse('no-voter', `Node ${node} does not vote. The voters are ${voters.nodeids.join(', ')}`)
+      if (atMs > Date.now())
+        throw new RequestError(400, 'bad-request', 'The time of the fencing lies in the future')
+      if (members.some(({ nodeid }) => nodeid === node))
+        refuse('in-view', `Node ${node} is a member. Either it runs, or Corosync has not excluded it yet`)
+      let isRefused = false
+      const stopListening = replica.on('warning', ({ notice }) => {
+        isRefused ||= notice === 'fencing-refused'
+      })
+      try {
+        replica.reportFenced(node, atMs)
+        await setImmediate()
+      } finally {
+        stopListening()
+      }
+      if (isRefused)
+        refuse(
+          'outdated',
+          `The report is ignored, because node ${node} may have started again since this fencing`,
+        )
+      return { node }
+    },
+  )
+}
+
+function refuse(code: string, message: string): never {
+  throw new RequestError(409, code, message)
+}
