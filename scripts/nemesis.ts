@@ -21,6 +21,7 @@ interface NemesisOptions {
   readonly seed: number
   readonly nodes: number
   readonly storage: boolean
+  readonly changesVoters: boolean
   /** One of the workload's seeded faults. */
   readonly fault: string | undefined
 }
@@ -44,6 +45,12 @@ const program = createProgram(
   .option('--nodes <n>', 'number of nodes', wholeNumber({ min: 3, max: 9 }), 3)
   .option('--storage', 'replicas have disks, so all processes may be killed at once')
   .addOption(
+    new Option(
+      '--change-voters',
+      'also changes the voters of the registers at random; implies --storage',
+    ).implies({ storage: true }),
+  )
+  .addOption(
     new Option('--service <name>', 'what runs on the nodes; all but registers always have disks')
       .choices(Object.keys(workloads) as NemesisOptions['service'][])
       .default('registers' as const),
@@ -58,6 +65,9 @@ const program = createProgram(
     if (listFaults) return console.log(workloads[service].seededFaults.join('\n'))
     if (json) console.log = console.error // Only the JSON object goes to stdout.
     if (judge !== undefined) return judgeAgain(judge, json === true)
+    const changesVoters = options.changeVoters === true
+    if (service !== 'registers' && changesVoters)
+      throw new UsageError('--change-voters works only with registers.')
     if (service !== 'registers' && storage)
       throw new UsageError(`Leave --storage out: the service ${service} always has disks.`)
     const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
@@ -66,7 +76,7 @@ const program = createProgram(
         ? undefined
         : faultParser<string>(workloads[service].seededFaults)(options.fault)
     requireCluster()
-    const run = { service, durationMs: minutes * 60_000, seed, nodes, storage, fault }
+    const run = { service, durationMs: minutes * 60_000, seed, nodes, storage, changesVoters, fault }
     await runAndReport(run, keep === true, json === true)
   })
 
@@ -86,11 +96,17 @@ function requireCluster(): void {
 }
 
 async function runAndReport(options: NemesisOptions, keep: boolean, json: boolean): Promise<void> {
-  const { service, seed, nodes, storage, durationMs, fault } = options
+  const { service, seed, nodes, storage, changesVoters, durationMs, fault } = options
   const what = service === 'registers' ? `registers ${storage ? 'with' : 'without'} storage` : service
   console.log(`Seed ${seed}, ${nodes} nodes, ${what}, ${durationMs / 60_000} min.`)
   const kind: WorkloadKind = workloads[service]
-  const setting = { seed, folder: temporaryFolder('nemesis'), hasStorage: storage, seededFault: fault }
+  const setting = {
+    seed,
+    folder: temporaryFolder('nemesis'),
+    hasStorage: storage,
+    changesVoters,
+    seededFault: fault,
+  }
   const ran = await runNemesis({
     cluster: { ...kind.cluster, nodes },
     durationMs,
@@ -107,10 +123,18 @@ async function runAndReport(options: NemesisOptions, keep: boolean, json: boolea
 }
 
 /** Returns the command that repeats a run. */
-function commandOf({ service, durationMs, seed, nodes, storage, fault }: NemesisOptions): string {
+function commandOf({
+  service,
+  durationMs,
+  seed,
+  nodes,
+  storage,
+  changesVoters,
+  fault,
+}: NemesisOptions): string {
   const all = [`npm run nemesis -- --minutes ${durationMs / 60_000} --seed ${seed} --nodes ${nodes}`]
   if (service !== 'registers') all.push(`--service ${service}`)
-  if (storage) all.push('--storage')
+  if (storage) all.push(changesVoters ? '--change-voters' : '--storage')
   if (fault !== undefined) all.push(`--fault ${fault}`)
   return all.join(' ')
 }

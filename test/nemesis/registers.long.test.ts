@@ -36,7 +36,7 @@ const run = (...args: string[]): Promise<void> =>
   )
 
 test('after 60 s of faults, the history is linearizable, and the replicas are equal and complete', async () => {
-  const durable = run('--nodes', '3', '--storage', '--seed', '47')
+  const durable = run('--nodes', '3', '--storage', '--change-voters', '--seed', '47')
   await Promise.all([run('--nodes', '3'), run('--nodes', '5'), durable])
 })
 

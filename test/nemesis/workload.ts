@@ -10,6 +10,8 @@ export interface Setting<SeededFault extends string = string> {
   readonly folder: string
   /** True with `--storage`. Services have disks anyway. */
   readonly hasStorage: boolean
+  /** True with `--change-voters`. */
+  readonly changesVoters: boolean
   readonly seededFault: SeededFault | undefined
 }
 

@@ -26,10 +26,13 @@ import {
   type Recorded,
   type Standstill,
 } from './history.ts'
+import { VoterChanges } from './voter-changes.ts'
 
 export interface RegisterFigures {
   readonly durable: boolean
   readonly operations: OperationCounts
+  /** Number of confirmed changes of the voters. */
+  readonly voterChanges: number
   readonly standstill: Standstill
   /** Time in ms until all replicas had caught up in the end, or `null` if they did not. */
   readonly convergedMs: number | null
@@ -76,6 +79,7 @@ class RegisterWorkload implements Workload<RegisterFigures> {
   readonly #setting: Setting
   readonly #budget: KillBudget
   #clients: Clients | undefined
+  #changes: VoterChanges | undefined
   #history = new History(instantMs())
   #calm: Calm | null = null
   #final: FinalState | null = null
@@ -107,6 +111,8 @@ class RegisterWorkload implements Workload<RegisterFigures> {
       replica: (node) => (this.nemesis.services[node - 1] as ReplicaSlot).process,
       onFailure: (error) => this.#setting.journal.addViolation(error.message),
     })
+    const { changesVoters, seed, journal } = this.#setting
+    if (changesVoters) this.#changes = new VoterChanges(this.nemesis.services, seed, journal)
   }
 
   async beforeEpisode(episode: number): Promise<void> {
@@ -121,6 +127,9 @@ class RegisterWorkload implements Workload<RegisterFigures> {
   }
 
   async recover(): Promise<void> {
+    await this.#changes?.stop()
+    if (this.#changes?.done === 0)
+      this.#setting.journal.notJudged.push('No change of the voters was confirmed.')
     this.#calm = await calmDown(this.nemesis, this.#clients as Clients)
     this.#setting.journal.violations.push(...this.#calm.violations)
   }
@@ -139,19 +148,24 @@ class RegisterWorkload implements Workload<RegisterFigures> {
   }
 
   async close(): Promise<void> {
+    await this.#changes?.stop()
     await this.#clients?.stop()
   }
 
   findings(): Findings<RegisterFigures> {
     const operations = this.#history.counts
     const standstill = this.#history.standstill(this.#final?.atMs ?? instantMs())
+    const voterChanges = this.#changes?.done ?? 0
     const convergedMs = this.#calm?.convergedMs ?? null
     // The times of the journal begin earlier than the history.
     const fromMs = this.#history.beginMs + standstill.beginMs - this.#setting.journal.beginMs
     return {
-      figures: { durable: this.#setting.hasStorage, operations, standstill, convergedMs },
+      figures: { durable: this.#setting.hasStorage, operations, voterChanges, standstill, convergedMs },
       summary: {
         Operations: `${operations.ok} ok, ${operations.failed} failed, ${operations.unknown} unknown`,
+        ...(this.#changes && {
+          Voters: `${voterChanges} changes, ${this.#changes.failed} refused or unknown`,
+        }),
         'Longest pause': `${inSeconds(standstill.lastsMs)} without an answer, from ${inSeconds(fromMs)} on`,
         Converged: convergedMs === null ? 'never' : `${inSeconds(convergedMs)} after the last fault`,
       },

@@ -10,6 +10,7 @@ import {
   type LeaveReason,
   type Machine,
   type ReplicaLimits,
+  type VoterPlan,
 } from '@quorate/core'
 
 /** Key of a register: `slice/name`. Clients use each slice only for a while, so no register grows without limit. */
@@ -126,6 +127,7 @@ export interface Orders {
   /** Returns the digest of a state that contains everything committed before the process received the order. */
   digest(asked: { deadlineMs: number }): string
   contents(asked: { deadlineMs: number }): Readonly<Record<RegisterKey, Register>>
+  changeVoters(asked: { add: number[]; remove: number[]; deadlineMs: number }): VoterPlan
   close(asked: null): null
 }
 
