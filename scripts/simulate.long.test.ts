@@ -61,7 +61,7 @@ for (const [given, advice] of [
   [['--policy', 'votequorum', '--no-disks'], 'use --policy majority'],
   [['--seed', '3', '--seeds', '2'], "cannot be used with option '--seeds <n>'"],
   [['--seeded-faults', '--nodes', '3'], "cannot be used with option '--nodes <n>'"],
-  [['--nodes', '4'], 'Allowed choices are 3, 5, 7'],
+  [['--nodes', '4'], 'Allowed choices are 1, 2, 3, 5, 7'],
 ] as const)
   test(`${given.join(' ')} is refused with advice`, () => {
     const program = [...process.execArgv, join(root, 'scripts/simulate.ts'), ...given]

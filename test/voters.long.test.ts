@@ -148,6 +148,8 @@ test('a group begins on one host', async () => {
     nodes: 8,
     tokenMs: longTokenMs,
     daemons: [1],
+    // With real-time priority, five daemons that form a ring can take all processor time from everything else.
+    realtime: false,
     configure: (conf) => {
       conf.set('quorate.http.deadlineMs', hangLimitMs)
       conf.set('quorate.timeouts.noQuorumMs', hangLimitMs)
