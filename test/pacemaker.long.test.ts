@@ -31,7 +31,7 @@ const fenceAgent = `#!/bin/sh
 while IFS== read -r name value; do [ "$name" = action ] && action=$value; done
 case $action in
 metadata) echo '<resource-agent name="fence_test"><parameters/><actions><action name="off"/><action name="reboot"/><action name="monitor"/></actions></resource-agent>' ;;
-off | reboot) touch ${file('fencing')}; while [ -e ${file('fencing')} ]; do sleep 0.2; done ;;
+off | reboot) touch ${file('fencing')}.$(hostname); until [ -e ${file('off')} ]; do sleep 0.2; done ;;
 esac`
 
 const configuration = `<configuration>
@@ -203,14 +203,15 @@ test('a job runs where Pacemaker has started its tag', async () => {
 
 test('the survivor continues after the fencing, and not before', async () => {
   await cluster.partition([[1], [2]])
-  await until('Pacemaker fences', async () => existsSync(file('fencing')))
+  await until('the first host fences', async () => existsSync(file('fencing.node1')))
   // Corosync calls both sides quorate, and both would have had time to continue.
   await sleep(3000)
   for (const host of [a, b]) not.ok(await put(host, 'too early'))
   match(await a.ask('GET', '/healthz'), 'quorate fenced')
   await b.switchOff()
-  rmSync(file('fencing'))
+  writeFileSync(file('off'), '')
   firstAlert = await takeAlert()
+  rmSync(file('off'))
   match(await a.quorate(...firstAlert), 'Node 2 counts as fenced')
   await until('the survivor confirms a change', () => put(a, 'alone'))
   match(await whereItRuns(), 'node1')
