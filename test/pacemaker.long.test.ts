@@ -92,7 +92,11 @@ class Host {
     ]
     this.#programs = [
       this.node.spawn(process.execPath, [...quorate, ...serve], { stdio: 'ignore' }),
-      this.node.spawn(pacemakerd, [], { stdio: 'ignore' }),
+      // The PATH of npm has another `quorate`.
+      this.node.spawn(pacemakerd, [], {
+        stdio: 'ignore',
+        env: { ...process.env, PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/bin' },
+      }),
     ]
   }
 

@@ -43,7 +43,7 @@ test('the first node that answers sends the backup, which only its owner can rea
   const { digest, snapshot } = JSON.parse((await finish('inspect', whole, '--json')).out.join())
   equal(JSON.parse(out.join()), { file: whole, bytes: size, digest, index: snapshot.index })
   is(mode & 0o777, 0o600)
-  match((await finish('replay', whole)).out.join(), /key: 'greeting',\s+value: bytes\(5\) 68656c6c6f/)
+  match((await finish('replay', whole)).out.join(), /key: 'greeting',\s+value: 'hello'/)
 })
 
 test("without a token, only the operator's socket gives a backup", async () => {
