@@ -24,11 +24,12 @@ export interface PermissionOptions {
 export class Permissions {
   readonly permitsHandlers: boolean
   readonly permitsCommands: boolean
-  /** Tags that this node has at present, besides those of its options. */
-  liveTags: readonly string[] = []
   readonly #nodeid: number
   /** Labels that never change. */
   readonly #labels: readonly string[]
+  #liveTags: readonly string[] = []
+  /** Labels of all tags that have ever been live. */
+  readonly #formerLabels = new Set<string>()
 
   constructor(nodeid: number, { privileged, kinds, tags = [] }: PermissionOptions) {
     const wouldBeRoot = privileged === undefined && process.getuid?.() === 0
@@ -46,7 +47,13 @@ export class Permissions {
   labels(users: readonly string[]): readonly string[] {
     const runsCommands = this.permitsCommands && users.length > 0
     const commands = runsCommands ? [label.command, ...users.map(label.user)] : []
-    return [...this.#labels, ...commands, ...this.liveTags.map(label.tag)]
+    return [...this.#labels, ...commands, ...this.#liveTags.map(label.tag)]
+  }
+
+  /** Replaces the tags that this node has besides those of its options. */
+  setLiveTags(tags: readonly string[]): void {
+    this.#liveTags = tags
+    for (const tag of tags) this.#formerLabels.add(label.tag(tag))
   }
 
   /** Returns whether this node has the tag at present, or the job needs none. */
@@ -55,7 +62,7 @@ export class Permissions {
   }
 
   /**
-   * Checks a job from the log. Its user is checked later, by the launcher, and its tag by `hasTag`.
+   * Checks a job from the log. Its user is checked later, by the launcher, and a tag that comes and goes by `hasTag`.
    *
    * @param target the only node that may run it, or `null`
    * @throws {Error} it is not valid, or this node does not permit it
@@ -65,10 +72,10 @@ export class Permissions {
     // expression without a future time, because such a job can still run by hand.
     const { data: spec, error } = jobFields.safeParse(given)
     if (spec === undefined) throw new Error(`The job is not valid: ${z.prettifyError(error)}`)
-    const labels = this.labels([spec.user ?? ''])
+    const labels = [...this.labels([spec.user ?? '']), ...this.#formerLabels]
     const isPermitted = (needed: string): boolean =>
       labels.includes(needed) || (this.permitsHandlers && needed === label.handler(`${spec.handler}`))
-    const refused = labelsOf({ ...spec, tag: undefined }, target).filter((needed) => !isPermitted(needed))
+    const refused = labelsOf(spec, target).filter((needed) => !isPermitted(needed))
     if (refused.length === 0) return spec
     throw new Error(
       `The configuration of node ${this.#nodeid} does not permit this job: ${refused.join(', ')}`,

@@ -84,7 +84,7 @@ class Runner {
       },
     )
     options.liveTags?.((tags) => {
-      this.#permissions.liveTags = tags
+      this.#permissions.setLiveTags(tags)
       announce()
     })
     announce()
