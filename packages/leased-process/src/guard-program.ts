@@ -60,7 +60,8 @@ sub describe {
   return $fields[0] eq 'Z' ? () : @fields[3, 19];
 }
 
-my (undef, $parent_started) = describe(${parent});
+# On a busy host, the parent can have started a child and died by now. Then no process is too old to be searched.
+my $parent_started = (describe(${parent}))[1] // 0;
 
 # Takes pairs of target and mark. Returns the processes that have one of these marks, or are in the session that a target
 # leads, as pairs of process id and mark. One search serves all marks: hundreds of leases can be lost at the same time,
@@ -69,7 +70,7 @@ sub marked {
   my %marks = map { $_->[1] => 1 } grep { length $_->[1] >= 36 } @_;
   my %sessions = map { -$_->[0] => $_->[1] } grep { $_->[0] < -1 } @_;
   my @found;
-  return @found if !%marks || !$parent_started;
+  return @found if !%marks;
   opendir(my $processes, '/proc') or return @found;
   for my $pid (grep { /^\d+$/ } readdir $processes) {
     my ($session, $started) = describe($pid);
