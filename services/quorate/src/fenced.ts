@@ -36,7 +36,7 @@ export function fencedCommand(program: Command, io: Io): void {
 }
 
 function parseTime(text: string): number {
-  if (/^\d{1,10}(\.\d+)?$/.test(text)) return Math.floor(Number(text) * 1000)
+  if (/^[1-9]\d{0,9}(\.\d+)?$/.test(text)) return Math.floor(Number(text) * 1000)
   throw new InvalidArgumentError('It must be the seconds since 1970, as "date +%s" prints them.')
 }
 

@@ -25,6 +25,7 @@ const routes = [
   '/broken',
   '/changes',
   '/drains/{nodeid}',
+  '/fenced',
   '/healthz',
   '/identity',
   '/log',

@@ -15,7 +15,10 @@ export function fencingRoute(app: Routes, { replica }: ServiceNode): void {
         summary: 'Reports that a node was switched off or reset. A false report can lose confirmed changes',
         body: strict({
           node: z.int().min(1).max(0xffff_ffff).describe('Node id'),
-          atMs: z.number().describe("Time of the fencing by this node's clock, in milliseconds since 1970"),
+          atMs: z
+            .int()
+            .min(1)
+            .describe("Time of the fencing by this node's clock, in milliseconds since 1970"),
         }),
         response: { 200: z.object({ node: z.int() }), ...failures },
       },

@@ -176,9 +176,11 @@ test('a number or duration counts exactly, or is refused', async () => {
     if (kind === 'text' || kind === 'other') continue
     for (const number of [...oddNumbers, ...largeNumbers, 99_999_999]) {
       const text = kind === 'duration' ? `${number}ms` : `${number}`
-      const refusal = asksNodes(field)
-        ? await refusalOf(argsOf(field, text, stage.newName()), text)
-        : parserRefusalOf(field, text)
+      // This group refuses every fencing, because of its policy.
+      const refusal =
+        asksNodes(field) && title !== 'fenced --at <s>'
+          ? await refusalOf(argsOf(field, text, stage.newName()), text)
+          : parserRefusalOf(field, text)
       const value = kind === 'seconds' ? number * 1_000 : number
       const isSensible = !isSenseless(value, 'flags' in own ? own.flags : own.name(), kind !== 'number')
       const isParsed =
