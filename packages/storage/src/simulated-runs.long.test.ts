@@ -30,8 +30,11 @@ const lossesPerTest = 100
 const seedsPerTest = 4
 const steps = 1500
 
+/** A run with this seed archives a state, which few runs do. */
+const firstSeed = 13
+
 const seedsOf = (number: number): number[] =>
-  Array.from({ length: seedsPerTest }, (_, place) => number * seedsPerTest + place + 1)
+  Array.from({ length: seedsPerTest }, (_, place) => firstSeed + number * seedsPerTest + place)
 
 /** Returns the disks of a run. Each disk is a list of lives, one for each process that used it. */
 function disksOf(seed: number): (readonly DiskLife[])[] {
