@@ -201,6 +201,11 @@ export function* listHttp2Rounds(): Iterable<Round> {
   for (const target of listEtcdTargets())
     for (const [name, make] of Object.entries(onMethods))
       yield { title: `gRPC ${target.title}`, name: `grpc_${name}`, attack: make(target) }
+  for (const [title, attack] of Object.entries(listFloods()))
+    yield { title: `HTTP/2 ${title}`, name: 'flood', attack }
+}
+
+export function* listLargeHttp2Rounds(): Iterable<Round> {
   for (const target of listLargeEtcdTargets()) {
     const repeat = (calls: Calls) => Array.from({ length: 4 }, () => sendLarge(calls, target)).flat()
     yield {
@@ -209,6 +214,4 @@ export function* listHttp2Rounds(): Iterable<Round> {
       attack: http2(40, 'all', known(target.grpcPath, windowMax, repeat)),
     }
   }
-  for (const [title, attack] of Object.entries(listFloods()))
-    yield { title: `HTTP/2 ${title}`, name: 'flood', attack }
 }

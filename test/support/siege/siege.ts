@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { formatTarget, type Parts, type Route, readRoutes, sampleOf } from '../openapi.ts'
 import { type EtcdTarget, listEtcdTargets, listLargeEtcdTargets } from './etcd-targets.ts'
-import { listHttp2Rounds } from './http2-attacks.ts'
+import { listHttp2Rounds, listLargeHttp2Rounds } from './http2-attacks.ts'
 
 /** A request that an attacker repeats. */
 interface Target {
@@ -74,7 +74,7 @@ export interface Attack {
 }
 
 /** Give each front a node of its own. The peaks of different attacks would add up, because a process keeps freed memory. */
-export const fronts = ['routes', 'gateway', 'http2'] as const
+export const fronts = ['routes', 'gateway', 'http2', 'uploads'] as const
 export type Front = (typeof fronts)[number]
 
 /** One attack on one target. */
@@ -155,7 +155,10 @@ export class Siege implements AsyncDisposable {
 
   /** `routes` are those of the OpenAPI document, and some requests that have no route. */
   async *listRounds(front: Front): AsyncIterable<Round> {
-    if (front !== 'routes') return yield* front === 'http2' ? listHttp2Rounds() : listGatewayRounds()
+    if (front !== 'routes')
+      return yield* { gateway: listGatewayRounds, http2: listHttp2Rounds, uploads: listLargeHttp2Rounds }[
+        front
+      ]()
     for (const route of this.#routes) {
       const { applied } = JSON.parse(await this.ask('GET', '/status/replica'))
       yield* listAttacks(makeTarget(route, applied))

@@ -8,7 +8,8 @@ import { fronts, Siege } from '../../../../test/support/siege/siege.ts'
 import { until } from '../program.test-support.ts'
 
 /** Node.js copies each byte that it sends through HTTP/2, which leaves more garbage. */
-const growthMbMax = { routes: 200, gateway: 200, http2: 250 }
+const growthMbMax = { routes: 200, gateway: 200, http2: 250, uploads: 250 }
+const roundsMin = { routes: 280, gateway: 100, http2: 100, uploads: 3 }
 
 const test = suite('sweep of attacks')
 
@@ -23,7 +24,7 @@ for (const front of fronts)
       ok(growthMb < growthMbMax[front], `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
       if (name === 'unread' && title.startsWith('GET /') && !statuses.has(200)) refused.push(title)
     }
-    ok(rounds > (front === 'routes' ? 280 : 100), `There were only ${rounds} attacks`)
+    ok(rounds > roundsMin[front], `There were only ${rounds} attacks`)
     // The group has no authority at that time.
     const expected = front === 'routes' ? ['GET /tls/ca'] : []
     equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
