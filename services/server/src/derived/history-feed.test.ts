@@ -1,5 +1,6 @@
 // Watches and events through `connect`, while connections and nodes fail.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type Connection, connect, ServiceError } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
@@ -140,8 +141,11 @@ test('events resume without a gap, or else the iteration fails', async ({ group,
   const events = client.events()
   let hasStarted = false
   const first = events.next().then(() => (hasStarted = true))
-  while (!hasStarted) await submit.put({ key: 'early', value: 0 })
-  await first
+  while (!hasStarted) {
+    await submit.put({ key: 'early', value: 0 })
+    // Without a pause, the group could commit more entries than its history keeps before the client reads one.
+    await Promise.race([first, sleep(100)])
+  }
   disconnect(group)
   for (const key of ['a', 'b']) await submit.put({ key, value: 1 })
   while ((await events.next()).value?.put !== 'a');
