@@ -208,6 +208,8 @@ export interface EngineOptions extends ReplicaBounds {
   readonly mayVote: boolean
   /** The configured voters. They apply until this replica belongs to a group (R3.5). */
   readonly voters: VoterSet
+  /** A group that this replica begins has at most this many of the configured voters (R5.23). Default: all. */
+  readonly votersMax?: number | undefined
   /** A new store id, for a replica without a stored one. */
   readonly storeId: StoreId
   readonly protocolVersions: VersionRange
@@ -240,6 +242,7 @@ export class State {
   timeouts: ReplicaTimeouts
   limits: ReplicaLimits
   readonly messageBytesMax: number
+  readonly votersMax: number | undefined
   readonly random: Random
 
   // Durable state, mostly documented at `StorageRecord`. Only transitions.ts changes the `readonly` fields.
@@ -411,6 +414,7 @@ export class State {
     this.timeouts = timeouts
     this.limits = options.limits
     this.messageBytesMax = options.messageBytesMax
+    this.votersMax = options.votersMax
     this.random = new Random(self.incarnation)
     this.storeId = record?.storeId ?? options.storeId
     this.group = record?.group ?? null

@@ -332,4 +332,22 @@ test(
   ),
 )
 
+test(
+  'a new group has at most `votersMax` voters, waits for all listed nodes, and does not warn of the others',
+  onCluster(
+    async (cluster) => {
+      const open = (nodeid: number) => cluster.open(nodeid, { voters: undefined, votersMax: 2 })
+      const [first] = await Promise.all([open(1), open(2)])
+      const warnings = differences(first)
+      await until(() => first.status.members.length === 2 && first.status.obstacle !== null, 'they wait')
+      assert.is(first.status.primary, false)
+      const last = await open(3)
+      await Promise.all([first.submit.add(1), last.submit.add(1)])
+      assert.equal([last.status.role, last.status.voters.nodeids, warnings], ['standby', [1, 2], []])
+      assert.match(await refusal(cluster.open(3, { votersMax: 0 })), /votersMax must be/)
+    },
+    [1, 2, 3],
+  ),
+)
+
 test.run()

@@ -45,6 +45,12 @@ export interface ReplicaOptions<M extends Machine = Machine> {
    */
   readonly voters?: readonly number[] | undefined
   /**
+   * A new group lets only this many of `voters` vote: those with the lowest ids. The others are standbys, but must run,
+   * too, before the group can begin. `voters-differ` then warns only of voters that the list lacks. The policy
+   * `'votequorum'` ignores this limit. Default: no limit.
+   */
+  readonly votersMax?: number | undefined
+  /**
    * `'voter'` (the default) votes while its node is among the voters, and is a standby otherwise. `'learner'` never
    * votes, so a node can run any number of learners.
    */
@@ -90,6 +96,7 @@ export interface CompleteOptions extends ReplicaBounds {
   readonly transport: Transport
   /** The configured voters. The group's own voters may differ. */
   readonly voters: VoterSet
+  readonly votersMax: number | undefined
   readonly role: ReplicaOptions['role']
   readonly storage: Storage | null
   readonly clock: Clock
@@ -104,6 +111,7 @@ const optionNames = namesOf<ReplicaOptions>({
   group: true,
   transport: true,
   voters: true,
+  votersMax: true,
   role: true,
   storage: true,
   clock: true,
@@ -129,6 +137,7 @@ export async function completeOptions(options: ReplicaOptions): Promise<Complete
     guard,
     signal,
     voters,
+    votersMax: options.votersMax,
     ...changeBounds(options, machine, voters.nodeids),
     group: checkGroupName(options.group),
     storage: options.storage ?? null,
@@ -157,6 +166,9 @@ export function checkOptions(options: ReplicaOptions): void {
   checkChoice('openReplica: overload', overload, ['wait', 'reject'])
   checkChoice('openReplica: guard', guard, [true, false])
   checkSignal(options.signal)
+  const { votersMax = 1 } = options
+  if (!Number.isSafeInteger(votersMax) || votersMax < 1)
+    refuse(`votersMax must be a whole number of at least 1 (got ${inspect(votersMax)})`)
 }
 
 function voterSet(voters: readonly number[], { policy = 'majority', storage }: ReplicaOptions): VoterSet {

@@ -395,8 +395,11 @@ export class ReplicaRuntime {
     this.#reportedVoters = voters
     this.events.publish('voters', { voters })
     const configured = this.options.voters.nodeids
-    if (before === null && !sameNodes(configured, allVoters(voters)))
-      this.events.publish('warning', { notice: 'voters-differ', voters: allVoters(voters), configured })
+    const voting = allVoters(voters)
+    const shouldVote = (nodeid: number): boolean =>
+      this.options.votersMax === undefined || voting.includes(nodeid)
+    if (before === null && !sameNodes(configured.filter(shouldVote), voting))
+      this.events.publish('warning', { notice: 'voters-differ', voters: voting, configured })
   }
 
   #stop(code: QuorateErrorCode, cause: Error): void {
@@ -446,7 +449,7 @@ export class ReplicaRuntime {
 
   /** Returns options for a new engine, with a new incarnation and a new store id. */
   #engineOptions(): LoopEngineOptions {
-    const { channel, machine, guard, voters, role } = this.options
+    const { channel, machine, guard, voters, votersMax, role } = this.options
     const { self, messageBytesMax } = channel
     return {
       ...engineBounds(this.bounds, this.#commandBytesMax),
@@ -454,6 +457,7 @@ export class ReplicaRuntime {
       mayVote: role !== 'learner',
       storeId: random53() as StoreId,
       voters,
+      votersMax,
       protocolVersions,
       machineVersions: { lowest: lowestVersion(machine), highest: machine.version },
       guard,

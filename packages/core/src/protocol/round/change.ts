@@ -40,6 +40,12 @@ export function dropOutdatedChange(state: State): void {
   if (change !== null && active && !appliesTo(voters, change)) state.change = null
 }
 
+/** Returns the voters of a new group (R5.23). The policy `votequorum` needs all nodes of the cluster. */
+export const firstVoters = (configured: VoterSet, most: number | undefined): VoterSet =>
+  configured.policy === 'majority'
+    ? { ...configured, nodeids: configured.nodeids.slice(0, most) }
+    : configured
+
 /**
  * Returns the voter set of the epoch that a round installs without force (R5.39, R5.40).
  *

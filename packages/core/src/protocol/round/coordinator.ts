@@ -17,7 +17,7 @@ import { noVersions } from '../log.ts'
 import { notify, type Obstacle, reportObstacle, send } from '../output.ts'
 import { type Answer, memberKey, type RoundState, type State, type ViewState } from '../state.ts'
 import { firstTime, newestTime, shownClocks, toMessageTime } from '../time.ts'
-import { ended, nextVoters } from './change.ts'
+import { ended, firstVoters, nextVoters } from './change.ts'
 import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
 import { forcedBase } from './force.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
@@ -175,8 +175,9 @@ function install(deciding: Deciding, answers: readonly Answer[], leftOut: Obstac
   }
   if (!verdict.isComplete) notify(state, { notice: 'intact-minority', intact: verdict.intact })
   // A change begins only if the old voters are known to have all committed entries (R5.39).
-  const change = verdict.isComplete && !verdict.bootstrap ? state.change : null
-  installAt(deciding, answers, base, nextVoters(attendance, change))
+  const change = verdict.isComplete ? state.change : null
+  const next = verdict.bootstrap ? firstVoters(voters, state.votersMax) : nextVoters(attendance, change)
+  installAt(deciding, answers, base, next)
 }
 
 /**

@@ -51,7 +51,8 @@ export class Group {
     Loop: typeof ProductionLoop = ProductionLoop,
   ) {
     this.setting = setting
-    this.configured = setting.voters
+    const eligible = Array.from({ length: eligibleCount(setting) }, (_, place) => place + 1)
+    this.configured = setting.listsStandbys ? { ...setting.voters, nodeids: eligible } : setting.voters
     this.Loop = Loop
     this.programs = new Programs(setting.upgrade ? listVersions(machine) : [machine], this)
     this.invariants = new Invariants(this)
@@ -103,6 +104,7 @@ export function engineOptions(
     self: { nodeid, pid, incarnation: (random.bits53() || 1) as Incarnation },
     mayVote: nodeid <= eligibleCount(setting) || voters.nodeids.includes(nodeid),
     voters,
+    votersMax: setting.listsStandbys ? setting.voters.nodeids.length : undefined,
     storeId: (random.bits53() || 1) as StoreId,
     protocolVersions: { lowest: 1, highest: 1 },
     machineVersions: { lowest: lowestVersion(machine), highest: machine.version },

@@ -15,6 +15,8 @@ export interface Setting extends ReplicaBounds {
   readonly voters: VoterSet
   /** Number of nodes that may vote, but are not among the first voters. Their ids follow those of the voters. */
   readonly standbys: number
+  /** True if the first configuration lists the standbys, too. `votersMax` then chooses the first voters. */
+  readonly listsStandbys: boolean
   readonly learners: number
   /** True if an operator changes the voters at random. */
   readonly changes: boolean
@@ -54,6 +56,7 @@ const upgradeOneIn = 4
 const strangerCounts = [0, 0, 0, 0, 1, 2]
 const standbyCounts = [0, 0, 0, 1]
 const changesOneIn = 2
+const listsStandbysOneIn = 4
 /** A run with changes begins with few voters, so that it has room to grow. */
 const changingNodeCounts = [1, 2, 3, 3, 3, 5]
 const changingStandbyCounts = [1, 2, 2, 3]
@@ -73,6 +76,7 @@ export function drawSetting(seed: number, choice: SettingChoice = {}): Setting {
   const setting: Setting = {
     changes,
     standbys: choice.standbys ?? ofChanges.pick(changes ? changingStandbyCounts : standbyCounts),
+    listsStandbys: changes && ofChanges.oneIn(listsStandbysOneIn),
     voters: { nodeids: Array.from({ length: nodes }, (_, place) => place + 1), policy },
     learners: choice.learners ?? learners,
     disks: policy === 'votequorum' || (choice.disks ?? disks),
