@@ -125,7 +125,10 @@ function bootstrap({ set, voters, silent, groupKnown }: Attendance, missing: rea
   if (missing.length > 0) return no({ reason: 'bootstrap', missing })
   if (silent.length > 0) return no({ reason: 'bootstrap', missing: silent })
   if (groupKnown) return no({ reason: 'bootstrap', missing: [] })
-  const dissenting = voters.filter(({ promise }) => !sameVoters(promise.voters, set))
+  // The standby of an ignored group names that group's voters, and not its configuration (R5.26).
+  const dissenting = voters.filter(
+    ({ promise }) => !mayNeverHaveBegun(promise) && !sameVoters(promise.voters, set),
+  )
   if (dissenting.length > 0)
     return no({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid) })
   return { primary: 'yes', bootstrap: true, intact: [], isComplete: true }

@@ -234,6 +234,22 @@ test('if two learners remember different groups, a forced round continues the on
   for (const id of [1, 2, 3, 5]) assert.is(ensemble.words(id), 'kept', `node ${id}`)
 })
 
+test('a listed standby that alone has stored the first epoch does not prevent the next group', () => {
+  const ensemble = new Ensemble({ voters: [1, 2, 3] })
+  for (const id of [1, 2, 3]) ensemble.start(id, { votersMax: 2 })
+  ensemble.view([1, 2, 3])
+  onlyStoredBy(ensemble, 3)
+  for (const id of [1, 2]) {
+    ensemble.crash(id)
+    ensemble.start(id, { votersMax: 2 })
+  }
+  ensemble.view([1, 2, 3])
+  ensemble.pass(5000)
+  ensemble.submit(1, 'begun')
+  ensemble.deliver()
+  assert.equal([ensemble.words(3), ensemble.actor(3).state.voters.nodeids], ['begun', [1, 2]])
+})
+
 test('the log of a group that never began cannot be forced on another group', () => {
   const ensemble = blankMembers(1, 2, 3, 4)
   ensemble.view([1, 2, 3, 4])
