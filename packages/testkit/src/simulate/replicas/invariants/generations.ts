@@ -68,12 +68,14 @@ export class Generations {
   /** A second group may begin only if nothing was committed in the first one. A forced round keeps the group. */
   #onlyGroup(nodeid: number, random: number): void {
     if (this.#group === random) return
-    if (this.#group === 0 || !this.hasCommits) this.#group = random
-    else
+    if (this.#group !== 0 && this.hasCommits)
       throw new Violation(
         'I1',
         `node ${nodeid} has joined group ${random}, although group ${this.#group} has committed entries`,
       )
+    this.#group = random
+    // If the voters have lost their disks, the new group can have lower ballots than the one that never began.
+    this.first.epochLogs = new EpochLogs(this.first.entries)
   }
 
   /** Begins a new generation from the one that has most in common with this log. */
@@ -108,7 +110,7 @@ function sharedWith({ entries }: Generation, log: Log, base: Index): Index {
 /** Everything that was committed, applied and answered in one generation. */
 export class Generation {
   readonly entries: CommittedEntries
-  readonly epochLogs: EpochLogs
+  epochLogs: EpochLogs
   readonly digests: StateDigests
   readonly commands: AppliedCommands
   readonly realTime: RealTime
