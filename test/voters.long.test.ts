@@ -151,6 +151,7 @@ test('a group begins on one host', async () => {
     // With real-time priority, five daemons that form a ring can take all processor time from everything else.
     realtime: false,
     configure: (conf) => {
+      conf.set('quorate.voters.followNodeList', 'no')
       conf.set('quorate.http.deadlineMs', hangLimitMs)
       conf.set('quorate.timeouts.noQuorumMs', hangLimitMs)
       const listed = conf.sections('nodelist')[0]?.entries as ConfSection[]

@@ -104,6 +104,8 @@ export interface NodeReport {
   readonly standing: Standing
   /** Nodes whose services this node reaches, itself included. */
   readonly reaches: number[]
+  /** Nodes in the corosync.conf of this node, in ascending order; `null` if it follows no node list. */
+  readonly nodeList: number[] | null
   /** Index of the last entry that the node has applied. */
   readonly applied: number
   /** Entries up to this index are on the disk of the node; `null` without storage. */
@@ -154,7 +156,7 @@ export interface Status {
   readonly ring: { readonly id: string; readonly nodeids: number[] } | null
   /** Oldest entry that /log still has. */
   readonly first: number
-  /** The voters, and all other nodes that this one reaches, by node id. */
+  /** The voters, and all other nodes that this one lists or reaches, by node id. */
   readonly nodes: NodeReport[]
 }
 

@@ -43,7 +43,7 @@ import type { GroupStatus } from './status/group-status.ts'
 import { statusRoutes } from './status/routes.ts'
 import { Endpoint, type EndpointOptions } from './tls/endpoint.ts'
 import { certificateRoute, checkEncrypted, tlsRoutes } from './tls/routes.ts'
-import { votersRoute } from './voters.ts'
+import { votersRoute } from './voters/routes.ts'
 
 /**
  * Adds the routes of a service. This is a fastify plugin, which receives the node as its options. Its hooks, error

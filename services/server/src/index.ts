@@ -46,4 +46,6 @@ export {
   strict,
 } from './schemas.ts'
 export { ServiceNode, type SharedConfig } from './service-node.ts'
+export { findAuthority } from './tls/authority.ts'
 export { Tls, type TlsPaths } from './tls/files.ts'
+export { changeVoters } from './voters/routes.ts'

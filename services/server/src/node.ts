@@ -1,6 +1,6 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
-import { type ConfigMap, liveConfig, tuneReplica } from '@quorate/cmap-config'
+import { type ConfigMap, liveConfig, nodeList, tuneReplica } from '@quorate/cmap-config'
 import {
   type DrainEnd,
   describeWarning,
@@ -25,6 +25,8 @@ import { Calls } from './rpc/calls.ts'
 import { type Closable, Majority, ServiceNode } from './service-node.ts'
 import { GroupStatus } from './status/group-status.ts'
 import type { Endpoint } from './tls/endpoint.ts'
+import { Autopilot } from './voters/autopilot.ts'
+import { voterSettings } from './voters/plan.ts'
 
 /** A replicated machine, and the routes through which clients use it. */
 export interface Service<M extends Machine> {
@@ -39,7 +41,7 @@ export interface Service<M extends Machine> {
 export interface NodeOptions extends AccessOptions {
   readonly group: string
   readonly transport: Transport
-  /** Node ids of the voters. Default: the nodes of corosync.conf. */
+  /** Node ids of a new group's voters. Default: the voters follow the node list of corosync.conf, if there is a `map`. */
   readonly voters?: readonly number[]
   /** How a new group determines its quorum, as in `openReplica`. Default: `majority`. */
   readonly policy?: ReplicaOptions['policy']
@@ -136,8 +138,12 @@ async function open<M extends Machine>(
   }
   const http = map && keep(await liveConfig({ map, prefix: `${prefix}http.`, schema: httpLimits }))
   const limits = (): HttpLimits => http?.value ?? { ...defaultHttpLimits, ...options.limits }
+  const listed = map && voters === undefined ? keep(await liveConfig({ map, ...nodeList })) : null
+  const voting =
+    map && listed && keep(await liveConfig({ map, prefix: `${prefix}voters.`, schema: voterSettings }))
+  const votersMax = voting?.value.max
   const replica = keep(
-    await openReplica({ machine, group, transport, voters, policy, storage, history, signal }),
+    await openReplica({ machine, group, transport, voters, votersMax, policy, storage, history, signal }),
   )
   const endReport = log && report(replica, log)
   if (map !== null) keep(await tuneReplica(replica, map, { prefix }))
@@ -155,8 +161,14 @@ async function open<M extends Machine>(
   )
   const turns = new Turns()
   const streams = new EventStreams(replica, limits, turns)
-  const status = keep(new GroupStatus(replica, machine, version ?? null))
+  const listNodes = () => listed?.value.nodes ?? []
+  const status = keep(new GroupStatus(replica, machine, version ?? null, listNodes))
   await status.open(transport)
+  const nodes = () => status.show({ prefixes: {} }).nodes
+  if (voting !== null) keep(new Autopilot({ replica, nodes, settings: () => voting.value, log }))
+  listed?.on('change', ({ value }) => {
+    log?.info(`corosync.conf now lists the nodes ${value.nodes.map(({ nodeid }) => nodeid).join(', ')}`)
+  })
   const { load } = status
   let endpoint: Endpoint | undefined
   const host = {
@@ -164,6 +176,7 @@ async function open<M extends Machine>(
     pageUrl: () => status.urls[0] ?? endpoint?.url ?? null,
     identities: new Identities(replica, () => limits().deadlineMs),
     log,
+    listNodes,
     majority,
     load,
     polls,

@@ -35,7 +35,7 @@ import { Tls } from './tls/files.ts'
 export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {
   /** Adds the routes of the service, as in `Service`. */
   readonly routes: (
-    ...args: [...Parameters<ServiceRoutes<M>>, options: Own & DevOption]
+    ...args: [...Parameters<ServiceRoutes<M>>, options: Own & Pick<Options, 'dev' | 'port'>]
   ) => void | Promise<void>
   /** Name of the program. */
   readonly name: string
@@ -105,7 +105,7 @@ export function serve<M extends Machine>(
 export function serveCommand<M extends Machine, Own = object>(service: ServiceProgram<M, Own>): Command {
   const program = createProgram(
     service.name,
-    `${service.description} Runs one node on this host's Corosync, until SIGTERM. The voters are the nodes of corosync.conf.`,
+    `${service.description} Runs one node on this host's Corosync, until SIGTERM. The voters follow the node list of corosync.conf.`,
   )
   program.createOption = (flags, description) => readEnvironment(new Option(flags, description))
   service.addOptions?.(program)

@@ -1,7 +1,13 @@
 // A node as the routes of its service see it.
 
 import type { Status } from '@quorate/client'
-import { type ConfigMap, type LiveConfig, liveConfig, replicatedConfig } from '@quorate/cmap-config'
+import {
+  type ConfigMap,
+  type ConfiguredNode,
+  type LiveConfig,
+  liveConfig,
+  replicatedConfig,
+} from '@quorate/cmap-config'
 import {
   type Commands,
   type Idempotency,
@@ -33,6 +39,7 @@ export interface NodeHost {
   /** See `ServiceNode.pageUrl`. */
   readonly pageUrl: () => string | null
   readonly identities: Identities
+  readonly listNodes: () => readonly ConfiguredNode[]
   readonly log: FastifyBaseLogger | null
   readonly majority: Majority
   readonly load: Load
@@ -102,6 +109,11 @@ export class ServiceNode<M extends Machine = Machine> {
   /** The group as this node sees it: the answer of /status, without the names of effects. */
   get status(): Status {
     return this.#host.status()
+  }
+
+  /** The nodes in this host's corosync.conf, as of the last reload. Empty if the node does not follow a node list. */
+  get nodeList(): readonly ConfiguredNode[] {
+    return this.#host.listNodes()
   }
 
   /** Limits of this node's HTTP interface at present. */

@@ -2,6 +2,7 @@
 
 import { hostname } from 'node:os'
 import type { Identity, Status } from '@quorate/client'
+import type { ConfiguredNode } from '@quorate/cmap-config'
 import { describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
 import { findDrain } from '../drains.ts'
 import { type EventFeed, eventText } from '../event-streams.ts'
@@ -23,6 +24,7 @@ export class GroupStatus {
   readonly #replica: Replica
   readonly #machine: Machine
   readonly #version: string | null
+  readonly #listNodes: () => readonly ConfiguredNode[]
   readonly #reports = new Reports(() => this.#own())
   /** Index of the last applied entry at the end of each past interval, oldest first. */
   readonly #applied: number[] = []
@@ -32,8 +34,17 @@ export class GroupStatus {
   readonly #texts = new Map<boolean, string>()
   #ends: readonly (() => void)[] = []
 
-  /** @param version version of the program; `null` if it is unknown */
-  constructor(replica: Replica, machine: Machine, version: string | null) {
+  /**
+   * @param version version of the program; `null` if it is unknown
+   * @param listNodes returns the present node list, which is empty if the node follows none
+   */
+  constructor(
+    replica: Replica,
+    machine: Machine,
+    version: string | null,
+    listNodes: () => readonly ConfiguredNode[],
+  ) {
+    this.#listNodes = listNodes
     this.#replica = replica
     this.#machine = machine
     this.#version = version
@@ -62,6 +73,7 @@ export class GroupStatus {
   show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
     const { self, group, nowMs, primary, voters, leader, leaseMs } = this.#replica.status
     const voting = [...voters.nodeids, ...(voters.next ?? [])]
+    const names = new Map(this.#listNodes().map(({ nodeid, name }) => [nodeid, name]))
     const { view } = this.#reports
     const { parts } = this.#machine as { readonly parts?: object }
     const status = {
@@ -80,11 +92,12 @@ export class GroupStatus {
       leaseMs,
       ring: view && { id: describeRing(view.ring), nodeids: [...view.nodeids] },
       first: this.#replica.history.first,
-      nodes: this.#reports.nodes(self.nodeid, voting).map((each) => {
+      nodes: this.#reports.nodes(self.nodeid, [...voting, ...names.keys()]).map((each) => {
         const drain = findDrain(this.#replica, each.node)
         // A report may be older than the last change of the voters.
         const role = each.role === 'learner' ? each.role : roleOf(voting.includes(each.node))
-        return { ...each, role, drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain }
+        const name = each.name ?? names.get(each.node) ?? null
+        return { ...each, name, role, drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain }
       }),
     }
     return { ...status, standing: standingOfGroup(status, this.#appliedBefore) }
@@ -136,6 +149,7 @@ export class GroupStatus {
   #own(): Omit<Report, 'reaches'> {
     const { status } = this.#replica
     const { role, primary, catchingUp, applied, stored, pending } = status
+    const listed = this.#listNodes().map(({ nodeid }) => nodeid)
     return {
       name: hostname(),
       url: this.url,
@@ -143,6 +157,7 @@ export class GroupStatus {
       role,
       state: primary ? 'ready' : catchingUp === null ? 'no-quorum' : 'catching-up',
       standing: standingOfNode(status, this.#appliedBefore),
+      nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
       applied,
       stored: stored?.last ?? null,
       machineVersion: this.#machine.version,

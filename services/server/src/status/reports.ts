@@ -20,7 +20,7 @@ interface Heard {
   readonly atMs: number
 }
 
-/** Stands for the report of a voter that has not sent one. */
+/** Stands for the report of a node that has not sent one. */
 export const unheard: Report = {
   name: null,
   url: null,
@@ -29,6 +29,7 @@ export const unheard: Report = {
   state: 'no-quorum',
   standing: { ok: true, code: 'ok', message: '' },
   reaches: [],
+  nodeList: null,
   applied: 0,
   stored: null,
   machineVersion: 0,
@@ -71,12 +72,12 @@ export class Reports {
   }
 
   /**
-   * Returns the voters, and all other nodes that this one reaches, sorted by node id. Deletes the reports of nodes that
+   * Returns the expected nodes, and all other nodes that this one reaches, sorted by node id. Deletes the reports of nodes that
    * are not returned.
    */
-  nodes(self: number, voters: readonly number[]): HeardReport[] {
+  nodes(self: number, expected: readonly number[]): HeardReport[] {
     const nowMs = performance.now()
-    const nodeids = new Set([...voters, ...this.#reached, self])
+    const nodeids = new Set([...expected, ...this.#reached, self])
     for (const nodeid of this.#heard.keys()) if (!nodeids.has(nodeid)) this.#heard.delete(nodeid)
     this.#heard.set(self, { report: this.#present(), atMs: nowMs })
     return [...nodeids].sort((a, b) => a - b).map((nodeid) => this.#show(nodeid, nodeid === self, nowMs))

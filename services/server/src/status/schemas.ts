@@ -31,6 +31,9 @@ export const report = z.object({
   state: z.enum(['ready', 'catching-up', 'no-quorum']),
   standing: standing.describe('The worst problem of this node'),
   reaches: nodeids.describe('Nodes whose services this node reaches, itself included'),
+  nodeList: nodeids
+    .nullable()
+    .describe('Nodes in the corosync.conf of this node; null if it follows no node list'),
   applied: index.describe('Index of the last entry that the node has applied'),
   stored: index
     .nullable()
@@ -97,7 +100,9 @@ export const status = z.object({
     .nullable()
     .describe("Corosync's ring; null while Corosync is down here"),
   first: index.describe('Oldest entry that /log still has'),
-  nodes: z.array(nodeReport).describe('The voters, and all other nodes that this one reaches, by node id'),
+  nodes: z
+    .array(nodeReport)
+    .describe('The voters, and all other nodes that this one lists or reaches, by node id'),
 })
 
 export const sample = z.object({

@@ -66,12 +66,21 @@ export function standingOfGroup(
       'lagging',
       `Node ${late.node} lags by more than ${lagText}. Check its processor and its network`,
     )
+  const [first, ...others] = heard.filter(({ nodeList }) => nodeList !== null)
+  const differing = others.find(({ nodeList }) => `${nodeList}` !== `${first?.nodeList}`)
+  if (first !== undefined && differing !== undefined)
+    return problem(
+      'node-lists',
+      `The node lists differ: ${describeList(first)}, and ${describeList(differing)}. Make corosync.conf equal on all hosts, and run "corosync-cfgtool -R"`,
+    )
   const draining = heard.filter(({ drain }) => drain !== null).map(({ node }) => node)
   if (draining.length === heard.length)
     return problem('drained', 'All nodes are drained, so no work is done. Run "quorate node resume NODE"')
   const note = draining.length === 0 ? '' : `. No new work goes to node ${draining.join(' or ')}`
   return fine(`${heard.length < nodes.length ? 'All voters' : 'All nodes'} are ready${note}`)
 }
+
+const describeList = ({ node, nodeList }: NodeReport): string => `node ${node} lists ${nodeList?.join(', ')}`
 
 function describeSilence({ node, heardMs }: NodeReport, ring: readonly number[]): string {
   const since =

@@ -1,12 +1,13 @@
 // The route with which an operator changes the voters of the group.
 
 import type { VotersAnswer } from '@quorate/client'
-import { QuorateError } from '@quorate/core'
+import { type ChangeVotersOptions, QuorateError } from '@quorate/core'
 import { z } from 'zod'
-import { allow } from './access/rules.ts'
-import { RequestError } from './failures.ts'
-import { type Describes, failures, type Routes, strict } from './schemas.ts'
-import type { ServiceNode } from './service-node.ts'
+import { allow } from '../access/rules.ts'
+import { RequestError } from '../failures.ts'
+import { type Describes, failures, type Routes, strict } from '../schemas.ts'
+import type { ServiceNode } from '../service-node.ts'
+import { updateRemoved } from './removed.ts'
 
 /** Corosync supports far fewer nodes. */
 const listedMax = 256
@@ -39,17 +40,31 @@ export function votersRoute(app: Routes, node: ServiceNode): void {
       ...allow('operator', 'unrestricted'),
       audit: ['add', 'remove', 'dryRun'],
     },
-    async ({ body: { add, remove, dryRun = false } }, reply) => {
-      const change = (dryRun: boolean) =>
-        node.replica.changeVoters({ add, remove, dryRun, deadlineMs: node.limits.deadlineMs }).catch(refuse)
-      // Catching up can take longer than a request may. So the change is ordered only when it can begin.
-      const planned = await change(true)
-      const isDone = !dryRun && planned.waitingFor.length === 0
-      const { from, to, waitingFor } = isDone ? await change(false) : planned
-      reply.code(isDone || dryRun ? 200 : 202)
-      return { from: [...from], to: [...to], waitingFor: [...waitingFor], isDone }
+    async ({ body }, reply) => {
+      const answer = await changeVoters(node, body)
+      return reply.code(answer.isDone || body.dryRun ? 200 : 202).send(answer)
     },
   )
+}
+
+/**
+ * Carries out an operator's change of the voters, unless nodes must first catch up: that can take longer than a request
+ * may. A removed node stays a standby until an operator adds it.
+ *
+ * @throws {RequestError} `refused`, `bad-request`
+ */
+export async function changeVoters(
+  { replica, limits: { deadlineMs } }: Pick<ServiceNode, 'replica' | 'limits'>,
+  { add = [], remove = [], dryRun = false }: Pick<ChangeVotersOptions, 'add' | 'remove' | 'dryRun'>,
+): Promise<VotersAnswer> {
+  const change = (dryRun: boolean) => replica.changeVoters({ add, remove, dryRun, deadlineMs }).catch(refuse)
+  const planned = await change(true)
+  const isDone = !dryRun && planned.waitingFor.length === 0
+  // The record comes first. Otherwise, the autopilot could add a removed node again at once.
+  const record = (removed: readonly number[]) => [...removed.filter((each) => !add.includes(each)), ...remove]
+  if (isDone) await updateRemoved(replica, record, deadlineMs)
+  const { from, to, waitingFor } = isDone ? await change(false) : planned
+  return { from: [...from], to: [...to], waitingFor: [...waitingFor], isDone }
 }
 
 function refuse(error: unknown): never {
