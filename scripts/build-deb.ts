@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { programForThisHost } from '@quorate/privileged'
+import { nodeListProgram, programForThisHost } from '@quorate/privileged'
 import { build } from 'vite'
 import { root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'
@@ -35,6 +35,7 @@ export async function buildDeb(folder: string): Promise<string> {
   writeFileSync(join(source, 'debian/changelog'), await changelog())
   await bundle(join(source, 'build/quorate'))
   writeFileSync(join(source, 'build/quorate/privileged.pl'), programForThisHost())
+  writeFileSync(join(source, 'build/quorate/nodelist.pl'), nodeListProgram)
   await run('npm', ['ci', '--no-audit', '--no-fund', '--prefix', 'debian/node'], source)
   await run('dpkg-buildpackage', ['--build=binary', '--no-sign'], source)
   const name = readdirSync(parent).find((each) => each.endsWith('.deb')) as string

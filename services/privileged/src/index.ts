@@ -6,3 +6,11 @@ export {
   type PrivilegedOptions,
   programForThisHost,
 } from './launcher.ts'
+export {
+  editNodeList,
+  leaveCluster,
+  managedMark,
+  type NodeEntry,
+  type NodeListChanges,
+  nodeListProgram,
+} from './node-list.ts'

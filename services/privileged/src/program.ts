@@ -1,4 +1,4 @@
-// The launcher: the program that starts and ends the commands of jobs. This file is all that runs as root.
+// The launcher: the program that starts and ends the commands of jobs. It runs as root.
 //
 // With a file of users as its argument, it is the privileged process, and runs commands as these users. Without an
 // argument, it runs commands as its own user. README.md says what it trusts, and why it is written in Perl.

@@ -1,0 +1,131 @@
+// The editor of the node list: the second of the two programs that run as root. README.md says what it trusts.
+//
+// Its arguments are the folder of corosync.conf, and that of the service's storage. It reads one request from stdin,
+// until the end of the input, and answers `ok` or the reason for its refusal. Each line of a request is one of:
+//
+//   add NODEID NAME ADDRESS…   adds a node, unless the file has its id. There is one address for each link
+//   remove NODEID              removes a node, if the file has it
+//   leave                      stops the service and Corosync, archives the storage, and deletes the file and the key
+
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
+
+/** The editor changes only a corosync.conf that has a line which begins with this text. */
+export const managedMark = '# Managed by "quorate cluster"'
+
+/** The text of the editor. */
+export const nodeListProgram: string = String.raw`
+use strict;
+use Fcntl ':flock';
+use IO::Handle;
+use POSIX 'strftime';
+
+my ($folder, $storage) = @ARGV;
+my $path = "$folder/corosync.conf";
+my $conf;
+my $block = qr/^[ \t]*node\s*\{[^{}]*\}[ \t]*\n/m;
+umask 022;
+# The service ends before it can read the answer to "leave".
+$SIG{PIPE} = 'IGNORE';
+
+sub has { my ($text, $key, $value) = @_; return $text =~ /^\s*$key\s*:\s*\Q$value\E\s*$/m }
+
+sub add {
+  my ($nodeid, $name, @addresses) = @_;
+  return if has($conf, 'nodeid', $nodeid);
+  # Corosync would refuse the file, also at its next start.
+  my @blocks = $conf =~ /$block/g;
+  for my $other (@blocks) {
+    has($other, 'name', $name) and die "Another node has the name $name\n";
+    has($other, 'ring\d_addr', $_) and die "Another node has the address $_\n" for @addresses;
+    @addresses == (() = $other =~ /^\s*ring\d_addr\s*:/mg) or die "Node $nodeid needs one address for each link\n";
+  }
+  my $links = join '', map { "    ring" . $_ . "_addr: $addresses[$_]\n" } 0 .. $#addresses;
+  my $entry = "  node {\n    nodeid: $nodeid\n    name: $name\n$links  }\n";
+  $conf =~ s/^\s*nodelist\s*\{(?:[^{}]++|\{[^{}]*+\})*+\K\}/$entry}/m or die "$path has no nodelist\n";
+}
+
+sub remove {
+  my ($nodeid) = @_;
+  $conf =~ s/($block)/my $entry = $1; has($entry, 'nodeid', $nodeid) ? '' : $entry/ge;
+}
+
+sub save {
+  $conf =~ $block or die "No node would be left\n";
+  open(my $file, '>', "$path.new") or die "Cannot create $path.new: $!\n";
+  print $file $conf and $file->flush and $file->sync and close $file or die "Cannot write $path.new: $!\n";
+  rename "$path.new", $path or die "Cannot replace $path: $!\n";
+}
+
+sub leave {
+  # The service drains while Corosync still runs.
+  system('systemctl', 'stop', 'quorate') == 0 or die "Cannot stop the service\n";
+  system('systemctl', 'disable', '--now', '--quiet', 'corosync') == 0 or die "Cannot stop Corosync\n";
+  # Without the key, the service does not start again.
+  unlink "$folder/authkey", $path;
+  my $archive = $storage . strftime('.removed-%Y%m%dT%H%M%SZ', gmtime);
+  rename $storage, $archive or die "Cannot move $storage to $archive: $!\n";
+  warn "This host has left its cluster. Its data is in $archive\n";
+}
+
+sub obey {
+  alarm 10;
+  read STDIN, my $request, 65536;
+  alarm 0;
+  open(my $lock, '<', $folder) or die "Cannot open $folder: $!\n";
+  flock $lock, LOCK_EX;
+  open(my $file, '<', $path) or die "Cannot read $path: $!\n";
+  my $before = $conf = do { local $/; <$file> };
+  $conf =~ /^${managedMark}/m or die qq{"quorate cluster" does not manage $path\n};
+  return leave() if $request eq "leave\n";
+  for (split /^/, $request) {
+    if (/\Aadd ([1-9]\d{0,4} \w[\w.-]{0,63}(?: [\da-f:.]{2,45}){1,8})\n\z/) { add(split ' ', $1) }
+    elsif (/\Aremove ([1-9]\d{0,4})\n\z/) { remove($1) }
+    else { die "Invalid request\n" }
+  }
+  return if $conf eq $before;
+  save();
+  $lock->sync;
+}
+
+print eval { obey(); "ok\n" } // do { warn $@; $@ };
+`
+
+/** An entry of Corosync's node list. */
+export interface NodeEntry {
+  /** From 1 to 65,535. */
+  readonly nodeid: number
+  readonly name: string
+  /** The IP address of each link, in lower case. */
+  readonly addresses: readonly string[]
+}
+
+/** Changes of a node list. Applying them twice does no harm. */
+export interface NodeListChanges {
+  readonly added: readonly NodeEntry[]
+  /** Node ids. */
+  readonly removed: readonly number[]
+}
+
+/**
+ * Lets the editor change the node list in corosync.conf. Corosync reads the file only at its next reload.
+ *
+ * @param socket path of the editor's socket
+ * @throws {Error} the editor cannot be reached, or has refused. The file then stays as it was
+ */
+export const editNodeList = (socket: string, { added, removed }: NodeListChanges): Promise<void> =>
+  ask(socket, [
+    ...removed.map((nodeid) => `remove ${nodeid}`),
+    ...added.map(({ nodeid, name, addresses }) => `add ${nodeid} ${name} ${addresses.join(' ')}`),
+  ])
+
+/** Takes this host out of its cluster, which also stops the service. @throws {Error} as `editNodeList` */
+export const leaveCluster = (socket: string): Promise<void> => ask(socket, ['leave'])
+
+async function ask(path: string, lines: readonly string[]): Promise<void> {
+  const socket = connect({ path, allowHalfOpen: true }).end(lines.map((line) => `${line}\n`).join(''))
+  // The editor answers `leave` only after this process has ended.
+  if (lines[0] === 'leave') socket.unref()
+  const answer = (await text(socket)).trim()
+  if (answer !== 'ok') throw new Error(answer || 'The editor of the node list has ended without an answer')
+}
