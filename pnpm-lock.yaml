@@ -352,6 +352,9 @@ importers:
       '@quorate/locks':
         specifier: workspace:*
         version: link:../locks
+      '@quorate/privileged':
+        specifier: workspace:*
+        version: link:../privileged
       '@quorate/server':
         specifier: workspace:*
         version: link:../server
@@ -370,6 +373,9 @@ importers:
       yaml:
         specifier: 2.9.1
         version: 2.9.1
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
 
   services/server:
     dependencies:

@@ -15,9 +15,11 @@ import type { Io } from './io.ts'
 /** Socket file that a node of the Debian package opens. */
 export const operatorSocket: string = defaultSocket('quorate')
 
+export const defaultPort = 8090
+
 /** Adds the options with which a command finds the nodes. */
 export const addConnectionOptions = (command: AnyCommand): void =>
-  addNodeOptions(command, findOwnNode(operatorSocket, 8090))
+  addNodeOptions(command, findOwnNode(operatorSocket, defaultPort))
 
 /** How long to try while no node answers. This is short, because a person waits and can repeat the command. */
 const deadlineMs = 1_000

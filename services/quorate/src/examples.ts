@@ -8,6 +8,17 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   'quorate serve': ['quorate serve --dev', 'quorate serve --storage /var/lib/quorate --host 10.0.0.1'],
   'quorate status': ['quorate status', 'watch quorate status', 'quorate status --json | jq .standing'],
+  'quorate cluster': ['quorate cluster init', 'quorate cluster token', 'quorate cluster remove b'],
+  'quorate cluster init': [
+    'quorate cluster init',
+    'quorate cluster init --address 10.0.0.1 --address 10.0.1.1 --patient',
+  ],
+  'quorate cluster join': [
+    'quorate cluster join 10.0.0.1 --token "$TOKEN"',
+    'quorate cluster join 10.0.0.1 <token.txt',
+  ],
+  'quorate cluster token': ['quorate cluster token', 'quorate cluster token --json | jq -r .token'],
+  'quorate cluster remove': ['quorate cluster remove b', 'quorate cluster remove 2'],
   'quorate members': ['quorate members', 'quorate members add 4 5', 'quorate members replace 2 4'],
   'quorate members ls': ['quorate members', 'quorate members --json | jq -r ".nodes[].url"'],
   'quorate members add': ['quorate members add 4 5', 'quorate members add d --dry-run'],

@@ -9,9 +9,10 @@ import { findNode } from './node.ts'
 import { GroupClient, showStatus, stateText, type VotersRequest } from './status.ts'
 
 const notes = `
-The group keeps working during a change, loses nothing, and needs no restart. To add a host, first list it
-in corosync.conf of all hosts, and start its service. It joins as a standby, which has all data but no
-vote. A removed voter becomes a standby, too. It is safe to repeat a command after an interruption.`
+Up to five nodes of corosync.conf become voters by themselves. The others are standbys, which have all data
+but no vote. These commands override that choice: a removed voter stays a standby until you add it. The
+group keeps working during a change, loses nothing, and needs no restart. It is safe to repeat a command
+after an interruption. To add and remove hosts, see "quorate cluster".`
 
 /** Pause between two looks at nodes that catch up, in milliseconds. */
 const lookMs = 500
@@ -123,12 +124,12 @@ const progressText = ({ node, standing }: NodeReport): string =>
 
 function resultText({ from, to, waitingFor, isDone }: VotersAnswer): string {
   if (list(from) === list(to)) return `Nothing to change: the voters are ${list(to)}`
-  if (isDone) return `The voters are now ${list(to)} (before: ${list(from)}). ${toleranceText(to)}`
+  if (isDone) return `The voters are now ${list(to)} (before: ${list(from)}). ${describeTolerance(to)}`
   const wait = waitingFor.length === 0 ? '' : `, after node ${waitingFor.join(' and ')} has caught up`
-  return `The voters would change from ${list(from)} to ${list(to)}${wait}. ${toleranceText(to)}`
+  return `The voters would change from ${list(from)} to ${list(to)}${wait}. ${describeTolerance(to)}`
 }
 
-function toleranceText({ length }: readonly number[]): string {
+export function describeTolerance({ length }: readonly number[]): string {
   const spare = Math.floor((length - 1) / 2)
   return spare === 0
     ? 'The group stops if any voter fails'

@@ -25,15 +25,17 @@ Exit codes:
   4        the key does not meet --if-version or --if-absent, or the job exists already
   128 + N  signal N ended the program`
 
-/** Returns the tree of commands. `serve` and `job` are complete only if `args` contains their names. */
+/** Returns the tree of commands. `serve`, `cluster` and `job` are complete only if `args` contains their names. */
 export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {
   const program = createProgram('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.')
     .version(version, '--version', 'print the version')
     .addHelpText('after', notes)
-  // Load `serve` and `job` only if they are needed. Loading them takes longer than running most other commands.
+  // Load these commands only if they are needed. Loading them takes longer than running most other commands.
   if (args.includes('serve')) program.addCommand((await import('./serve.ts')).serve)
   else program.command('serve').description('run a node of the service')
   statusCommand(program, io)
+  if (args.includes('cluster')) (await import('./cluster/commands.ts')).clusterCommands(program, io)
+  else program.command('cluster').description('create a cluster, and add and remove its hosts')
   membersCommands(program, io)
   nodeCommands(program, io)
   lockCommands(program, io)

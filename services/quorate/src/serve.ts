@@ -7,6 +7,8 @@ import { lockHolder, lockRoutes, locks } from '@quorate/locks'
 import { type Routes, type Service, type ServiceNode, serveCommand } from '@quorate/server'
 import { store, storeRoutes } from '@quorate/store'
 import { prefixKinds } from './access.ts'
+import { serveCluster } from './cluster/service.ts'
+import { defaultPort } from './connection.ts'
 import { addJobOptions, type JobOptions, runnerOptions } from './job/serve-options.ts'
 import { version } from './version.ts'
 
@@ -19,13 +21,14 @@ export type Services = CombinedMachine<{
 export async function routes(
   app: Routes,
   node: ServiceNode<Services>,
-  options: JobOptions & { readonly dev?: true | undefined },
+  options: JobOptions & { readonly dev?: true | undefined; readonly port?: number },
 ): Promise<void> {
   const lockNode = node.part('locks')
   await app.register(lockRoutes, lockNode)
   await app.register(storeRoutes, node.part('store'))
   const holdLock = lockHolder(lockNode)
   await app.register(jobRoutes({ ...runnerOptions(options), holdLock }), node.part('jobs'))
+  serveCluster(app, node, options.port ?? defaultPort)
 }
 
 export const service: Service<Services> = {
@@ -61,6 +64,6 @@ export const serve: Command = serveCommand({
   description: 'Locks, elections, settings and scheduled jobs over HTTP, and a web page.',
   group: 'quorate',
   configPrefix: 'quorate.',
-  port: 8090,
+  port: defaultPort,
   examples,
 })

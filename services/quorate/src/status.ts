@@ -70,6 +70,10 @@ export class GroupClient {
   async close(): Promise<void> {
     this.nodes.close()
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
 }
 
 /**

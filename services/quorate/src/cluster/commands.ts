@@ -1,0 +1,167 @@
+// `quorate cluster`: creates a Corosync cluster, and adds and removes its hosts.
+
+import { readFileSync } from 'node:fs'
+import { isIPv6 } from 'node:net'
+import { ServiceError } from '@quorate/client'
+import { pause } from '@quorate/client/base'
+import { type Command, InvalidArgumentError, plain, UsageError } from '@quorate/command-line'
+import { addConnectionOptions, defaultPort, forShell, unlessAborted, withClient } from '../connection.ts'
+import type { Io } from '../io.ts'
+import { describeTolerance } from '../members.ts'
+import { findNode } from '../node.ts'
+import { GroupClient } from '../status.ts'
+import { hostPaths } from './conf.ts'
+import { type JoinToken, parseToken } from './invitation.ts'
+import { refreshNodeList } from './peers.ts'
+import type { Removal } from './routes.ts'
+import { answerMs, createJoinToken, init, join, lookMs, type Outcome, repeatWhileWaiting } from './set-up.ts'
+
+const notes = `
+These commands need root and the Debian package. It is safe to repeat one after an interruption. They never
+touch a corosync.conf that they did not create. In a cluster of pcs or Proxmox, the voters follow the node
+list by themselves.`
+
+const joinNotes = `
+The host copies Corosync's configuration and key, and /etc/quorate/job-users. A host with the name and the
+address of a dead one takes its place. Other users can see the arguments of a command: on a shared host,
+leave out --token, and paste the token when asked.`
+
+const removeNotes = `
+The host gives up its vote, lets its jobs finish, and stops Quorate and Corosync. It deletes Corosync's
+configuration and key, and keeps its data in /var/lib/quorate.removed-TIME. A host that is down does all
+this at its next start.`
+
+/** Corosync's token timeout in milliseconds. A dead host blocks two others for 2.5 s, or else for 11 s. */
+const tokenMs = { usual: 1_000, patient: 5_000 }
+
+const addressHelp = 'IP address of this host for Corosync; repeat it for a second network'
+
+const collect = (address: string, earlier: readonly string[] = []): string[] => [
+  ...earlier,
+  address.toLowerCase(),
+]
+
+export function clusterCommands(program: Command, io: Io): void {
+  const group = program
+    .command('cluster')
+    .description('create a cluster, and add and remove its hosts')
+    .addHelpText('after', notes)
+
+  const report = async (json: boolean | undefined, work: () => Promise<Outcome>): Promise<void> => {
+    const outcome = await unlessAborted(io.signal, work).catch((error) => Promise.reject(forShell(error)))
+    await io.out(json ? JSON.stringify(outcome) : describeOutcome(outcome))
+  }
+
+  group
+    .command('init')
+    .description('create a cluster of this host, with TLS, and print the command for the next host')
+    .option('--address <ip>', `${addressHelp}. Default: its only address`, collect)
+    .option('--patient', 'for virtual machines: wait 11 s instead of 2.5 s before a silent host is excluded')
+    .option('--json', 'print the result as JSON')
+    .addHelpText('after', notes)
+    .action(({ address = [], patient, json }) =>
+      report(json, () => init(address, tokenMs[patient ? 'patient' : 'usual'], io)),
+    )
+
+  group
+    .command('join')
+    .description('add this host to a cluster, and print the command for the next host')
+    .argument('<host>', `the host that has printed the token, as HOST or HOST:PORT`, parseHost)
+    .option('--token <token>', 'join token from "cluster init", "cluster join" or "cluster token"')
+    .option('--address <ip>', `${addressHelp}. Default: those from which it reaches the others`, collect)
+    .option('--ca <file>', 'certificate of your own authority, if the host has a --tls-cert')
+    .option('--json', 'print the result as JSON')
+    .addHelpText('after', joinNotes)
+    .action((url, { token: given, address: addresses = [], ca, json }) =>
+      report(json, async () => {
+        const token = readToken(given ?? (await io.ask('Join token: ')))
+        return join({ url, token, addresses, ca: ca === undefined ? ca : readAuthority(ca) }, io)
+      }),
+    )
+
+  group
+    .command('token')
+    .description('print a command with which one more host can join')
+    .option('--json', 'print the result as JSON')
+    .action(({ json }) => report(json, createJoinToken))
+
+  // systemd runs this command before Corosync starts: see quorate-refresh.service.
+  group
+    .command('refresh', { hidden: true })
+    .description('fetch the changes of the node list that this host has missed')
+    .action(async () => io.out(`Answers of other hosts: ${await refreshNodeList(hostPaths, io.signal)}`))
+
+  addConnectionOptions(
+    group
+      .command('remove')
+      .description('take a host out of the cluster; it may be down')
+      .argument('<node>', 'node id or host name')
+      .option('--json', 'print the result as JSON')
+      .addHelpText('after', removeNotes)
+      .action((given, { json }, self) =>
+        withClient(GroupClient, self, io, async (client) => {
+          const node = Number(await findNode(client, given))
+          const { voters } = await remove(client, node, io)
+          await io.out(
+            json ? JSON.stringify({ node, voters }) : `Node ${node} is removed. ${describeVoters(voters)}`,
+          )
+        }),
+      ),
+  )
+}
+
+function parseHost(text: string): URL {
+  const host = isIPv6(text) ? `[${text}]` : text
+  const url = `https://${/:\d+$/.test(host) ? host : `${host}:${defaultPort}`}`
+  if (/^[\w.:[\]-]+$/.test(text) && URL.canParse(url)) return new URL(url)
+  throw new InvalidArgumentError('It must be an address such as 10.0.0.1 or 10.0.0.1:8090.')
+}
+
+/** @throws {UsageError} its message does not show the text, which may be another secret */
+function readToken(text: string): JoinToken {
+  const token = parseToken(text.trim())
+  if (token !== null) return token
+  throw new UsageError(
+    'This is no complete join token. "quorate cluster token" prints one on a host of the cluster.',
+  )
+}
+
+function readAuthority(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch (error) {
+    throw new UsageError(`Cannot read ${path}: ${(error as Error).message}`)
+  }
+}
+
+/** Removes a node, and waits until the present nodes no longer list it. The group completes this by itself. */
+async function remove(client: GroupClient, nodeid: number, io: Io): Promise<Removal> {
+  const isOwn = (await client.status()).node === nodeid
+  const request = { method: 'DELETE', path: `/cluster/nodes/${nodeid}`, answerMs } as const
+  const removal = await repeatWhileWaiting<Removal>(client.nodes, request, io)
+  for (let look = 0; ; look++) {
+    const status = await client.status().catch((error) => {
+      if (isOwn && error instanceof ServiceError && error.code === 'unavailable') return null
+      throw error
+    })
+    if (!status?.nodes.some(({ state, nodeList }) => state !== 'silent' && nodeList?.includes(nodeid)))
+      return removal
+    if (look === 0) io.problem(`Waiting for node ${nodeid} to stop, and to leave the node list ...`)
+    await pause(lookMs, io.signal)
+    io.signal.throwIfAborted()
+  }
+}
+
+const describeVoters = (voters: readonly number[]): string =>
+  voters.length === 0
+    ? 'It was the last one'
+    : `The voters are ${voters.join(', ')}. ${describeTolerance(voters)}`
+
+function describeOutcome({ node, voters, address, token }: Outcome): string {
+  const role = voters.includes(node) ? 'voter' : 'standby'
+  return `This host is node ${node}, a ${role}. ${describeVoters(voters)}.
+
+To add a host, install Quorate there, and run this command within an hour. It works for one host:
+
+  quorate cluster join ${plain(address)} --token ${token}`
+}

@@ -1,0 +1,100 @@
+// The files of a cluster that `quorate cluster` manages, and the corosync.conf with which it begins.
+
+import { chmodSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { managedMark, type NodeEntry } from '@quorate/privileged'
+
+/** Places on a host with the Debian package. Tests provide others. */
+export const hostPaths = {
+  conf: '/etc/corosync/corosync.conf',
+  key: '/etc/corosync/authkey',
+  jobUsers: '/etc/quorate/job-users',
+  storage: '/var/lib/quorate',
+  /** Folder of the invitations. Only root writes it, and the service reads it. */
+  invitations: '/var/lib/quorate-join',
+  /** The service's `PeerAccess`, as JSON. */
+  peerAccess: '/var/cache/quorate/peers.json',
+  /** Socket of the privileged editor of the node list. */
+  editor: '/run/quorate-nodelist',
+}
+
+export type HostPaths = Readonly<typeof hostPaths>
+
+/** Corosync accepts these characters in a name without quoting, and so does the editor. */
+export const nodeNamePattern = /^\w[\w.-]{0,63}$/
+
+/** Corosync supports this many networks between the nodes. */
+export const linksMax = 8
+
+export const formatClusterName = (clusterId: string): string => `quorate-${clusterId}`
+
+/** Returns the content of a file; `null` if it does not exist. */
+export function readIfExists(path: string): Buffer | null {
+  try {
+    return readFileSync(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
+    throw error
+  }
+}
+
+/** Replaces a file atomically, whatever the umask is. */
+export function replaceFile(path: string, content: string | Uint8Array, mode: number): void {
+  const temporary = `${path}.${process.pid}.new`
+  writeFileSync(temporary, content, { mode, flush: true })
+  chmodSync(temporary, mode)
+  renameSync(temporary, path)
+}
+
+/** Returns the id of the cluster in a corosync.conf; `null` unless `quorate cluster` manages that file. */
+export function findClusterId(conf: string): string | null {
+  const isManaged = conf.split('\n').some((line) => line.startsWith(managedMark))
+  return (isManaged && /^\s*cluster_name\s*:\s*quorate-([0-9a-f]{8})\s*$/m.exec(conf)?.[1]) || null
+}
+
+/** Returns the values of all keys in a corosync.conf whose name matches. */
+export const listValues = (conf: string, { source }: RegExp): string[] =>
+  [...conf.matchAll(new RegExp(`^\\s*${source}\\s*:\\s*(\\S+)`, 'gm'))].map(([, value]) => value as string)
+
+/** Returns the addresses of the first node in a corosync.conf, in the order of their links. */
+export const listLinks = (conf: string): string[] =>
+  Array.from({ length: linksMax }, (_, link) =>
+    listValues(conf, new RegExp(`ring${link}_addr`)).slice(0, 1),
+  ).flat()
+
+/**
+ * Returns the corosync.conf of a new cluster. It has no `config_version`. With one, the Corosync of a host that has
+ * missed a change would exit, and its service could not start to fetch the change.
+ *
+ * @param tokenMs Corosync's token timeout for one or two nodes
+ */
+export function formatFirstConf(
+  clusterId: string,
+  { nodeid, name, addresses }: NodeEntry,
+  tokenMs: number,
+): string {
+  const links = addresses.map((address, link) => `    ring${link}_addr: ${address}`)
+  return `${managedMark}, which adds and removes nodes. Without this line, it never edits the file.
+# You may change everything else, in the same way on all hosts.
+totem {
+  version: 2
+  cluster_name: ${formatClusterName(clusterId)}
+  crypto_cipher: aes256
+  crypto_hash: sha256
+  token: ${tokenMs}
+  token_coefficient: 125
+}
+nodelist {
+  node {
+    nodeid: ${nodeid}
+    name: ${name}
+${links.join('\n')}
+  }
+}
+quorum {
+  provider: corosync_votequorum
+}
+logging {
+  to_syslog: yes
+}
+`
+}

@@ -1,0 +1,143 @@
+// Keeps this host's corosync.conf equal to the roster, and takes the host out of the cluster once it was removed.
+
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { pause } from '@quorate/client/base'
+import { editNodeList, leaveCluster, type NodeListChanges } from '@quorate/privileged'
+import { findAuthority, type Routes, type ServiceNode } from '@quorate/server'
+import { type HostPaths, replaceFile } from './conf.ts'
+import { fetchRosters, mergeRosters, type PeerAccess } from './peers.ts'
+import { findPending, isEmpty, listEntries, readRoster } from './roster.ts'
+import { derivePeerToken } from './routes.ts'
+
+export interface FollowerOptions {
+  readonly clusterId: string
+  readonly paths: HostPaths
+  /** Port at which the other nodes answer. */
+  readonly port: number
+  readonly log: Pick<Routes['log'], 'info' | 'warn'>
+}
+
+const intervalMs = 500
+
+/** Pause after a failure, and after a reload, which all hosts have to carry out. In milliseconds. */
+const retryMs = 5_000
+
+/**
+ * How long a removed node stays in the list while it still runs, in milliseconds. It may drain for 60 s. If its
+ * Corosync were cut off instead of stopped, the group would stand still for a token timeout.
+ */
+const leavingMs = 90_000
+
+/** Follows the roster until the signal fires. Logs its failures, and tries again. */
+export async function followRoster(
+  node: ServiceNode,
+  options: FollowerOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const follower = new Follower(node, options, signal)
+  let problem = ''
+  while (!signal.aborted) {
+    try {
+      await follower.step()
+      problem = ''
+    } catch (error) {
+      const { message } = error as Error
+      if (message !== problem && !signal.aborted)
+        options.log.warn(`This host cannot update its node list, and keeps trying: ${message}`)
+      problem = message
+    }
+    await pause(problem === '' ? intervalMs : retryMs, signal)
+  }
+}
+
+class Follower {
+  readonly #node: ServiceNode
+  readonly #options: FollowerOptions
+  readonly #signal: AbortSignal
+  /** When this node first saw each removal, by node id. */
+  readonly #removedAtMs = new Map<number, number>()
+  #isAlone = false
+  #savedAccess = ''
+
+  constructor(node: ServiceNode, options: FollowerOptions, signal: AbortSignal) {
+    this.#node = node
+    this.#options = options
+    this.#signal = signal
+  }
+
+  async step(): Promise<void> {
+    const access = this.#findAccess()
+    const changes = await this.#learn(access)
+    if (changes !== null) await this.#apply(changes)
+    if (access !== null) this.#save(access)
+  }
+
+  async #apply(changes: NodeListChanges): Promise<void> {
+    const { paths, log } = this.#options
+    if (changes.removed.includes(this.#node.nodeid)) {
+      log.info('This host was removed from its cluster. It now stops, and archives its data')
+      return leaveCluster(paths.editor)
+    }
+    const findDue = (): NodeListChanges => {
+      const { added, removed } = findPending(changes, this.#listed)
+      // A new host may have the name or address of a removed one.
+      return { added, removed: removed.filter((nodeid) => added.length > 0 || this.#hasLeft(nodeid)) }
+    }
+    const due = findDue()
+    if (isEmpty(due)) return
+    await editNodeList(paths.editor, due)
+    // The reload of another host may have read the new file already.
+    if (!isEmpty(findDue())) await reloadCorosync(this.#signal)
+    for (let leftMs = retryMs; !isEmpty(findPending(due, this.#listed)); leftMs -= intervalMs) {
+      if (leftMs <= 0) throw new Error('Corosync has not accepted the new corosync.conf. Its log says why')
+      await pause(intervalMs, this.#signal)
+    }
+  }
+
+  get #listed(): number[] {
+    return this.#node.nodeList.map(({ nodeid }) => nodeid)
+  }
+
+  #hasLeft(nodeid: number): boolean {
+    const sinceMs = this.#removedAtMs.get(nodeid) ?? performance.now()
+    this.#removedAtMs.set(nodeid, sinceMs)
+    return !this.#node.status.ring?.nodeids.includes(nodeid) || performance.now() - sinceMs > leavingMs
+  }
+
+  /** Returns the roster; `null` if this node's may be outdated, and no other host answers. */
+  async #learn(access: PeerAccess | null): Promise<NodeListChanges | null> {
+    const { nodeid: self, replica } = this.#node
+    const own = readRoster(this.#node, this.#options.clusterId)
+    const wasAlone = this.#isAlone
+    this.#isAlone = !replica.status.primary
+    if (!this.#isAlone || own.removed.includes(self)) return own
+    // Each change of the membership takes the majority away for a moment.
+    if (!wasAlone || access === null) return null
+    const others = listEntries(this.#node).filter(({ nodeid }) => nodeid !== self)
+    const rosters = await fetchRosters(
+      access,
+      others.flatMap(({ addresses }) => addresses),
+      this.#signal,
+    )
+    return rosters.length === 0 ? null : mergeRosters([own, ...rosters])
+  }
+
+  #findAccess(): PeerAccess | null {
+    const authority = findAuthority(this.#node.replica)
+    if (authority === undefined) return null
+    const { nodeid } = this.#node
+    return { nodeid, port: this.#options.port, ca: authority.cert, token: derivePeerToken(authority.key) }
+  }
+
+  #save(access: PeerAccess): void {
+    const text = JSON.stringify(access)
+    if (text !== this.#savedAccess) replaceFile(this.#options.paths.peerAccess, text, 0o600)
+    this.#savedAccess = text
+  }
+}
+
+/** Lets all hosts of the ring read their corosync.conf again. */
+async function reloadCorosync(signal: AbortSignal): Promise<void> {
+  await promisify(execFile)('corosync-cfgtool', ['-R'], { signal, timeout: 30_000 })
+}

@@ -1,0 +1,118 @@
+// The roster: the replicated record of the hosts that have joined and left a cluster. Each host applies it to its own
+// corosync.conf. Node ids are never used again, so a host can apply it at any time, and whatever it has missed.
+
+import { isIP } from 'node:net'
+import type { NodeEntry, NodeListChanges } from '@quorate/privileged'
+import { RequestError, type ServiceNode } from '@quorate/server'
+
+export interface Roster extends NodeListChanges {
+  /** The join tokens that were used, and have not expired yet. */
+  readonly claims: readonly Claim[]
+  /** The last join; `null` before the first. */
+  readonly last: { readonly nodeid: number; readonly atMs: number } | null
+}
+
+/** Binds a join token to the first host that has used it. */
+export interface Claim {
+  /** SHA-256 of the token's proof. */
+  readonly token: string
+  /** SHA-256 of a secret that only root on that host knows. */
+  readonly host: string
+  readonly expiresAtMs: number
+}
+
+const empty: Roster = { added: [], removed: [], claims: [], last: null }
+
+/** The key contains the cluster's id, because a backup can be restored into another cluster. */
+const recordKey = (clusterId: string): string => `cluster/${clusterId}`
+
+type Host = Pick<ServiceNode, 'replica' | 'limits'>
+
+export const readRoster = ({ replica }: Host, clusterId: string): Roster =>
+  (replica.metadata.records.get(recordKey(clusterId)) as Roster | undefined) ?? empty
+
+/** @throws {QuorateError} as `replica.metadata.update` */
+export const updateRoster = (
+  { replica, limits: { deadlineMs } }: Host,
+  clusterId: string,
+  change: (roster: Roster) => Roster,
+): Promise<Roster> =>
+  replica.metadata.update(recordKey(clusterId), (old) => change((old as Roster | undefined) ?? empty), {
+    deadlineMs,
+  })
+
+/** Returns the node list of this host's Corosync. */
+export const listEntries = ({ nodeList }: Pick<ServiceNode, 'nodeList'>): NodeEntry[] =>
+  nodeList.map(({ nodeid, name = '', addresses }) => ({ nodeid, name, addresses: Object.values(addresses) }))
+
+/** Returns the changes that a node list with these ids still lacks. */
+export const findPending = (
+  { added, removed }: NodeListChanges,
+  nodeids: readonly number[],
+): NodeListChanges => ({
+  added: added.filter(({ nodeid }) => !nodeids.includes(nodeid) && !removed.includes(nodeid)),
+  removed: removed.filter((nodeid) => nodeids.includes(nodeid)),
+})
+
+export const isEmpty = ({ added, removed }: NodeListChanges): boolean => added.length + removed.length === 0
+
+/** Returns a node list with the changes applied. */
+export function applyChanges(entries: readonly NodeEntry[], changes: NodeListChanges): NodeEntry[] {
+  const { added, removed } = findPending(
+    changes,
+    entries.map(({ nodeid }) => nodeid),
+  )
+  return [...entries.filter(({ nodeid }) => !removed.includes(nodeid)), ...added]
+}
+
+export type Applicant = Omit<NodeEntry, 'nodeid'>
+
+/**
+ * Returns the node that has this name and these addresses; `undefined` if the host is new. A host keeps its id if it
+ * repeats its join, or replaces a dead host.
+ *
+ * @throws {RequestError} `conflict`: the host cannot be added to this node list
+ */
+export function findEntry(
+  entries: readonly NodeEntry[],
+  { name, addresses }: Applicant,
+): NodeEntry | undefined {
+  const refuse = (message: string): RequestError => new RequestError(409, 'conflict', message)
+  const links = entries[0]?.addresses ?? []
+  const suits = (address: string, link: number): boolean =>
+    [0, isIP(address)].includes(isIP(links[link] ?? ''))
+  if (addresses.length !== links.length || !addresses.every(suits) || new Set(addresses).size < links.length)
+    throw refuse(
+      `A host needs one address for each link, like ${links.join(' and ')} (got ${addresses.join(' and ')}). Give them with --address`,
+    )
+  const found = entries.find(
+    (each) => each.name === name || each.addresses.some((it) => addresses.includes(it)),
+  )
+  if (found === undefined || (found.name === name && `${found.addresses}` === `${addresses}`)) return found
+  throw refuse(
+    `Node ${found.nodeid} has the name ${found.name} and the address ${found.addresses.join(' and ')}. Give this host ` +
+      `another name and address, or first run "quorate cluster remove ${found.nodeid}" on a host of the cluster`,
+  )
+}
+
+/** Adds a host with an id that no node has ever had. */
+export function addHost(roster: Roster, listed: readonly NodeEntry[], applicant: Applicant): Roster {
+  const { added, removed } = roster
+  const nodeid = Math.max(...removed, ...[...listed, ...added].map((each) => each.nodeid)) + 1
+  return { ...roster, added: [...added, { nodeid, ...applicant }], last: { nodeid, atMs: Date.now() } }
+}
+
+/** @throws {RequestError} `token-used`: another host has used the token */
+export function addClaim(roster: Roster, claim: Claim): Roster {
+  const earlier = roster.claims.find(({ token }) => token === claim.token)
+  if (earlier?.host === claim.host) return roster
+  if (earlier !== undefined)
+    throw new RequestError(
+      403,
+      'token-used',
+      'Another host has used this join token. Get a new one with "quorate cluster token" on a host of the cluster',
+    )
+  // A token expires by the clock of its own host, which may be behind.
+  const kept = roster.claims.filter(({ expiresAtMs }) => Date.now() < expiresAtMs + 7 * 86_400_000)
+  return { ...roster, claims: [...kept, claim] }
+}

@@ -1,0 +1,228 @@
+// The routes with which hosts join and leave a cluster that `quorate cluster init` has created.
+
+import { createHmac } from 'node:crypto'
+import type { Status } from '@quorate/client'
+import {
+  allow,
+  changeVoters,
+  failures,
+  findAuthority,
+  RequestError,
+  type Routes,
+  type ServiceNode,
+  strict,
+  writeAudit,
+} from '@quorate/server'
+import { z } from 'zod'
+import { type HostPaths, linksMax, nodeNamePattern } from './conf.ts'
+import { locateInvitation, readInvitation, sha256 } from './invitation.ts'
+import {
+  addClaim,
+  addHost,
+  applyChanges,
+  findEntry,
+  findPending,
+  isEmpty,
+  listEntries,
+  type Roster,
+  readRoster,
+  updateRoster,
+} from './roster.ts'
+
+const changes = z.object({
+  added: z
+    .array(z.object({ nodeid: z.int(), name: z.string(), addresses: z.array(z.string()).readonly() }))
+    .readonly(),
+  removed: z.array(z.int()).readonly(),
+})
+
+const waiting = z.object({ waitingFor: z.string().describe('What must happen first') })
+
+const invited = z.object({
+  sealed: z.string().describe("Corosync's configuration and key, encrypted with the join token"),
+})
+
+const admitted = z.object({
+  node: z.int().describe('Node id of the new host'),
+  changes: changes.describe('Changes that the node list of the invitation may lack'),
+})
+
+const removal = z.object({ voters: z.array(z.int()).describe('The voters after the removal') })
+
+export type Invited = z.infer<typeof invited>
+export type Admitted = z.infer<typeof admitted>
+export type Waiting = z.infer<typeof waiting>
+export type Removal = z.infer<typeof removal>
+
+const hash = z.string().regex(/^[0-9a-f]{64}$/)
+
+const credentials = strict({
+  proof: hash.describe('Proves that the host has a join token of this node'),
+  secret: hash.describe('Binds the token to this host'),
+})
+
+/** A host that has joined gets this long to start, before the next one may join. In milliseconds. */
+const startMs = 60_000
+
+/** Returns the token with which the nodes ask each other for the roster. It does not reveal the authority's key. */
+export const derivePeerToken = (key: string): string =>
+  createHmac('sha256', key).update('roster').digest('hex')
+
+/** @param clusterId `null` if `quorate cluster` does not manage this host's corosync.conf */
+export function clusterRoutes(
+  app: Routes,
+  node: ServiceNode,
+  clusterId: string | null,
+  paths: HostPaths,
+): void {
+  /** @throws {RequestError} `unknown-token` */
+  const checkToken = ({ proof, secret }: z.infer<typeof credentials>) => {
+    const invitation = clusterId && readInvitation(locateInvitation(paths.invitations, proof))
+    if (!clusterId || !invitation) throw new RequestError(401, 'unknown-token', unknownToken)
+    const { sealed, expiresAtMs } = invitation
+    return { clusterId, sealed, claim: { token: sha256(proof), host: sha256(secret), expiresAtMs } }
+  }
+
+  app.post(
+    '/cluster/invitation',
+    {
+      schema: {
+        summary: "Binds a join token to a host, and gives that host Corosync's configuration and key",
+        body: credentials,
+        response: { 200: invited, ...failures },
+      },
+      ...allow(null),
+    },
+    async ({ body, ip, log }) => {
+      const { clusterId, sealed, claim } = checkToken(body)
+      await updateRoster(node, clusterId, (old) => addClaim(old, claim))
+      writeAudit(log, `join token ${claim.token.slice(0, 12)}`, "receives Corosync's key", { from: ip })
+      return { sealed }
+    },
+  )
+
+  app.post(
+    '/cluster/nodes',
+    {
+      schema: {
+        summary: 'Adds a host that has a join token to the node list. After 202, send the request again',
+        body: strict({
+          ...credentials.shape,
+          name: z.string().regex(nodeNamePattern),
+          addresses: z
+            .array(z.union([z.ipv4(), z.ipv6().lowercase()]))
+            .min(1)
+            .max(linksMax)
+            .describe('One for each link'),
+        }),
+        response: { 200: admitted, 202: waiting, ...failures },
+      },
+      ...allow(null),
+    },
+    async ({ body, ip, log }, reply) => {
+      const { clusterId, claim } = checkToken(body)
+      const applicant = { name: body.name, addresses: body.addresses }
+      const findOwn = (roster: Roster) => findEntry(applyChanges(listEntries(node), roster), applicant)
+      const roster = await updateRoster(node, clusterId, (old) => {
+        const claimed = addClaim(old, claim)
+        if (findObstacle(old, node.status, findOwn(old)?.nodeid) !== null) return claimed
+        return findOwn(old) === undefined ? addHost(claimed, listEntries(node), applicant) : claimed
+      })
+      const own = findOwn(roster)
+      const waitingFor = findObstacle(roster, node.status, own?.nodeid)
+      if (own === undefined || waitingFor !== null)
+        return reply.code(202).send({ waitingFor: waitingFor ?? 'its turn' })
+      writeAudit(log, `join token ${claim.token.slice(0, 12)}`, `joins as node ${own.nodeid}`, {
+        from: ip,
+        ...applicant,
+      })
+      return { node: own.nodeid, changes: roster }
+    },
+  )
+
+  app.get(
+    '/cluster/nodes',
+    {
+      schema: {
+        summary: 'Returns the hosts that have joined and left, as this node knows them. Only for other nodes',
+        response: { 200: changes, ...failures },
+      },
+      ...allow(null),
+    },
+    ({ headers: { authorization = '' } }) => {
+      const key = findAuthority(node.replica)?.key
+      // Comparing hashes takes a time that says nothing about the token.
+      if (clusterId === null || !key || sha256(authorization) !== sha256(`Bearer ${derivePeerToken(key)}`))
+        throw new RequestError(
+          401,
+          'unauthorized',
+          'Only nodes of the cluster may ask for this. See GET /status',
+        )
+      return readRoster(node, clusterId)
+    },
+  )
+
+  app.delete(
+    '/cluster/nodes/:nodeid',
+    {
+      schema: {
+        summary:
+          'Takes the vote from a node. It then stops, and leaves the node list. After 202, send it again',
+        params: strict({ nodeid: z.coerce.number().int().min(1).describe('Node id') }),
+        response: { 200: removal, 202: waiting, ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+    },
+    async ({ params: { nodeid } }, reply) => {
+      if (clusterId === null) throw new RequestError(409, 'not-managed', notManaged)
+      await node.barrier()
+      const roster = readRoster(node, clusterId)
+      const listed = applyChanges(listEntries(node), roster).map((each) => each.nodeid)
+      if (![...listed, ...roster.removed].includes(nodeid))
+        throw new RequestError(
+          404,
+          'no-such-node',
+          `There is no node ${nodeid}. The cluster has the nodes ${listed.join(', ')}`,
+        )
+      // The last node ends the group, and needs no successor.
+      const remove = listed.some((each) => each !== nodeid) ? [nodeid] : []
+      const { to, waitingFor, isDone } = await changeVoters(node, { remove })
+      if (!isDone) return reply.code(202).send({ waitingFor: `node ${waitingFor.join(' and ')} to catch up` })
+      await updateRoster(node, clusterId, (old) => ({
+        ...old,
+        added: old.added.filter((each) => each.nodeid !== nodeid),
+        removed: [...new Set([...old.removed, nodeid])],
+      }))
+      return { voters: to.filter((each) => each !== nodeid) }
+    },
+  )
+}
+
+/**
+ * Describes what a joining host must wait for; `null` if it may go on. Corosync forms no stable ring from nodes with
+ * different lists. So all present nodes must have reloaded theirs, and hosts join one at a time: a new host learns of
+ * later joins only once its service runs.
+ *
+ * @param own id of the joining host, if it is listed already
+ */
+function findObstacle(roster: Roster, { nodes }: Status, own: number | undefined): string | null {
+  const { last, removed } = roster
+  const isStarting =
+    last !== null &&
+    last.nodeid !== own &&
+    !removed.includes(last.nodeid) &&
+    Math.abs(Date.now() - last.atMs) < startMs &&
+    !nodes.some(({ node, state }) => node === last.nodeid && state === 'ready')
+  if (isStarting) return `node ${last.nodeid}, which is joining`
+  const laggard = nodes.find(
+    ({ node, state, nodeList }) =>
+      node !== own && state !== 'silent' && !isEmpty(findPending(roster, nodeList ?? [])),
+  )
+  return laggard === undefined ? null : `node ${laggard.node} to reload its node list`
+}
+
+const unknownToken =
+  'This join token has expired, or another host has created it. Get a new one with "quorate cluster token" on a host of the cluster'
+
+const notManaged =
+  '"quorate cluster" does not manage the corosync.conf of this node. Run "quorate members remove", and then delete the host from the node list yourself'

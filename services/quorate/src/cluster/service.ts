@@ -1,0 +1,31 @@
+// The part of `quorate serve` that `quorate cluster` relies on.
+
+import type { Routes, ServiceNode } from '@quorate/server'
+import { findClusterId, type HostPaths, hostPaths, readIfExists } from './conf.ts'
+import { followRoster } from './follower.ts'
+import { clusterRoutes } from './routes.ts'
+
+/** @param port port at which the other nodes answer */
+export function serveCluster(
+  app: Routes,
+  node: ServiceNode,
+  port: number,
+  paths: HostPaths = hostPaths,
+): void {
+  const clusterId = node.nodeList.length === 0 ? null : readClusterId(paths.conf)
+  clusterRoutes(app, node, clusterId, paths)
+  if (clusterId === null) return
+  const stop = new AbortController()
+  app.addHook('preClose', async () => stop.abort())
+  void followRoster(node, { clusterId, paths, port, log: app.log }, stop.signal)
+}
+
+function readClusterId(path: string): string | null {
+  try {
+    return findClusterId(`${readIfExists(path)}`)
+  } catch (error) {
+    // Everybody may read the file that `quorate cluster` writes. Others, such as that of Proxmox, are private.
+    if ((error as NodeJS.ErrnoException).code === 'EACCES') return null
+    throw error
+  }
+}

@@ -1,0 +1,250 @@
+// The steps of `quorate cluster init`, `join` and `token`. Each step can be repeated, so a command can be, too.
+
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
+import { get } from 'node:https'
+import { type NodeReport, ServiceError, type Status } from '@quorate/client'
+import { type Nodes, pause, type Request, resultOf } from '@quorate/client/base'
+import { ProgramError, plain } from '@quorate/command-line'
+import { editNodeList } from '@quorate/privileged'
+import { defaultPort, operatorSocket } from '../connection.ts'
+import type { Io } from '../io.ts'
+import { GroupClient } from '../status.ts'
+import { formatFirstConf, hostPaths, listLinks, listValues, readIfExists, replaceFile } from './conf.ts'
+import {
+  checkHost,
+  checkUnused,
+  chooseAddresses,
+  ensureHostSecret,
+  readHostName,
+  readOwnClusterId,
+  startUnits,
+  writeInvitation,
+} from './host.ts'
+import { createToken, formatToken, type JoinToken, pinAuthority, proveToken, unseal } from './invitation.ts'
+import type { Admitted, Invited, Waiting } from './routes.ts'
+
+/** The result of each command, which `--json` prints. */
+export interface Outcome {
+  /** Node id of this host. */
+  readonly node: number
+  readonly voters: readonly number[]
+  /** The first argument of `cluster join` for the next host. */
+  readonly address: string
+  readonly token: string
+  /** When the token expires, in milliseconds since 1970. */
+  readonly expiresAtMs: number
+}
+
+const tokenLifetimeMs = 3_600_000
+
+/** Pause between two looks at something that takes a while, in milliseconds. */
+export const lookMs = 300
+
+/** A node creates its first certificate, and changes the voters, within this time. In milliseconds. */
+export const answerMs = 30_000
+
+/** A step fails after this long without progress, in milliseconds. */
+const patienceMs = 120_000
+
+/** A new node that has no vote after this time remains a standby, in milliseconds. */
+const voteMs = 5_000
+
+export async function init(given: readonly string[], tokenMs: number, io: Io): Promise<Outcome> {
+  await checkHost()
+  let clusterId = readOwnClusterId()
+  if (clusterId === null) {
+    await checkUnused()
+    clusterId = randomBytes(4).toString('hex')
+    const entry = { nodeid: 1, name: readHostName(), addresses: await chooseAddresses(given) }
+    replaceFile(hostPaths.conf, formatFirstConf(clusterId, entry, tokenMs), 0o644)
+  } else io.problem('This host is part of a cluster already, and keeps its configuration')
+  const lacksKey = !existsSync(hostPaths.key)
+  if (lacksKey && `${listValues(readFileSync(hostPaths.conf, 'utf8'), /name/)}` !== readHostName())
+    throw new ProgramError(1, 'This host lacks the key of its cluster. Run "quorate cluster join" again')
+  if (lacksKey) replaceFile(hostPaths.key, randomBytes(256), 0o400)
+  io.problem('Starting Corosync and Quorate ...')
+  await startUnits(clusterId, lacksKey)
+  await using client = connectLocally()
+  await untilReady(client, io)
+  resultOf(await client.nodes.ask(() => ({ method: 'PUT', path: '/tls', answerMs })))
+  return await invite(client, clusterId)
+}
+
+export interface JoinOptions {
+  /** URL of the node that has created the token. */
+  readonly url: URL
+  readonly token: JoinToken
+  readonly addresses: readonly string[]
+  /** The operator's own authority, in PEM, if the node has a certificate from it. */
+  readonly ca: string | undefined
+}
+
+export async function join({ url, token, addresses: given, ca }: JoinOptions, io: Io): Promise<Outcome> {
+  await checkHost()
+  const ownId = readOwnClusterId()
+  if (ownId === null) await checkUnused()
+  else if (ownId !== token.clusterId)
+    throw new ProgramError(
+      1,
+      plain(`This host is part of another cluster. First run "quorate cluster remove ${readHostName()}"`),
+    )
+  const name = readHostName()
+  const authority = await fetchAuthority(url, token)
+  await using inviter = new GroupClient({ urls: [url.origin], ca: ca ?? authority, answerMs })
+  const credentials = { proof: proveToken(token), secret: await ensureHostSecret() }
+  const post = <T>(path: string, fields?: object): Promise<T> =>
+    repeatWhileWaiting(inviter.nodes, { method: 'POST', path, body: { ...credentials, ...fields } }, io)
+  const files = unseal(token, (await post<Invited>('/cluster/invitation')).sealed)
+  const addresses = await chooseAddresses(given, listLinks(files.conf))
+  const { node, changes } = await post<Admitted>('/cluster/nodes', { name, addresses })
+
+  const readFiles = (): string =>
+    `${readIfExists(hostPaths.conf)}${readIfExists(hostPaths.key)?.toString('base64')}`
+  const before = readFiles()
+  if (ownId === null) {
+    replaceFile(hostPaths.jobUsers, files.jobUsers, 0o644)
+    replaceFile(hostPaths.conf, files.conf, 0o644)
+  }
+  await editNodeList(hostPaths.editor, changes)
+  // The key comes last, because the service starts only if it exists.
+  replaceFile(hostPaths.key, Buffer.from(files.key, 'base64'), 0o400)
+  io.problem(`Starting Corosync and Quorate as node ${node} ...`)
+  await startUnits(token.clusterId, readFiles() !== before)
+  await using client = connectLocally()
+  await untilReady(client, io)
+  await untilSettled(client, io)
+  return await invite(client, token.clusterId)
+}
+
+export async function createJoinToken(): Promise<Outcome> {
+  await checkHost()
+  const clusterId = readOwnClusterId()
+  if (clusterId === null)
+    throw new ProgramError(
+      1,
+      `"quorate cluster" does not manage ${hostPaths.conf}. Run this command on a host of the cluster`,
+    )
+  await using client = connectLocally()
+  return await invite(client, clusterId)
+}
+
+/** Sends a request until its answer is not 202, and says what it waits for. @throws {ServiceError} */
+export async function repeatWhileWaiting<T>(nodes: Nodes, request: Request, io: Io): Promise<T> {
+  const say = sayChanges(io)
+  for (;;) {
+    const answer = await nodes.ask(() => request, { signal: io.signal })
+    if (answer.status !== 202) return resultOf(answer)
+    say(`Waiting for ${resultOf<Waiting>(answer).waitingFor}`)
+    await pause(lookMs, io.signal)
+  }
+}
+
+/** Returns a function that prints a line of progress, unless it is the same as the last one. */
+function sayChanges(io: Io): (line: string) => void {
+  let last = ''
+  return (line) => {
+    if (line !== last) io.problem(plain(line))
+    last = line
+  }
+}
+
+const connectLocally = (): GroupClient =>
+  new GroupClient({ urls: [`unix:${operatorSocket}`], deadlineMs: 1_000 })
+
+const findOwn = ({ node, nodes }: Status): NodeReport | undefined => nodes.find((each) => each.node === node)
+
+/** Waits until this host's node is up to date. @throws {ProgramError} it makes no progress */
+async function untilReady(client: GroupClient, io: Io): Promise<void> {
+  let isAnnounced = false
+  for (let endMs = performance.now() + patienceMs; ; ) {
+    const status = await client.status().catch((error) => {
+      if (error instanceof ServiceError && error.code === 'unavailable') return null
+      throw error
+    })
+    const own = status && findOwn(status)
+    if (own?.state === 'ready') return io.progress?.('')
+    if (own?.state === 'catching-up') {
+      if (!isAnnounced) io.problem('Fetching the data of the cluster ...')
+      isAnnounced = true
+      io.progress?.(plain(own.standing.message))
+      endMs = performance.now() + patienceMs
+    }
+    if (performance.now() > endMs)
+      throw new ProgramError(1, plain(`${explainStandstill(status)}. Then repeat this command`))
+    await pause(lookMs, io.signal)
+    io.signal.throwIfAborted()
+  }
+}
+
+function explainStandstill(status: Status | null): string {
+  if (status === null) return 'The service does not start. See why with "journalctl --unit=quorate"'
+  if (status.ring?.nodeids.length === 1)
+    return 'Corosync reaches no other host. Allow UDP port 5405 between all hosts'
+  return status.standing.message
+}
+
+/** Waits for a moment until this host's node votes, and answers other hosts. */
+async function untilSettled(client: GroupClient, io: Io): Promise<void> {
+  for (const endMs = performance.now() + voteMs; performance.now() < endMs; await pause(lookMs, io.signal)) {
+    io.signal.throwIfAborted()
+    const status = await client.status()
+    const own = findOwn(status)
+    if (own?.role === 'voter' && status.voters.next === null && own.url !== null) return
+  }
+}
+
+/** Creates a join token that works at this host. */
+async function invite(client: GroupClient, clusterId: string): Promise<Outcome> {
+  const ca: string = resultOf(await client.nodes.ask(() => ({ method: 'GET', path: '/tls/ca' })))
+  const status = await client.status()
+  const url = findOwn(status)?.url
+  if (!url)
+    throw new ProgramError(
+      1,
+      'Other hosts cannot reach this node. See QUORATE_HOST in /etc/default/quorate, and "journalctl --unit=quorate"',
+    )
+  const { hostname, port } = new URL(url)
+  const [token, expiresAtMs] = [createToken(clusterId, ca), Date.now() + tokenLifetimeMs]
+  await writeInvitation(token, expiresAtMs)
+  return {
+    node: status.node,
+    voters: status.voters.next ?? status.voters.nodeids,
+    address: port === `${defaultPort}` ? hostname : `${hostname}:${port || 443}`,
+    token: formatToken(token),
+    expiresAtMs,
+  }
+}
+
+/** A certificate has less than 1 kB. */
+const certificateBytesMax = 16_384
+
+/**
+ * Returns the certificate of the cluster's authority, in PEM. It comes from a host that is not trusted yet, so it
+ * counts only if the token pins it.
+ *
+ * @throws {ProgramError} the host does not answer, or has another authority
+ */
+export async function fetchAuthority(url: URL, { authority }: JoinToken): Promise<string> {
+  let ca = ''
+  try {
+    const request = get(new URL('/tls/ca', url), {
+      rejectUnauthorized: false,
+      signal: AbortSignal.timeout(10_000),
+    })
+    const [response] = await once(request, 'response')
+    for await (const part of response) {
+      ca += part
+      if (ca.length > certificateBytesMax) break
+    }
+  } catch (error) {
+    const advice = 'Check the address, and allow this TCP port between the hosts'
+    throw new ProgramError(1, `Cannot reach ${url.origin}: ${(error as Error).message.trim()}. ${advice}`)
+  }
+  if (pinAuthority(ca) === authority) return ca
+  throw new ProgramError(
+    1,
+    `${url.origin} does not have the certificate authority that the token names. Check the address, or get a new token with "quorate cluster token"`,
+  )
+}
