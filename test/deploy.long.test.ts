@@ -4,6 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Status } from '@quorate/client'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not, ok, throws } from 'uvu/assert'
 import { buildDeb } from '../scripts/build-deb.ts'
@@ -76,10 +77,28 @@ async function runCommands(block: Block): Promise<void> {
 const hostsOf = ({ node }: Block): readonly Host[] =>
   node === 'all' || node === 'each' ? hosts : [host(Number(node))]
 
+/** The last output of a block that has printed a join token. */
+let invitation = ''
+
 async function runOn(on: Host, { text, wait }: Block): Promise<void> {
-  if (wait) await until(text, async () => (await on.exec(text)).code === 0)
-  else await on.run(text)
+  if (wait) return until(text, async () => (await on.exec(text)).code === 0)
+  const printed = await on.run(pasteToken(text, invitation))
+  if (printed.includes('quorate cluster join')) invitation = printed
 }
+
+/** Replaces the command `cluster join` of a block by the printed one, which must name the same host. */
+const pasteToken = (text: string, printed: string): string =>
+  text.replace(/^(quorate cluster join .* --token )…$/m, (_, start: string) => {
+    const command = readJoinCommand(printed)
+    ok(command.startsWith(start), printed)
+    return command
+  })
+
+const readJoinCommand = (printed: string): string => /quorate cluster join .*/.exec(printed)?.[0] ?? ''
+
+/** Returns a command with which one host can join. */
+const invite = async (at: number): Promise<string> =>
+  readJoinCommand(await host(at).run('quorate cluster token'))
 
 /** Repeats the commands until their output is the expected one, because links take a moment to come up. */
 async function untilPrinted(commands: Block | undefined, { text, like }: Block): Promise<void> {
@@ -149,7 +168,42 @@ test('deploy.md sets up three hosts', async () => {
   is(await greeting(3), 'hello')
 })
 
-test('as installed, other hosts cannot connect, and a default job and `nobody` get nothing', async () => {
+test('section 1 has, for each host, `apt install` and one more command', () => {
+  const blocks = deployPage.slice(
+    0,
+    deployPage.findIndex(({ text }) => text === 'quorate status\n'),
+  )
+  for (const id of ['1', '2', '3']) {
+    const own = blocks.filter(({ node, file }) => node === 'all' || node === id || file !== undefined)
+    match(own.map(({ text }) => text).join(''), /^apt update\napt install \S+\nquorate cluster .*\n$/)
+  }
+})
+
+test("the service can read neither Corosync's key nor a copy of it, and its log has none", async () => {
+  const search = `key=$(base64 -w0 /etc/corosync/authkey | cut -c1-40)
+    grep -rlF "$key" /var/lib/quorate /var/lib/quorate-join /var/cache/quorate /var/log || true`
+  for (const each of hosts) is(await each.run(search), '')
+  const asService = 'setpriv --reuid=quorate --regid=quorate --clear-groups'
+  for (const attack of [
+    'cat /etc/corosync/authkey',
+    'cat /var/lib/quorate-join/secret',
+    'touch /var/lib/quorate-join/a',
+  ])
+    match((await host(2).exec(`${asService} ${attack}`)).stderr, /Permission denied/)
+})
+
+test('`init` and `join` can be repeated, and then restart nothing', async () => {
+  const readPids = (): Promise<string[]> =>
+    Promise.all(hosts.map((each) => each.run('systemctl show --property=MainPID corosync quorate')))
+  const before = await readPids()
+  const command = readJoinCommand(await host(1).run('quorate cluster init'))
+  for (const _ of [1, 2]) match(await host(2).run(command), /node 2, a voter/)
+  match((await host(3).exec(command)).stderr, /Another host has used this join token/)
+  equal(await readPids(), before)
+})
+
+test('without TLS, other hosts cannot connect, and a default job and `nobody` get nothing', async () => {
+  await host(1).run('quorate tls disable')
   is((await host(2).exec('curl http://10.0.0.1:8090/healthz')).code, 7)
   await attackService('http://127.0.0.1:8090')
   match((await host(1).exec('quorate tls ca')).stderr, /no certificate authority/)
@@ -239,6 +293,9 @@ const attacks = {
   'write-storage': 'ln -s /etc /var/lib/quorate/link && rm /var/lib/quorate/link',
   'operator-socket': 'curl -f --unix-socket /run/quorate/operator http://o/status',
   'privileged-socket': `perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new("/run/quorate-privileged") or die'`,
+  'editor-socket': `perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new("/run/quorate-nodelist") or die'`,
+  invitations: 'ls /var/lib/quorate-join',
+  'peer-token': 'cat /var/cache/quorate/peers.json',
   'list-of-users': 'touch /etc/quorate/job-users',
   'corosync-settings': '/usr/sbin/corosync-cmapctl -s attack.key u8 1',
   'corosync-group': '/usr/sbin/corosync-cpgtool',
@@ -275,6 +332,7 @@ const requests = {
   'take-lock': 'quorate lock run victim -- true',
   log: 'curl $QUORATE_URL/log',
   backup: 'curl $QUORATE_URL/backup',
+  'remove-host': 'quorate cluster remove 3',
   'create-token': 'quorate token create attacker --role operator',
   'link-to-page': 'quorate page',
   'enable-tls': 'quorate tls enable',
@@ -491,10 +549,11 @@ test('a host that replaces the dead one receives the data, and answers other hos
   await untilSecure(3)
 })
 
-/** Runs the commands that set up a host in the place of a dead one. The same commands set up an additional host. */
+/** Runs the commands that set up a host in the place of a dead one. */
 async function replace(id: number): Promise<void> {
   await boot(id)
-  for (const { text } of caseOf('replace')) await host(id).run(text)
+  const [onOld, onNew] = caseOf('replace').map(({ text }) => text)
+  await host(id).run(pasteToken(`${onNew}`, await host(1).run(`${onOld}`)))
 }
 
 test('a node that restarts without a majority offers TLS again', async () => {
@@ -521,7 +580,6 @@ test("only the service's user and root can force the group", async () => {
 
 test('hosts that replace the lost ones become voters', async () => {
   await Promise.all([2, 3].map(replace))
-  await runCase('voters')
   await until('three voters', async () => (await roles()) === 'voter voter voter')
   await until('the data', async () => (await host(3).exec('quorate kv get app/greeting')).stdout === 'hello')
 })
@@ -534,12 +592,103 @@ async function roles(): Promise<string> {
     .join(' ')
 }
 
-test('an additional host is a standby, and becomes a voter by `quorate members add`', async () => {
-  await replace(4)
+/** Returns the voters, and the node list of each node that runs: `1,2: 1,2,3 1,2,3`. */
+async function readLists(at: number = 1): Promise<string> {
+  const { stdout } = await host(at).exec('quorate members --json')
+  if (stdout === '') return ''
+  const { voters, nodes }: Status = JSON.parse(stdout)
+  const lists = nodes.filter(({ state }) => state === 'ready').map(({ nodeList }) => `${nodeList}`)
+  return `${voters.nodeids}: ${lists.join(' ')}`
+}
+
+/** Waits until these nodes vote, and `count` nodes run with this node list. */
+async function untilLists(
+  voters: string,
+  count: number,
+  listed: string = voters,
+  at: number = 1,
+): Promise<void> {
+  const expected = `${voters}: ${Array(count).fill(listed).join(' ')}`
+  await until(expected, async () => (await readLists(at)) === expected)
+}
+
+test('an additional host finds its address in both networks, and becomes a voter', async () => {
+  await boot(4)
+  await runCase('add')
   is(await greeting(4), 'hello')
-  is(await roles(), 'voter voter voter standby')
-  await runCase('further-host')
-  await until('four voters', async () => (await roles()) === 'voter voter voter voter')
+  await untilLists('1,2,3,4', 4)
+  match(await host(2).run('cat /etc/corosync/corosync.conf'), /aes128.*ring1_addr: 10\.0\.1\.4/s)
+})
+
+test('a removed host stops, and keeps nothing but an archive. A node that was removed by command stays a standby', async () => {
+  await runCase('standby')
+  await runCase('remove')
+  await untilLists('1,2', 3, '1,2,3')
+  await untilLeft(4)
+  await host(1).run('quorate members add c')
+})
+
+async function untilLeft(id: number): Promise<void> {
+  await until('an archive', async () => (await host(id).exec('test ! -e /var/lib/quorate')).code === 0)
+  const left =
+    'ls -d /etc/corosync/* /var/lib/quorate.removed-*/storage; systemctl is-active corosync quorate || true'
+  match(await host(id).run(left), /^\/etc\/corosync\/uidgid.d\n(\S+\/storage\n)+inactive\ninactive\n$/)
+}
+
+test('a voter that was off during two changes fetches the node list before its Corosync starts', async () => {
+  await host(3).run('systemctl stop quorate corosync')
+  await host(4).run(await invite(2))
+  await untilLists('1,2,3,5', 3)
+  await host(1).run('quorate cluster remove b')
+  await untilLists('1,3,5', 2)
+  await host(3).run('systemctl start corosync')
+  is(await host(3).run("corosync-cmapctl nodelist.node | sed -n 's/.*nodeid.* //p' | xargs"), '1 3 5\n')
+  await host(3).run('systemctl start quorate')
+  await untilLists('1,3,5', 3)
+})
+
+test('a host that was removed while it was off leaves at its next start', async () => {
+  await host(4).run('systemctl stop quorate corosync')
+  await host(1).run('quorate cluster remove d')
+  await host(4).run('systemctl start --no-block corosync quorate')
+  await untilLeft(4)
+})
+
+test('two hosts join at the same time, through different hosts', async () => {
+  await untilLeft(2)
+  const commands = await Promise.all([invite(1), invite(3)])
+  await Promise.all([2, 4].map((id, place) => host(id).run(`${commands[place]}`)))
+  await untilLists('1,3,6,7', 4)
+})
+
+test('a host that was cut off during a change fetches the node list, and a host can remove itself', async () => {
+  await cluster.partition([[1, 2, 4], [3]])
+  match(await host(4).run('quorate cluster remove d'), /is removed/)
+  await untilLeft(4)
+  await host(4).run(await invite(1))
+  await cluster.heal()
+  await until('host 3 with the new node', async () => /^(1,3,\d,8):( \1){4}$/.test(await readLists(3)))
+  await host(1).run('quorate cluster remove d')
+})
+
+test('`init` and `join` refuse a host with another configuration, other data, or another cluster', async () => {
+  await untilLeft(4)
+  const command = await invite(1)
+  for (const [path, refusal] of [
+    ['/etc/corosync/corosync.conf', /was not written by/],
+    ['/etc/corosync/authkey', /key of another cluster/],
+    ['/var/lib/quorate/storage', /data of another group/],
+  ] as const) {
+    host(4).write(path, 'mine')
+    for (const each of [command, 'quorate cluster init']) match((await host(4).exec(each)).stderr, refusal)
+    is(await host(4).run(`cat ${path}; rm ${path}`), 'mine')
+  }
+  match((await host(4).exec('quorate cluster init')).stderr, /--address.*10\.0\.0\.4, 10\.0\.1\.4/)
+  await host(4).run('quorate cluster init --address 10.0.0.4 --patient')
+  match(await host(4).run('corosync-cmapctl -g runtime.config.totem.token'), /= 5000$/m)
+  match((await host(4).exec(command)).stderr, /part of another cluster/)
+  match(await host(4).run('quorate cluster remove d'), /the last one/)
+  await untilLeft(4)
 })
 
 test('removing the package keeps the data, and purging it leaves nothing', async () => {

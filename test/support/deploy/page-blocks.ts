@@ -7,6 +7,8 @@
 //   like        like `output`, but numbers, the width of columns, and the leader may differ
 //   not-run     skip: the commands need what a test does not have, such as a clone or the internet
 //   case=NAME   with any of the above: use the block only in the test that runs the case NAME
+//
+// In a block, `--token …` stands for the join token that the last command has printed.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
