@@ -1,0 +1,105 @@
+// The editor of the node list, in a temporary folder, and with a `systemctl` that only records its arguments.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
+import { editNodeList, leaveCluster, managedMark, type NodeEntry, nodeListProgram } from './node-list.ts'
+
+const formatNode = (nodeid: number, name: string, extra: string = ''): string =>
+  `  node {\n    nodeid: ${nodeid}\n    name: ${name}\n    ring0_addr: 10.0.0.${nodeid}\n${extra}  }\n`
+
+const formatConf = (...nodes: readonly string[]): string =>
+  `${managedMark}\ntotem {\n  token: 1000\n}\nnodelist {\n${nodes.join('')}}\nquorum {\n  provider: corosync_votequorum\n}\n`
+
+const founder = formatNode(1, 'a', '    # Set by hand\n    quorum_votes: 2\n')
+
+const entry = (nodeid: number, name: string, ...addresses: string[]): NodeEntry => ({
+  nodeid,
+  name,
+  addresses: addresses.length > 0 ? addresses : [`10.0.0.${nodeid}`],
+})
+
+async function open(conf: string = formatConf(founder)) {
+  const folder = temporaryFolder('editor')
+  const [etc, storage, socket] = ['etc', 'data', 'socket'].map((name) => join(folder, name)) as [
+    string,
+    string,
+    string,
+  ]
+  for (const each of [etc, storage]) mkdirSync(each)
+  writeFileSync(join(etc, 'corosync.conf'), conf)
+  writeFileSync(join(etc, 'authkey'), 'key')
+  writeFileSync(join(folder, 'systemctl'), `#!/bin/sh\necho "$@" >>${folder}/calls`, { mode: 0o755 })
+  const env = { PATH: `${folder}:${process.env['PATH']}` }
+  const server = createServer({ allowHalfOpen: true }, (connection) => {
+    const child = spawn('perl', ['-e', nodeListProgram, etc, storage], {
+      env,
+      stdio: ['pipe', 'pipe', 'ignore'],
+    })
+    connection.pipe(child.stdin)
+    child.stdout.pipe(connection)
+  })
+  await once(server.listen(socket), 'listening')
+  return {
+    folder,
+    socket,
+    read: () => readFileSync(join(etc, 'corosync.conf'), 'utf8'),
+    refuse: (added: readonly NodeEntry[], removed: readonly number[] = []): Promise<string> =>
+      editNodeList(socket, { added, removed }).then(
+        () => 'accepted',
+        ({ message }) => message,
+      ),
+    [Symbol.asyncDispose]: async () => void server.close(),
+  }
+}
+
+test('the editor adds and removes entries, also at the same time or twice, and keeps everything else', async () => {
+  await using editor = await open()
+  const added = [entry(2, 'b'), entry(12, 'c')]
+  await Promise.all([1, 2, 3].map(() => editNodeList(editor.socket, { added, removed: [7] })))
+  is(editor.read(), formatConf(founder, formatNode(2, 'b'), formatNode(12, 'c')))
+  await editNodeList(editor.socket, { added: [entry(3, 'b')], removed: [2] })
+  is(editor.read(), formatConf(founder, formatNode(12, 'c'), formatNode(3, 'b')))
+  await editNodeList(editor.socket, { added: [], removed: [1] })
+  is(editor.read(), formatConf(formatNode(12, 'c'), formatNode(3, 'b')))
+})
+
+test('the editor accepts nothing but entries of nodes, and no list that Corosync would refuse', async () => {
+  await using editor = await open()
+  for (const character of ['\n', '\r', '\t', '\0', '{', '}', '#', '$', '/', '\\', '"', 'ü', '\nleave\n'])
+    for (const hostile of [entry(2, `b${character}c`), entry(2, 'b', `10.0.0.2${character}1`)])
+      is(await editor.refuse([entry(3, 'c'), hostile]), 'Invalid request', JSON.stringify(hostile))
+  for (const nodeid of [0, -1, 1.5, 1e6])
+    is(await editor.refuse([entry(nodeid, 'b', '::2')]), 'Invalid request')
+  match(await editor.refuse([entry(2, 'a')]), /has the name a/)
+  match(await editor.refuse([entry(2, 'b', '10.0.0.1')]), /has the address/)
+  match(await editor.refuse([entry(2, 'b', '10.0.0.2', '10.0.1.2')]), /for each link/)
+  match(await editor.refuse([], [1]), /No node would be left/)
+  is(editor.read(), formatConf(founder))
+})
+
+test('the editor never touches a cluster that others manage', async () => {
+  const conf = formatConf(founder).replace(managedMark, '')
+  await using editor = await open(conf)
+  match(await editor.refuse([entry(2, 'b')]), /does not manage/)
+  match(await leaveCluster(editor.socket).catch(({ message }) => message), /does not manage/)
+  equal([editor.read(), readdirSync(editor.folder).sort()], [conf, ['data', 'etc', 'socket', 'systemctl']])
+})
+
+test('a host that leaves stops the service before Corosync, and keeps only an archive of its data', async () => {
+  await using editor = await open()
+  await leaveCluster(editor.socket)
+  match(readFileSync(join(editor.folder, 'calls'), 'utf8'), /^stop quorate\ndisable .* corosync\n$/)
+  equal(readdirSync(join(editor.folder, 'etc')), [])
+  match(
+    `${readdirSync(editor.folder).filter((name) => name.startsWith('data'))}`,
+    /^data\.removed-\d{8}T\d{6}Z$/,
+  )
+})
+
+test.run()

@@ -1,0 +1,141 @@
+// The routes of `quorate cluster`, on one node in this process. test/deploy.long.test.ts runs the commands on real hosts.
+
+import { writeFileSync } from 'node:fs'
+import { MemoryNetwork } from '@quorate/core'
+import { findAuthority, openNode, type ServiceNode } from '@quorate/server'
+import { test } from 'uvu'
+import { equal, is, match, not, throws } from 'uvu/assert'
+import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
+import { finish, until } from '../program.test-support.ts'
+import { service } from '../serve.ts'
+import { findClusterId, formatFirstConf, hostPaths } from './conf.ts'
+import { createToken, locateInvitation, proveToken, seal, sha256, unseal } from './invitation.ts'
+import { fetchRosters, mergeRosters } from './peers.ts'
+import { clusterRoutes, derivePeerToken } from './routes.ts'
+import { fetchAuthority } from './set-up.ts'
+
+const clusterId = '0123abcd'
+const files = { conf: 'conf', key: 'the-key', jobUsers: 'users' }
+const firstConf = formatFirstConf(clusterId, { nodeid: 1, name: 'a', addresses: ['10.0.0.1'] }, 1_000)
+
+async function open() {
+  const folder = temporaryFolder('cluster')
+  /** Stands for Corosync's node list, which the tests change in place of the editor and a reload. */
+  const listed = [{ nodeid: 1, name: 'a', addresses: { 0: '10.0.0.1' } }]
+  const withList = (node: ServiceNode): ServiceNode => {
+    const readNodes = (): object[] => [
+      { node: 1, state: 'ready', nodeList: listed.map(({ nodeid }) => nodeid) },
+    ]
+    return Object.defineProperties(node, {
+      nodeList: { value: listed },
+      status: { get: () => ({ nodes: readNodes() }) },
+    })
+  }
+  const node = await openNode(
+    {
+      ...service,
+      routes: (app, node) =>
+        clusterRoutes(app, withList(node), clusterId, { ...hostPaths, invitations: folder }),
+    },
+    {
+      group: 'quorate',
+      transport: new MemoryNetwork({ nodes: [1] }).node(1),
+      limits: { deadlineMs: 60_000 },
+      log: null,
+      insecure: true,
+    },
+  )
+  await node.replica.ready()
+  const request = async (method: 'POST' | 'DELETE', url: string, body?: object) => {
+    const answer = await node.app.inject({ method, url, ...(body && { body }) })
+    return { status: answer.statusCode, ...answer.json() }
+  }
+  const invite = (expiresAtMs = Date.now() + 3_600_000) => {
+    const token = createToken(clusterId, '')
+    const proof = proveToken(token)
+    writeFileSync(
+      locateInvitation(folder, proof),
+      JSON.stringify({ expiresAtMs, sealed: seal(token, files) }),
+    )
+    return {
+      token,
+      fetch: (host: string) => request('POST', '/cluster/invitation', { proof, secret: sha256(host) }),
+      join: (name: string, ...addresses: string[]) =>
+        request('POST', '/cluster/nodes', { proof, secret: sha256(name), name, addresses }),
+    }
+  }
+  return { ...node, listed, request, invite, [Symbol.asyncDispose]: node.close }
+}
+
+test('a token gives the key to one host, until it expires, and the key never enters the log', async () => {
+  await using node = await open()
+  const { token, fetch, join } = node.invite()
+  for (const _ of [1, 2]) equal(unseal(token, (await fetch('b')).sealed), files)
+  for (const answer of [await fetch('c'), await join('c', '10.0.0.3')]) is(answer.error.code, 'token-used')
+  const expired = node.invite(Date.now() - 1)
+  for (const answer of [await expired.fetch('c'), await expired.join('c', '10.0.0.3')])
+    is(answer.error.code, 'unknown-token')
+  const { sealed } = await fetch('b')
+  throws(() => unseal(expired.token, sealed))
+  throws(() => unseal({ ...token, secret: proveToken(token) }, sealed))
+  const records = JSON.stringify([...node.replica.metadata.records])
+  for (const secret of [sealed, token.secret, proveToken(token)]) not.ok(records.includes(secret))
+})
+
+test('hosts join one at a time, after all nodes list them, and never get an id that was used', async () => {
+  await using node = await open()
+  const [b, c] = [node.invite(), node.invite()]
+  match((await b.join('b', '10.0.0.2')).waitingFor, /^node 1 to reload/)
+  match((await c.join('c', '10.0.0.3')).waitingFor, /^node 2, which is joining/)
+  node.listed.push({ nodeid: 2, name: 'b', addresses: { 0: '10.0.0.2' } })
+  const changes = { added: [{ nodeid: 2, name: 'b', addresses: ['10.0.0.2'] }], removed: [] }
+  for (const each of [b, b, node.invite()])
+    equal(await each.join('b', '10.0.0.2'), { status: 200, node: 2, changes })
+  for (const addresses of [['10.0.0.2'], ['10.0.0.1'], ['::3'], ['10.0.0.3', '10.0.1.3']])
+    is((await c.join('c', ...addresses)).error.code, 'conflict')
+  is((await b.join('b', '10.0.0.9')).error.code, 'conflict')
+
+  for (const _ of [1, 2])
+    equal(await node.request('DELETE', '/cluster/nodes/2'), { status: 200, voters: [1] })
+  is((await node.request('DELETE', '/cluster/nodes/3')).status, 404)
+  match((await c.join('c', '10.0.0.2')).waitingFor, /^node 1 to reload/)
+  node.listed.pop()
+  is((await c.join('c', '10.0.0.2')).status, 202)
+  node.listed.push({ nodeid: 3, name: 'c', addresses: { 0: '10.0.0.2' } })
+  is((await c.join('c', '10.0.0.2')).node, 3)
+})
+
+test('only nodes get the roster, and a joining host trusts only the authority that its token names', async () => {
+  await using node = await open()
+  const port = Number(new URL(await node.listen(0, '127.0.0.1')).port)
+  await node.service.identities.addToken('ann', 'secret', { role: 'operator' })
+  await until(
+    async () =>
+      (await finish('tls', 'enable', '--url', `http://127.0.0.1:${port}`, '--token', 'secret')).code === 0,
+  )
+  const { cert: ca = '', key = '' } = findAuthority(node.replica) ?? {}
+  const ask = (token: string) =>
+    fetchRosters({ nodeid: 2, port, ca, token }, ['127.0.0.1'], new AbortController().signal)
+  await until(async () => (await ask(derivePeerToken(key))).length === 1)
+  equal([await ask('secret'), await ask(derivePeerToken('other'))], [[], []])
+  const url = new URL(`https://127.0.0.1:${port}`)
+  is(await fetchAuthority(url, createToken(clusterId, ca)), ca)
+  const refusal = await fetchAuthority(url, createToken(clusterId, 'other')).catch(({ message }) => message)
+  match(refusal, /does not have the certificate authority/)
+})
+
+test('a removal outweighs an outdated roster that still has the node', () => {
+  const [b, c] = [2, 3].map((nodeid) => ({ nodeid, name: 'b', addresses: ['10.0.0.2'] })) as [never, never]
+  const rosters = [
+    { added: [b], removed: [] },
+    { added: [c], removed: [2] },
+    { added: [c], removed: [2] },
+  ]
+  equal(mergeRosters(rosters), { added: [c], removed: [2] })
+})
+
+test('a corosync.conf without its mark is not managed', () => {
+  equal([findClusterId(firstConf), findClusterId(firstConf.replace(/^.*\n/, ''))], [clusterId, null])
+})
+
+test.run()

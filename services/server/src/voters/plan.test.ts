@@ -1,0 +1,99 @@
+// Checks the rules of automatic changes in every situation of up to seven nodes.
+
+import { test } from 'uvu'
+import { equal, ok } from 'uvu/assert'
+import { planChange, type Situation, type VoterSettings, voterSettings } from './plan.ts'
+
+const defaults = voterSettings.parse({})
+
+/** What a node can be. The order of the nodes does not matter for the rules. */
+const kinds = ['working', 'away', 'gone', 'unlisted working', 'unlisted away', 'standby'] as const
+type Kind = (typeof kinds)[number]
+
+function describe(nodes: readonly Kind[]): Situation {
+  const find = (pattern: RegExp): number[] =>
+    nodes.flatMap((kind, place) => (pattern.test(kind) ? [place + 1] : []))
+  return {
+    voters: find(/working|away|gone/),
+    listed: find(/^(?!unlisted)/),
+    working: find(/working/),
+    gone: find(/gone/),
+    standbys: find(/standby/),
+  }
+}
+
+function* combine(count: number, from: number = 0): Iterable<Kind[]> {
+  yield []
+  if (count === 0) return
+  for (const [place, kind] of kinds.entries())
+    if (place >= from) for (const rest of combine(count - 1, place)) yield [kind, ...rest]
+}
+
+/** Counts how many voters can fail, one after the other, before the majority is lost. */
+function countSurvived({ voters, working }: Situation): number {
+  let failures = -1
+  while (2 * (working.length - failures - 1) > voters.length) failures++
+  return failures
+}
+
+/** Carries out changes until none is left. Returns all situations on the way. */
+function settle(first: Situation, settings: VoterSettings): Situation[] {
+  const change = planChange(first, settings)
+  if (change === null) return [first]
+  const { add, remove } = change
+  ok(add.length <= 1 && remove.length <= 1 && add.every((each) => first.standbys.includes(each)))
+  const without = (list: readonly number[], gone = remove): number[] =>
+    list.filter((each) => !gone.includes(each))
+  const next = {
+    listed: first.listed,
+    voters: [...without(first.voters), ...add],
+    working: [...without(first.working), ...add],
+    gone: without(first.gone),
+    standbys: without(first.standbys, add),
+  }
+  return [first, ...settle(next, settings)]
+}
+
+test('no change loses the majority, exceeds the limit, or survives fewer failures unless the list has shrunk', () => {
+  let changes = 0
+  for (const situation of [...combine(7)].map(describe).filter((each) => countSurvived(each) >= 0))
+    for (const followNodeList of [true, false])
+      for (const max of [1, 3, 5]) {
+        const steps = settle(situation, { ...defaults, followNodeList, max })
+        for (const [place, after] of steps.slice(1).entries()) {
+          const before = steps[place] as Situation
+          const story = JSON.stringify({ followNodeList, max, before, after })
+          const removed = before.voters.filter((each) => !after.voters.includes(each))
+          const hasShrunk = removed.some((each) => !before.listed.includes(each))
+          ok(countSurvived(after) >= (hasShrunk ? 0 : countSurvived(before)), story)
+          ok(after.voters.length <= Math.max(max, before.voters.length), story)
+          ok(hasShrunk || removed.every((each) => before.gone.includes(each)), story)
+          ok(followNodeList || (!hasShrunk && after.voters.length === before.voters.length), story)
+          changes++
+        }
+      }
+  ok(changes > 1_000)
+})
+
+test('the group ends with the voters that the documentation promises', () => {
+  const working = (count: number): Kind[] => Array(count).fill('working')
+  const cases: readonly (readonly [readonly Kind[], string, Partial<VoterSettings>?])[] = [
+    [['working', 'standby', 'standby'], '1,2,3'],
+    [[...working(4), 'standby', 'standby'], '1,2,3,4,5'],
+    [[...working(4), 'standby', 'standby'], '1,2,3,4,5,6', { max: 7 }],
+    [[...working(4), 'standby'], '1,2,3,4', { followNodeList: false }],
+    [working(7), '1,2,3,4,5,6,7'],
+    [[...working(4), 'away', 'standby'], '1,2,3,4,5'],
+    [[...working(4), 'gone', 'standby'], '1,2,3,4,6'],
+    [[...working(4), 'gone', 'standby'], '1,2,3,4,6', { followNodeList: false }],
+    [[...working(2), 'gone'], '1,2,3'],
+    [[...working(3), 'gone'], '1,2,3'],
+    [[...working(2), 'unlisted away'], '1,2'],
+    [[...working(4), 'unlisted away', 'standby'], '1,2,3,4,6'],
+    [['working', 'away', 'unlisted working'], '1,2,3'],
+  ]
+  for (const [nodes, voters, settings] of cases)
+    equal(`${settle(describe(nodes), { ...defaults, ...settings }).at(-1)?.voters}`, voters, `${nodes}`)
+})
+
+test.run()
