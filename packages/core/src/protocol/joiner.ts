@@ -150,11 +150,17 @@ export function onEntries(state: State, from: Process, chunk: EntriesMessage): v
   const fresh = freshEntries(joiner, chunk)
   if (fresh === null) return
   for (const { payload, body } of fresh) {
+    countFetched(state, from, payload)
     joiner.tail.push({ body, payload })
     joiner.at = { index: joiner.at.index + 1, chain: chainAfter(joiner.at.chain, payload) }
   }
   takeCommitted(state, joiner, chunk.commit)
   continueJoining(state, joiner, chunk.commit, fresh.length > 0)
+}
+
+function countFetched({ fetched }: State, { nodeid }: Process, { length }: Uint8Array): void {
+  fetched.bytes += length
+  fetched.donor = nodeid
 }
 
 /** Returns the state of this joiner if a donor of its epoch sent the message; otherwise `null` (R4.8). */
@@ -270,6 +276,7 @@ export function onSnapshotChunk(state: State, from: Process, chunk: SnapshotMess
   if (joiner === null || chunk.snapshot.index <= joiner.at.index) return
   const partial = continuePartial(state, joiner, from, chunk)
   if (partial === null) return
+  countFetched(state, from, chunk.bytes)
   if (chunk.digest !== null) restore(state, joiner, partial, chunk.digest)
   continueJoining(state, joiner, chunk.commit, true)
   // Write this snapshot before chunks of another one can replace its chunks (R9.7).

@@ -346,6 +346,8 @@ export class State {
   // Catching up
   joiner: JoinerState | null = null
   partial: PartialState | null = null
+  /** Bytes of entries and snapshots that donors have sent, and the node of the last one. Only for reports. */
+  readonly fetched: { bytes: number; donor: number | null } = { bytes: 0, donor: null }
   donor: DonorState | null = null
   /** The request for which the machine is taking a snapshot, or encoding a chunk. */
   snapshotWanted: ChunksWanted | null = null

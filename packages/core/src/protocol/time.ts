@@ -199,6 +199,8 @@ export function reportClock(state: State): ClockBody {
 const wrongMsMin = 60_000
 const wrongReadingsMin = 3
 
+export const hasWrongClock = ({ wrongReadings }: State): boolean => wrongReadings >= wrongReadingsMin
+
 /** Reports a wrong wall clock of this node. Repeats the report only if the clock was right in the meantime. */
 function checkClock(state: State, aheadMs: number): void {
   state.wrongReadings = Math.abs(aheadMs) < wrongMsMin ? 0 : state.wrongReadings + 1

@@ -43,7 +43,7 @@ const obstacleTexts: ObstacleTexts = {
     `${nodes(nodeids)} belong to two groups of the same name: give one group another name, or open its replicas with empty storages`,
   strangers: ({ nodeids }) =>
     `${nodes(nodeids)} ${nodeids.length === 1 ? 'has' : 'have'} a different list of voters, or the storage of another group of this ` +
-    'name. Compare `status.voters` of all nodes, and use `quorate inspect` to compare their storages. Then restart each wrongly ' +
+    'name: compare `status.voters` of all nodes, and use `quorate inspect` to compare their storages. Then restart each wrongly ' +
     'configured node with an empty storage and the correct list of voters',
   'two-votes': ({ nodeids }) =>
     nodeids.length === 1
@@ -63,7 +63,8 @@ const obstacleTexts: ObstacleTexts = {
 }
 
 /**
- * Describes an obstacle without a full stop, such as `nodes 2, 3 are missing: start them …`.
+ * Describes an obstacle as `CAUSE: REMEDY`, such as `nodes 2, 3 are missing: start them …`. The cause has no colon, and
+ * the text has no full stop at its end.
  *
  * @param force what an operator uses to force the group. Default: `replica.force`
  */

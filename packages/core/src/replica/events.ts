@@ -76,6 +76,14 @@ export interface LeadingFailed {
   readonly text: string
 }
 
+/** What a transfer has brought so far. */
+export interface Fetched {
+  /** Size of the entries and of the parts of snapshots. */
+  readonly bytes: number
+  /** Node that has sent the last of them; `null` before the first. */
+  readonly donor: number | null
+}
+
 /** The events of `replica.on` and `replica.once`, by name. */
 export interface ReplicaEventMap {
   /** The members that this replica can reach have changed, or Corosync has formed a new ring. */
@@ -83,6 +91,20 @@ export interface ReplicaEventMap {
     readonly members: readonly Member[]
     /** Id of the ring as in corosync's log and in `corosync-quorumtool`, such as `1.2c`. */
     readonly ring: string
+  }
+  /** A round has ended with a new epoch, which this replica has adopted. */
+  readonly epoch: {
+    /** The epoch's ballot, such as `7.1`. */
+    readonly ballot: string
+    /** Node of the member that has coordinated the round. */
+    readonly coordinator: number
+    /** Nodes of the participants, ascending. */
+    readonly nodeids: readonly number[]
+    /** Index of the last entry before the epoch. */
+    readonly base: Index
+    /** Time from PREPARE to INSTALL, in milliseconds. */
+    readonly roundMs: number
+    readonly isForced: boolean
   }
   /** This replica takes part in a primary view, so the group can commit its commands. */
   readonly primary: object
@@ -96,8 +118,26 @@ export interface ReplicaEventMap {
   readonly drain: { readonly until: DrainEnd | null }
   /** `replica.metadata.records` has changed. */
   readonly metadata: object
-  /** This replica lacks entries and fetches them. `bytes` is the size of the part of a snapshot that has arrived. */
-  readonly 'catching-up': { readonly from: Index; readonly to: Index; readonly bytes: number }
+  /** This replica lacks the entries after `from`, up to `to`, and fetches them or a snapshot. */
+  readonly 'catching-up': { readonly from: Index; readonly to: Index } & Fetched
+  /** This replica has fetched what it lacked. The event `current` follows. */
+  readonly transfer: Fetched & {
+    /** The replica had the entries up to `from`, and now has those up to `to`. */
+    readonly from: Index
+    readonly to: Index
+    /** Index of the snapshot that it has received; `null` if entries were enough. */
+    readonly snapshot: Index | null
+    readonly durationMs: number
+  }
+  /** The group has migrated its state to another version of the machine, while this replica took part. */
+  readonly migrated: { readonly from: number; readonly to: number }
+  /** An attempt of an effect has failed in this process. The effect's rules say whether another one follows. */
+  readonly 'effect-failed': {
+    readonly name: string
+    readonly key: string
+    readonly attempt: number
+    readonly error: string
+  }
   /**
    * This replica is up to date after it was opened or had to catch up. `snapshot` is the index of the snapshot that it
    * received meanwhile, or `null` if entries were enough.
@@ -126,6 +166,7 @@ export type ReplicaEventName = keyof ReplicaEventMap
 
 const eventNames = namesOf<ReplicaEventMap>({
   view: true,
+  epoch: true,
   primary: true,
   'no-quorum': true,
   voters: true,
@@ -133,6 +174,9 @@ const eventNames = namesOf<ReplicaEventMap>({
   drain: true,
   metadata: true,
   'catching-up': true,
+  transfer: true,
+  migrated: true,
+  'effect-failed': true,
   current: true,
   warning: true,
   tuned: true,

@@ -48,6 +48,7 @@ function setUp() {
   const participation = new Participation({
     clock,
     timeouts: () => ({ noQuorumMs: 1000 }),
+    fetched: () => ({ bytes: 0, donor: null }),
     publish(name, event) {
       published.push(name)
       if (name === 'current') current.push(event)
@@ -103,7 +104,7 @@ test('`primary` is published at once if a snapshot contained the first entry of 
   assert.not(participation.primary)
   participation.notice(adopted)
   assert.ok(participation.primary)
-  assert.equal(published, ['catching-up', 'primary', 'current', '(ready)'])
+  assert.equal(published, ['catching-up', 'primary', 'transfer', 'current', '(ready)'])
 })
 
 test('the event `current` names a snapshot only if the replica received one to catch up', () => {

@@ -8,13 +8,15 @@ import type { View } from '../ports/transport.ts'
 import type { Notice, Obstacle } from '../protocol/output.ts'
 import { copyOf, givenUp, whyNotPrimary } from './call-errors.ts'
 import { type CallOptions, onGiveUp, throwIfAborted } from './call-options.ts'
-import type { ReplicaEventMap, ReplicaEventName } from './events.ts'
+import type { Fetched, ReplicaEventMap, ReplicaEventName } from './events.ts'
 
 interface ParticipationOptions {
   readonly clock: Clock
   /** Returns the timeouts in force. After they have changed, call `restartGraceTimer`. */
   timeouts(): { readonly noQuorumMs: number }
   publish<Name extends ReplicaEventName>(name: Name, event: ReplicaEventMap[Name]): void
+  /** Returns what donors have sent since the engine was created. */
+  fetched(): Fetched
   /** Called when reads must fail, because the replica has not been `primary` for `noQuorumMs`. */
   quorumLost(): void
   /** Called when the replica takes part in an epoch and is up to date. */
@@ -42,6 +44,8 @@ export class Participation {
   #behind = true
   /** Index of the last snapshot that this replica received while catching up; `null` if there is none. */
   #snapshot: Index | null = null
+  /** The start of the present transfer, which can span several rounds; `null` if there is none. */
+  #transfer: { readonly from: Index; readonly bytes: number; readonly atMs: number } | null = null
   #cancelGrace: CancelTimer = () => {}
   /** Start of the grace period of `noQuorumMs`, in which reads wait for the next epoch; `null` if none is running. */
   #graceBeganMs: number | null = null
@@ -99,11 +103,16 @@ export class Participation {
       this.obstacle = notice.obstacle
       publish('no-quorum', { obstacle: notice.obstacle })
     } else if (notice.notice === 'catching-up') {
-      const { from, to, bytes } = notice
+      const { from, to } = notice
+      this.#transfer ??= {
+        from,
+        bytes: this.#options.fetched().bytes,
+        atMs: this.#options.clock.monotonicMs(),
+      }
       this.#behind = true
       // The group has an epoch, so no obstacle is left.
       this.obstacle = null
-      this.catchingUp = { from, to, bytes }
+      this.catchingUp = { from, to, ...this.#fetchedSince(this.#transfer) }
       publish('catching-up', this.catchingUp)
     } else if (notice.notice === 'restored') this.#snapshot = notice.index
     else {
@@ -119,6 +128,7 @@ export class Participation {
     this.#applied = 0
     this.#behind = true
     this.#snapshot = null
+    this.#transfer = null
     this.catchingUp = null
     this.obstacle = null
   }
@@ -132,6 +142,7 @@ export class Participation {
     this.obstacle = null
     this.#stopGrace()
     this.#options.publish('primary', {})
+    this.#reportTransfer(this.#base)
     if (this.#behind) this.#options.publish('current', { index, snapshot: this.#snapshot })
     this.#behind = false
     this.#snapshot = null
@@ -153,6 +164,20 @@ export class Participation {
     this.#stopGrace()
     this.primary = false
     for (const answer of this.#waiters) answer(copyOf(reason))
+  }
+
+  #fetchedSince(start: Pick<Fetched, 'bytes'>): Fetched {
+    const { bytes, donor } = this.#options.fetched()
+    return { bytes: bytes - start.bytes, donor: bytes > start.bytes ? donor : null }
+  }
+
+  #reportTransfer(to: Index): void {
+    const start = this.#transfer
+    if (start === null) return
+    this.#transfer = null
+    const durationMs = Math.round(this.#options.clock.monotonicMs() - start.atMs)
+    const transfer = { from: start.from, to, snapshot: this.#snapshot, durationMs }
+    this.#options.publish('transfer', { ...transfer, ...this.#fetchedSince(start) })
   }
 
   #leave(): void {

@@ -20,6 +20,7 @@ const self = { nodeid: 1, incarnation: 7 as Incarnation }
 /** Returns a performer that is cut off from its group. */
 const performerOf = (effects: Effects, options: object = {}): EffectPerformer =>
   new EffectPerformer({
+    failed: () => {},
     clock: systemClock,
     isDraining: () => false,
     effects: () => effects,

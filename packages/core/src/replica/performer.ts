@@ -41,6 +41,8 @@ interface EffectPerformerOptions {
   /** Whether the group can commit what this process submits. */
   isPrimary(): boolean
   clusterTimeMs(): number
+  /** Called with the message of an attempt's error. */
+  failed(effect: Effect, error: string): void
   submit(command: '$offer', offer: Offer): Promise<unknown>
   submit(command: '$settle', settlement: Settlement): Promise<unknown>
 }
@@ -227,6 +229,7 @@ export class EffectPerformer {
           })
     const outcome = attempt?.outcome ?? Promise.resolve<EffectOutcome>({ status: 'lost' })
     const over = outcome.then((outcome) => {
+      if (outcome.status === 'failed' && !isReserved(effect.name)) this.#options.failed(effect, outcome.error)
       // Leadership never ends, and needs its pause after every failure.
       const isLast = attempt?.isRejected === true && !isReserved(effect.name)
       return this.#report(effect, outcome, work && isLast ? { ...work.rules, attempts: 0 } : work?.rules)

@@ -17,8 +17,9 @@ import type { MachineFailure } from '../machine/machine-failure.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
 import { lowestVersion } from '../machine/versions.ts'
+import { describeBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
-import { allVoters, isQuorum, sameNodes, sameVoters, type VoterSet } from '../model/group.ts'
+import { allVoters, isQuorum, sameNodes, sameVoters, unite, type VoterSet } from '../model/group.ts'
 import type { Incarnation, Member, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { CancelTimer } from '../ports/clock.ts'
@@ -92,6 +93,7 @@ export class ReplicaRuntime {
   #cancelStandstillWarning: CancelTimer = () => {}
   /** The voters at the last event `voters`; `null` before the replica's first epoch. */
   #reportedVoters: VoterSet | null = null
+  #reportedVersion = 0
   /** The metadata at the last event `metadata`. */
   #reportedMetadata: ReadonlyMap<string, string>
   #closing: Promise<void> | null = null
@@ -176,6 +178,8 @@ export class ReplicaRuntime {
       isDraining: () => this.drains.until !== null,
       isPrimary: () => this.participation.primary,
       clusterTimeMs: () => this.loop.clusterTimeMs,
+      failed: ({ name, key, attempt }, error) =>
+        this.events.publish('effect-failed', { name, key, attempt, error }),
       submit: (command, input) => this.submissions.submitOwn(command, input),
     })
     this.#cronSearch = new CronSearch({
@@ -206,6 +210,7 @@ export class ReplicaRuntime {
       clock,
       timeouts: () => this.bounds.timeouts,
       publish: (name, event) => this.events.publish(name, event),
+      fetched: () => this.loop.engine.state.fetched,
       quorumLost: () => {
         this.reads.fail(noQuorum(this.participation))
         this.#cancelStandstillWarning()
@@ -350,10 +355,34 @@ export class ReplicaRuntime {
 
   #applied(index: Index): void {
     this.participation.applied(index)
+    this.#reportMigration()
     this.subscriptions.changed(index)
     this.#groupStateChanged()
     this.#cronSearch.applied()
     this.leadership.reportLeader()
+  }
+
+  /** A replica that catches up passes through earlier migrations, which are no news. */
+  #reportMigration(): void {
+    const [from, to] = [this.#reportedVersion, this.version]
+    this.#reportedVersion = to
+    if (from > 0 && to > from && this.participation.primary) this.events.publish('migrated', { from, to })
+  }
+
+  #reportEpoch(): void {
+    const { installed } = this.loop.engine.state
+    if (installed === null) return
+    const { ballot, participants, base, roundMs, forced: isForced } = installed.install
+    const nodeids = unite(participants.map(({ nodeid }) => nodeid))
+    const coordinator = ballot.nodeid
+    this.events.publish('epoch', {
+      ballot: describeBallot(ballot),
+      coordinator,
+      nodeids,
+      base,
+      roundMs,
+      isForced,
+    })
   }
 
   #groupStateChanged(): void {
@@ -368,6 +397,7 @@ export class ReplicaRuntime {
   }
 
   #noticed(notice: Notice): void {
+    if (notice.notice === 'adopted') this.#reportEpoch()
     this.participation.notice(notice)
     this.leadership.reportLeader()
     if (!this.participation.primary) this.performer.cutOff()

@@ -6,6 +6,7 @@ import { unite, type VoterSet } from '../model/group.ts'
 import type { Member, Role } from '../model/identity.ts'
 import type { Consumer } from '../ports/transport.ts'
 import type { Obstacle } from '../protocol/output.ts'
+import { hasWrongClock } from '../protocol/time.ts'
 import type { UnreadableReason } from '../wire/message-bytes.ts'
 import type { NodeDrain } from './drains.ts'
 import type { Leader, ReplicaEventMap } from './events.ts'
@@ -56,6 +57,8 @@ export interface ReplicaStatus {
   readonly timeMs: number
   /** This replica's estimate of the present cluster time. */
   readonly nowMs: number
+  /** True from the warning `wrong-clock` until this node's clock agrees with the group's time again. */
+  readonly hasWrongClock: boolean
   /** Versions of the protocol and the machine that the group runs. */
   readonly versions: Versions
   /** Calls on this replica that are not answered yet. */
@@ -113,6 +116,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     catchingUp,
     timeMs,
     nowMs: loop.clusterTimeMs,
+    hasWrongClock: hasWrongClock(loop.engine.state),
     versions,
     ended,
     self: { nodeid: self.nodeid, pid: self.pid },
