@@ -58,6 +58,34 @@ export interface Standing {
   readonly message: string
 }
 
+/** Something that needs the attention of an operator. */
+export interface Problem {
+  /** Kind of the problem, for programs, such as `job-failing`. */
+  readonly code: string
+  /** What is wrong, without a full stop at the end. */
+  readonly message: string
+  /** What to do about it, without a full stop at the end. */
+  readonly remedy: string
+  /** The node that has the problem; `null` if it concerns the whole group. */
+  readonly node: number | null
+  /** True if a node or the group does not work. `Status.standing` is then not `ok`. */
+  readonly isCritical: boolean
+}
+
+/** Something that has happened in the group, as one node has seen it. */
+export interface GroupEvent {
+  /** Grows with each event of the node that answers, and starts over when that node restarts. */
+  readonly id: number
+  /** In milliseconds since 1970. */
+  readonly timeMs: number
+  /** Such as `ring`, `round`, `transfer`, `voters`, `problem` or `run`. */
+  readonly kind: string
+  readonly level: 'info' | 'warn'
+  readonly message: string
+  /** The values in the message, for programs. They depend on the kind. */
+  readonly facts: Readonly<Record<string, unknown>>
+}
+
 /** A node takes no new work. */
 export interface Drain {
   /** `resume`: an operator has drained the node. `restart`: it is stopping, or has stopped. */
@@ -101,7 +129,8 @@ export interface NodeReport {
   readonly role: 'voter' | 'standby' | 'learner'
   /** `silent`: the node has left, or has not reported for three seconds. The other fields then describe its last report. */
   readonly state: 'ready' | 'catching-up' | 'no-quorum' | 'silent'
-  readonly standing: Standing
+  /** The problems that the node reports of itself, the worst first. */
+  readonly problems: Problem[]
   /** Nodes whose services this node reaches, itself included. */
   readonly reaches: number[]
   /** Nodes in the corosync.conf of this node, in ascending order; `null` if it follows no node list. */
@@ -139,7 +168,10 @@ export interface Status {
   readonly timeMs: number
   /** Cluster time of this answer. It determines when leases end, and differs from `timeMs` after clocks were set. */
   readonly clusterTimeMs: number
+  /** Sums `problems` up in one line. */
   readonly standing: Standing
+  /** Everything that needs attention, the worst first. */
+  readonly problems: Problem[]
   /** Whether this node is part of a majority. */
   readonly quorum: boolean
   readonly voters: {

@@ -4,7 +4,7 @@ import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { Since } from './components.tsx'
 import { bytes, latency, number } from './format.ts'
-import { isRestricted, status } from './group.ts'
+import { isRestricted } from './group.ts'
 
 const columns = [
   ['Node', 'Node id and host name'],
@@ -60,9 +60,7 @@ function Row({
   readonly newest: number
   readonly isLeader: boolean
 }): JSX.Element {
-  const { name, state, standing, applied, stored, latencyMs, heardMs, role, version, machineVersion } = node
-  // The top of the page shows the worst problem. The table does not repeat it.
-  const isHeadline = status.value?.standing.message.endsWith(standing.message)
+  const { name, state, applied, stored, latencyMs, heardMs, role, version, machineVersion } = node
   const cells: readonly (JSX.Element | string)[] = [
     <span class={`state ${state}`}>
       {states[state]}
@@ -75,46 +73,39 @@ function Row({
     latencyMs === null ? '–' : latency(latencyMs.p99),
     number(node.openCommands),
     bytes(node.memoryBytes),
-    <Since ms={node.startedMs} />,
+    state === 'silent' ? '–' : <Since ms={node.startedMs} />,
     version === null ? `${machineVersion}` : `${version} / ${machineVersion}`,
   ]
   return (
-    <>
-      <tr class={state}>
-        <th scope="row">
-          <b>{node.node}</b>{' '}
-          <span class="name" title={name ?? undefined}>
-            {name}
+    <tr class={state}>
+      <th scope="row">
+        <b>{node.node}</b>{' '}
+        <span class="name" title={name ?? undefined}>
+          {name}
+        </span>
+        {isLeader && <span class="tag">leader</span>}
+        {node.drain !== null && (
+          <span class="tag" title="The node takes no new work">
+            {node.drain.effects.length > 0
+              ? `draining: ${node.drain.effects.length} left`
+              : isRestricted.value
+                ? 'draining'
+                : 'drained'}
           </span>
-          {isLeader && <span class="tag">leader</span>}
-          {node.drain !== null && (
-            <span class="tag" title="The node takes no new work">
-              {node.drain.effects.length > 0
-                ? `draining: ${node.drain.effects.length} left`
-                : isRestricted.value
-                  ? 'draining'
-                  : 'drained'}
-            </span>
-          )}
-          {role !== 'voter' && (
-            <span class="tag" title="This node has no vote">
-              {role}
-            </span>
-          )}
-        </th>
-        {/* A node that has never reported has no values. */}
-        {cells.slice(0, heardMs === null ? 1 : cells.length).map((cell, place) => (
-          <td key={columns[place + 1]?.[0]} data-label={columns[place + 1]?.[0]}>
-            {cell}
-          </td>
-        ))}
-      </tr>
-      {!standing.ok && state !== 'silent' && !isHeadline && (
-        <tr class="why">
-          <td colSpan={columns.length}>{standing.message}</td>
-        </tr>
-      )}
-    </>
+        )}
+        {role !== 'voter' && (
+          <span class="tag" title="This node has no vote">
+            {role}
+          </span>
+        )}
+      </th>
+      {/* A node that has never reported has no values. */}
+      {cells.slice(0, heardMs === null ? 1 : cells.length).map((cell, place) => (
+        <td key={columns[place + 1]?.[0]} data-label={columns[place + 1]?.[0]}>
+          {cell}
+        </td>
+      ))}
+    </tr>
   )
 }
 

@@ -119,8 +119,8 @@ async function checkReplaced(
 
 const list = (nodeids: readonly number[]): string => nodeids.join(', ')
 
-const progressText = ({ node, standing }: NodeReport): string =>
-  `Waiting for node ${node}${standing.ok ? '' : `: ${standing.message}`}`
+const progressText = ({ node, problems: [problem] }: NodeReport): string =>
+  `Waiting for node ${node}${problem?.isCritical ? `: ${problem.message}` : ''}`
 
 function resultText({ from, to, waitingFor, isDone }: VotersAnswer): string {
   if (list(from) === list(to)) return `Nothing to change: the voters are ${list(to)}`

@@ -15,7 +15,7 @@ import type { Io } from './io.ts'
 
 export function statusCommand(program: Command, io: Io): void {
   showStatus(
-    program.command('status').description('show whether the group works, and its load'),
+    program.command('status').description('show whether the group works, its load, and what needs attention'),
     io,
     loadText,
   )
@@ -27,7 +27,8 @@ export function showStatus(command: Command, io: Io, textOf: (status: Status) =>
     command.option('--json', 'print the answer of GET /status').action(({ json }, self) =>
       withClient(GroupClient, self, io, async (client) => {
         const status = await client.status()
-        await io.out(json ? JSON.stringify(status) : `${standingText(status)}\n\n${textOf(status)}`)
+        const parts = [standingText(status), textOf(status), ...problemsText(status)]
+        await io.out(json ? JSON.stringify(status) : parts.join('\n\n'))
         if (!status.standing.ok) throw new ProgramError(1)
       }),
     ),
@@ -114,6 +115,13 @@ function valuesOf(node: NodeReport): string[] {
 
 const standingText = ({ standing, group, node }: Status): string =>
   plain(`${standing.message}. (Group ${group}, as node ${node} sees it)`)
+
+/** Lists the problems, unless the first line has said everything. */
+function problemsText({ problems }: Status): string[] {
+  if (problems.length <= (problems[0]?.isCritical ? 1 : 0)) return []
+  const items = problems.map(({ message, remedy }) => `- ${plain(message)}.\n  ${plain(remedy)}.`)
+  return [['Problems:', ...items].join('\n')]
+}
 
 export function stateText({ state, heardMs, drain }: NodeReport): string {
   const text = state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state

@@ -39,6 +39,8 @@ const routes = [
   '/status/history',
   '/status/replica',
   '/time',
+  '/timeline',
+  '/timeline/events',
   '/value',
 ]
 

@@ -41,6 +41,7 @@ import type { Routes } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
 import type { GroupStatus } from './status/group-status.ts'
 import { statusRoutes } from './status/routes.ts'
+import type { Timeline } from './status/timeline.ts'
 import { Endpoint, type EndpointOptions } from './tls/endpoint.ts'
 import { certificateRoute, checkEncrypted, tlsRoutes } from './tls/routes.ts'
 import { votersRoute } from './voters/routes.ts'
@@ -54,6 +55,7 @@ export type ServiceRoutes<M extends Machine> = (app: Routes, node: ServiceNode<M
 export interface AppOptions<M extends Machine> extends AccessOptions {
   readonly routes: ServiceRoutes<M>
   readonly status: GroupStatus
+  readonly timeline: Timeline
   readonly turns: Turns
   readonly prefixKinds?: readonly string[] | undefined
   /** Title of the OpenAPI document. */
@@ -79,6 +81,7 @@ export async function openApp<M extends Machine>(
   const {
     routes,
     status,
+    timeline,
     turns,
     title,
     log,
@@ -144,7 +147,7 @@ export async function openApp<M extends Machine>(
   identityRoutes(app, node, prefixKinds)
   forceRoute(app, node.replica)
   backupRoute(app, node)
-  statusRoutes(app, node, status)
+  statusRoutes(app, node, status, timeline)
   timeRoute(app, node)
   drainRoutes(app, node)
   votersRoute(app, node)

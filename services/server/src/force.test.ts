@@ -184,9 +184,9 @@ logTest('each change is logged as one line that says what is missing and what to
   const first = await open(1)
   const lines: string[] = []
   const expected = [
-    /^Nothing can be committed here: the group has not begun, .* start node 2, or restart it if it already runs$/,
+    /^Nothing can be committed here: the group has not begun, .* Start node 2, or restart it if it already runs$/,
     /^This node is part of a majority$/,
-    /^Nothing can be committed here: node 2 is missing: start it or restore the network to it/,
+    /^Nothing can be committed here: node 2 is missing. Start it or restore the network to it/,
     /^This node is part of a majority/,
     /^This node has left its group, and tries to rejoin: ./,
   ]

@@ -46,6 +46,8 @@ export {
   strict,
 } from './schemas.ts'
 export { ServiceNode, type SharedConfig } from './service-node.ts'
+export { checkQuota, type FindProblems, type FoundProblem, type ProblemOptions } from './status/problems.ts'
+export type { NewEvent } from './status/timeline.ts'
 export { findAuthority } from './tls/authority.ts'
 export { Tls, type TlsPaths } from './tls/files.ts'
 export { changeVoters } from './voters/routes.ts'

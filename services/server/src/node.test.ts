@@ -121,7 +121,7 @@ test('without a majority, commands and long polls fail, and stale reads are mark
   equal([unready.status, unhealthy.status], [503, 503])
   const { message } = await errorOf(unready)
   equal(await errorOf(unhealthy), { code: 'no-quorum', message })
-  match(message, /nodes 1, 2 are missing: start them/)
+  match(message, /nodes 1, 2 are missing\. Start them/)
   const stale = await fetch(`${url}/value?stale=true`)
   equal([stale.status, stale.headers.get('quorate-stale')], [200, 'true'])
   is((await fetch(`${group.url(1)}/value`)).headers.get('quorate-stale'), null)
@@ -364,8 +364,8 @@ test('a bug of the machine is logged with its stack', async () => {
   const logged = new PassThrough()
   const node = await openNode({ machine, routes: () => {} }, { ...alone(), log: pino(logged) })
   for await (const line of createInterface(logged)) {
-    const { notice, err } = JSON.parse(line)
-    if (notice !== 'machine-failed') continue
+    const { event, err } = JSON.parse(line)
+    if (event?.notice !== 'machine-failed') continue
     match(err.stack, /a bug\n +at .*node\.test/)
     break
   }

@@ -2,8 +2,6 @@
 
 import { type ConfigMap, liveConfig, nodeList, tuneReplica } from '@quorate/cmap-config'
 import {
-  type DrainEnd,
-  describeWarning,
   type Machine,
   openReplica,
   type Replica,
@@ -14,16 +12,19 @@ import {
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
+import { watchCredentials } from './access/expiry.ts'
 import { Identities } from './access/identities.ts'
 import { type AccessOptions, openApp, type ServiceRoutes } from './app.ts'
 import { Turns } from './bounds/turns.ts'
 import { EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits, httpLimits } from './limits.ts'
-import { logQuorum } from './operator-messages.ts'
+import { nameNodes } from './operator-messages.ts'
 import { Polls } from './polls.ts'
 import { Calls } from './rpc/calls.ts'
 import { type Closable, Majority, ServiceNode } from './service-node.ts'
 import { GroupStatus } from './status/group-status.ts'
+import { recordReplica } from './status/replica-events.ts'
+import { Timeline } from './status/timeline.ts'
 import type { Endpoint } from './tls/endpoint.ts'
 import { Autopilot } from './voters/autopilot.ts'
 import { voterSettings } from './voters/plan.ts'
@@ -58,7 +59,7 @@ export interface NodeOptions extends AccessOptions {
   /** HTTP limits. Ignored if there is a `map`, which then sets them. */
   readonly limits?: Partial<HttpLimits>
   /**
-   * Receives errors and warnings, and a line each time the replica loses or regains its majority. `null` discards
+   * Receives errors, the audit, and a line for each event of the timeline. `null` discards
    * them. Default: errors and warnings go to stdout as JSON.
    */
   readonly log?: FastifyBaseLogger | null | undefined
@@ -145,7 +146,10 @@ async function open<M extends Machine>(
   const replica = keep(
     await openReplica({ machine, group, transport, voters, votersMax, policy, storage, history, signal }),
   )
-  const endReport = log && report(replica, log)
+  const timeline = keep(new Timeline(log))
+  const listNodes = () => listed?.value.nodes ?? []
+  const status = keep(new GroupStatus(replica, machine, version ?? null, listNodes, timeline))
+  const endReport = recordReplica(replica, timeline, status)
   if (map !== null) keep(await tuneReplica(replica, map, { prefix }))
   const polls = new Polls(limits, () => replica.status.primary)
   const calls = new Calls(limits)
@@ -161,13 +165,13 @@ async function open<M extends Machine>(
   )
   const turns = new Turns()
   const streams = new EventStreams(replica, limits, turns)
-  const listNodes = () => listed?.value.nodes ?? []
-  const status = keep(new GroupStatus(replica, machine, version ?? null, listNodes))
   await status.open(transport)
   const nodes = () => status.show({ prefixes: {} }).nodes
   if (voting !== null) keep(new Autopilot({ replica, nodes, settings: () => voting.value, log }))
   listed?.on('change', ({ value }) => {
-    log?.info(`corosync.conf now lists the nodes ${value.nodes.map(({ nodeid }) => nodeid).join(', ')}`)
+    const nodeids = value.nodes.map(({ nodeid }) => nodeid)
+    const message = `corosync.conf now lists ${nameNodes(nodeids)}`
+    timeline.record({ kind: 'node-list', level: 'info', message, facts: { nodeids } })
   })
   const { load } = status
   let endpoint: Endpoint | undefined
@@ -180,6 +184,8 @@ async function open<M extends Machine>(
     majority,
     load,
     polls,
+    problems: status.problems,
+    timeline,
     calls,
     status: () => status.show({ prefixes: {} }),
     streams,
@@ -194,31 +200,15 @@ async function open<M extends Machine>(
     routes,
     prefixKinds,
     status,
+    timeline,
     turns,
     title: machine.name,
     log,
   })
   const app = keep(served.app)
   endpoint = served.endpoint
+  watchCredentials(service, served.endpoint)
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
-  if (endReport) keep({ close: endReport })
+  keep({ close: endReport })
   return { replica, service, app, listen: (port, host) => served.endpoint.listen(port, host) }
-}
-
-/** Logs the warnings and drains of a replica. Until the returned function is called, also logs whether the replica can commit. */
-function report(replica: Replica, log: FastifyBaseLogger): () => void {
-  replica.on('warning', (warning) => {
-    // pino writes the stack of an error only if the field is named `err`.
-    const { error: err, ...facts } = { error: undefined, ...warning }
-    log.warn({ ...facts, err }, describeWarning(warning))
-  })
-  const logDrain = (until: DrainEnd | null): void => {
-    if (until === 'resume')
-      log.info('This node is drained, and takes no new work until "quorate node resume"')
-    else if (until === null) log.info('This node is resumed, and takes work again')
-  }
-  // The drain may be part of the stored state.
-  if (replica.status.drainingUntil !== null) logDrain(replica.status.drainingUntil)
-  replica.on('drain', ({ until }) => logDrain(until))
-  return logQuorum(replica, (line, isGood) => log[isGood ? 'info' : 'warn'](line))
 }

@@ -1,37 +1,84 @@
 // Messages for operators that say why a replica does not work. `whyNot` also returns a code for the reason. Some codes
 // may need a decision by the operator: see docs/deploy.md, section 3.
 
+import type { Problem } from '@quorate/client'
+import { formatBytes } from '@quorate/client/base'
 import { describeObstacle as describe, type Obstacle, type Replica, type ReplicaStatus } from '@quorate/core'
 
+/** A problem, without the fields that say where it is and how bad. */
+export type Finding = Pick<Problem, 'code' | 'message' | 'remedy'>
+
+/** Joins the cause and the remedy. The text has no full stop at its end. */
+export const describeFinding = ({ message, remedy }: Finding): string => `${message}. ${remedy}`
+
 /**
- * Says why a replica cannot answer, and what to do. For a replica that is part of a majority, the message says why a
- * read may have timed out. No message ends with a full stop.
+ * Says why a replica cannot answer, and what to do. For a replica that is part of a majority, it says why a read may
+ * have timed out.
  */
-export function whyNot(status: ReplicaStatus): readonly [code: string, message: string] {
+export function explainOutage(status: ReplicaStatus): Finding {
   const { ended, primary, members, catchingUp, obstacle, voters } = status
   if (ended !== null)
-    return [ended.code, `This replica has ended, and the service must be restarted: ${ended.message}`]
-  if (primary) return ['no-answer', noAnswer]
+    return {
+      code: ended.code,
+      message: `This replica has ended: ${ended.message}`,
+      remedy: 'Restart the service',
+    }
+  if (primary)
+    return {
+      code: 'no-answer',
+      message: 'This replica is part of a majority, but gets no answer from it',
+      remedy:
+        'Wait: either a node has just died, which Corosync notices after its token timeout, or the group is overloaded',
+    }
   if (members.length === 0)
-    return ['corosync-down', 'Corosync is down on this host. Start it: systemctl start corosync']
-  if (catchingUp !== null)
-    return [
-      'catching-up',
-      `This replica is fetching the missing entries ${catchingUp.from} to ${catchingUp.to} (snapshot bytes received: ${catchingUp.bytes}). Do not restart any node meanwhile`,
-    ]
-  if (obstacle === null)
-    return ['no-quorum', 'This replica is not part of a majority. Ask /healthz of the other nodes']
+    return {
+      code: 'corosync-down',
+      message: 'Corosync is down on this host',
+      remedy: 'Start it: systemctl start corosync',
+    }
+  if (catchingUp !== null) {
+    const { from, to, bytes, donor } = catchingUp
+    const progress = donor === null ? '' : `, and has received ${formatBytes(bytes)} from node ${donor}`
+    const message = `This replica is catching up from entry ${from} to ${to}${progress}`
+    return { code: 'catching-up', message, remedy: 'Wait, and do not restart any node meanwhile' }
+  }
+  if (obstacle === null) return explainRound(status)
+  const [cause, ...rest] = describeObstacle(obstacle).split(': ')
+  const remedy = rest.join(': ').replace(/^./, (first) => first.toUpperCase())
   const awaitsFencing = obstacle.reason === 'no-quorum' && voters.policy === 'votequorum'
   const advice = awaitsFencing ? '. If a missing node is switched off, `quorate fenced` may be enough' : ''
-  return [obstacle.reason, `Nothing can be committed here: ${describeObstacle(obstacle)}${advice}`]
+  return {
+    code: obstacle.reason,
+    message: `Nothing can be committed here: ${cause}`,
+    remedy: `${remedy}${advice}`,
+  }
 }
+
+/** The round of this view has not ended, so no obstacle is known yet. */
+function explainRound({ members, voters }: ReplicaStatus): Finding {
+  const present = [...new Set(members.map(({ nodeid }) => nodeid))]
+  const missing = voters.nodeids.filter((nodeid) => !present.includes(nodeid))
+  const without = missing.length === 0 ? '' : ` without ${nameNodes(missing)}`
+  return {
+    code: 'no-quorum',
+    message: `Nothing can be committed here: the round of ${nameNodes(present)}${without} has not ended yet`,
+    remedy:
+      'Wait: a round stands still while Corosync excludes a dead host. If this lasts, look for a node whose process or disk hangs',
+  }
+}
+
+/** Returns the code and the text of `explainOutage`. */
+export function whyNot(status: ReplicaStatus): readonly [code: string, message: string] {
+  const finding = explainOutage(status)
+  return [finding.code, describeFinding(finding)]
+}
+
+/** Names nodes in a sentence: `node 1`, `nodes 2, 3`. */
+export const nameNodes = (nodeids: readonly number[]): string =>
+  `${nodeids.length === 1 ? 'node' : 'nodes'} ${nodeids.join(', ')}`
 
 /** Describes an obstacle, and what to do. The text may name `quorate force`, which every service supports. */
 export const describeObstacle = (obstacle: Obstacle): string => describe(obstacle, '`quorate force --help`')
-
-const noAnswer =
-  'This replica is part of a majority, but gets no answer from it. Either a node has just died, which Corosync notices ' +
-  'after its token timeout, or the group is overloaded'
 
 /**
  * Logs whether the replica can commit, and logs each change: Corosync is down, the majority is lost, the majority is
@@ -48,25 +95,26 @@ export function logQuorum(
     if (line !== lastLine) write(line, line === inMajority)
     lastLine = line
   }
-  const reportLater = (line: string): void => {
+  const reportLater = (): void => {
     clearTimeout(timer)
     timer = setTimeout(() => {
-      if (replica.status.ended === null) report(line)
+      const { ended, primary, catchingUp } = replica.status
+      if (ended === null && !primary && catchingUp === null) report(whyNot(replica.status)[1])
     }, shortMs).unref()
   }
   const ends = [
     replica.on('down', ({ error }) =>
       report(`This node has left its group, and tries to rejoin: ${error.message}`),
     ),
-    replica.on('no-quorum', ({ obstacle }) => {
+    replica.on('no-quorum', () => {
       // If `members` is empty, this node is not in its group. The event `down` has already reported why.
-      if (replica.status.members.length > 0) reportLater(blocked(obstacle))
+      if (replica.status.members.length > 0) reportLater()
     }),
     replica.on('primary', () => report(inMajority)),
   ]
   const { primary, obstacle } = replica.status
   if (primary) report(inMajority)
-  else if (obstacle !== null) reportLater(blocked(obstacle))
+  else if (obstacle !== null) reportLater()
   return () => {
     clearTimeout(timer)
     for (const end of ends) end()
@@ -77,6 +125,3 @@ export function logQuorum(
 const shortMs = 1_000
 
 const inMajority = 'This node is part of a majority'
-
-const blocked = (obstacle: Obstacle | null): string =>
-  `Nothing can be committed here: ${obstacle === null ? 'see the log of another node for the reason' : describeObstacle(obstacle)}`

@@ -29,6 +29,7 @@ import { drainBeforeStop } from './drains.ts'
 import { isLoopback } from './listen.ts'
 import { openNode, type Service } from './node.ts'
 import { openOperatorSocket } from './operator-socket.ts'
+import { watchDisk } from './status/disk.ts'
 import { Tls } from './tls/files.ts'
 
 /** `Own` is the type of the options that only this service has. */
@@ -227,6 +228,7 @@ async function runOne<M extends Machine>(
     throw error
   })
   if (node === null) return
+  if (path !== undefined) watchDisk(node.service, resolve(path))
   try {
     const url = await node.listen(port, host)
     await using _ = operator === undefined ? null : await openOperatorSocket(node.app, operator)
@@ -285,7 +287,7 @@ async function runThree<M extends Machine>(
 async function openLog({ dev }: DevOption): Promise<Logger> {
   if (!dev && !process.stdout.isTTY) return pino()
   const { default: pretty } = await import('pino-pretty')
-  return pino(pretty({ sync: true, ignore: 'pid,hostname,reqId,audit', translateTime: 'SYS:HH:MM:ss' }))
+  return pino(pretty({ sync: true, ignore: 'pid,hostname,reqId,audit,event', translateTime: 'SYS:HH:MM:ss' }))
 }
 
 /** Files that are read again while the service runs. */

@@ -31,6 +31,8 @@ import { describeObstacle } from './operator-messages.ts'
 import type { Polls } from './polls.ts'
 import type { Calls } from './rpc/calls.ts'
 import type { Load } from './status/load.ts'
+import type { FindProblems, ProblemOptions, Problems } from './status/problems.ts'
+import type { NewEvent, Timeline } from './status/timeline.ts'
 
 /** Objects that all services on a node share. */
 export interface NodeHost {
@@ -44,6 +46,8 @@ export interface NodeHost {
   readonly majority: Majority
   readonly load: Load
   readonly polls: Polls
+  readonly problems: Problems
+  readonly timeline: Timeline
   readonly calls: Calls
   readonly status: () => Status
   readonly streams: EventStreams
@@ -199,6 +203,28 @@ export class ServiceNode<M extends Machine = Machine> {
     const { turns } = this.#host
     const { client } = turns
     return waiting.then(async (value) => turns.call(client, 'handle', () => next(value)))
+  }
+
+  /**
+   * Adds an event to this node's timeline, which `quorate events` and the page show, and writes it to the log. To let
+   * all nodes show it, call this on each, for example from `replica.changes`.
+   */
+  record(event: NewEvent): void {
+    this.#host.timeline.record(event)
+  }
+
+  /**
+   * Adds items to the list of problems in `quorate status`, the page and the metrics. `find` is called each second, so it
+   * must be fast. The start and the end of each problem are events.
+   *
+   * ```ts
+   * node.addProblems(function* () {
+   *   if (node.state.stock === 0) yield { code: 'sold-out', message: 'Nothing is in stock', remedy: 'Order more' }
+   * })
+   * ```
+   */
+  addProblems(find: FindProblems, options: ProblemOptions = {}): void {
+    this.#host.problems.add(find, options)
   }
 
   /** Returns the node for the routes of one part of a combined machine, as in `lockRoutes(app, node.part('locks'))`. */

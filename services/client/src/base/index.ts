@@ -8,6 +8,7 @@ export { checkDuration, checkText, encodeJson, encodeName, encodeQuery } from '.
 export { errorOf, failureOf, reasonOf, resultOf } from './errors.ts'
 export { type FollowOptions, follow, type ServiceEvent } from './event-stream.ts'
 export { askOnce, type OnceOptions } from './exactly-once.ts'
+export { formatBytes } from './format.ts'
 export { parseJson } from './json.ts'
 export { placeholder, protectNames } from './names.ts'
 export { type Answer, type Attempt, backupType, Node } from './node.ts'

@@ -2,6 +2,7 @@
 
 import { addGauges } from '@quorate/server'
 import { Counter } from 'prom-client'
+import { followEndedRuns } from './problems.ts'
 import type { JobsNode } from './routes.ts'
 import { runStatus } from './schemas.ts'
 
@@ -21,15 +22,7 @@ export function measure(node: JobsNode): () => void {
   // Start each counter at 0. Otherwise, Prometheus would miss its first increase.
   for (const status of runStatus.options)
     if (status !== 'waiting' && status !== 'running') runs.inc({ status }, 0)
-  const startMs = Date.now()
-  return node.replica.changes(
-    (state) => state.runs,
-    ({ before, after }) => {
-      // A node that joins receives the whole history. Runs that ended before this node started do not count.
-      const isNew = (before?.endedMs ?? null) === null && (after?.endedMs ?? 0) >= startMs
-      if (after !== undefined && isNew) runs.inc({ status: after.status })
-    },
-  )
+  return followEndedRuns(node, ({ status }) => runs.inc({ status }))
 }
 
 function countOverdue({ state }: JobsNode): number {

@@ -5,6 +5,7 @@ import type { jobs } from '../machine/machine.ts'
 import type { RejectionCode } from '../machine/rejections.ts'
 import { type RunnerOptions, runJobs } from '../runner/runner.ts'
 import { measure } from './metrics.ts'
+import { reportProblems } from './problems.ts'
 import { workRoutes } from './routes/attempts.ts'
 import { jobListRoutes } from './routes/jobs.ts'
 import { runRoutes } from './routes/runs.ts'
@@ -31,8 +32,7 @@ export const jobRoutes =
   (options: RunnerOptions = {}) =>
   async (app: Routes, node: JobsNode): Promise<void> => {
     answerRejections(app, statuses)
-    const endCounting = measure(node)
-    app.addHook('preClose', async () => endCounting())
+    for (const end of [measure(node), reportProblems(node)]) app.addHook('preClose', async () => end())
     jobListRoutes(app, node)
     runRoutes(app, node)
     scheduleRoutes(app, node)

@@ -1,11 +1,11 @@
 // Metrics of the locks. `waits` and the number of grants differ between nodes. All other metrics are the
 // same on all nodes that are up to date.
 
-import { addGauges } from '@quorate/server'
+import { addGauges, checkQuota } from '@quorate/server'
 import { Counter } from 'prom-client'
 import type { LockNode, Waits } from './waits.ts'
 
-/** Adds metrics to a node. */
+/** Adds metrics to a node, and warns before the memory for locks is used up. */
 export function measure(node: LockNode, waits: Waits): void {
   addGauges(node.metrics, 'lock_service_', {
     sessions: ['Sessions', () => node.state.sessions.size],
@@ -19,6 +19,10 @@ export function measure(node: LockNode, waits: Waits): void {
     paused: ['1 while an operator has paused all grants', () => Number(node.state.paused)],
     waits: ['HTTP requests that wait, counted once for each awaited event', () => waits.count],
   })
+  const remedy = 'Look for clients that do not release their locks, or raise the setting locks.bytesMax'
+  node.addProblems(() =>
+    checkQuota('locks', 'The memory for locks', node.state.bytes, node.state.config.bytesMax, remedy),
+  )
   const grants = new Counter({
     name: 'lock_service_grants_total',
     help: 'Lock requests granted since this node started',

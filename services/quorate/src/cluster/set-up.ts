@@ -168,7 +168,7 @@ async function untilReady(client: GroupClient, io: Io): Promise<void> {
     if (own?.state === 'catching-up') {
       if (!isAnnounced) io.problem('Fetching the data of the cluster ...')
       isAnnounced = true
-      io.progress?.(plain(own.standing.message))
+      io.progress?.(plain(own.problems[0]?.message ?? ''))
       endMs = performance.now() + patienceMs
     }
     if (performance.now() > endMs)

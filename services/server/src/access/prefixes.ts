@@ -69,7 +69,7 @@ export class Scope {
   readonly #client: string
   readonly #kind: string
 
-  constructor({ name, prefixes }: Identity, kind: string) {
+  constructor({ name, prefixes }: Pick<Identity, 'name' | 'prefixes'>, kind: string) {
     const given = prefixes === null ? [''] : Object.hasOwn(prefixes, kind) ? (prefixes[kind] ?? []) : []
     this.prefixes = [...new Set(given)]
       .filter((prefix) => !given.some((other) => other !== prefix && prefix.startsWith(other)))

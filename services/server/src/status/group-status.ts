@@ -3,35 +3,47 @@
 import { hostname } from 'node:os'
 import type { Identity, Status } from '@quorate/client'
 import type { ConfiguredNode } from '@quorate/cmap-config'
-import { describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
+import { type DrainEnd, describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
 import { findDrain } from '../drains.ts'
 import { type EventFeed, eventText } from '../event-streams.ts'
 import { Load } from './load.ts'
+import { Problems } from './problems.ts'
 import { Reports } from './reports.ts'
 import type { Report } from './schemas.ts'
-import { lagMs, standingOfGroup, standingOfNode } from './standing.ts'
+import { findGroupProblems, findNodeProblems, lagMs, sumUp } from './standing.ts'
+import type { NewEvent, Timeline } from './timeline.ts'
 
 const intervalMs = 1_000
 
 const lagIntervals = lagMs / intervalMs
 
+const drainTexts = {
+  resume: 'is drained, and takes no new work until "quorate node resume"',
+  restart: 'is stopping, and takes no new work',
+  none: 'is resumed, and takes work again',
+}
+
 const roleOf = (votes: boolean): Report['role'] => (votes ? 'voter' : 'standby')
 
 export class GroupStatus {
   readonly load: Load
+  /** The problems that services report. */
+  readonly problems: Problems
   /** URL of this node for clients on other hosts; `null` if they cannot reach it. */
   url: string | null = null
   readonly #replica: Replica
   readonly #machine: Machine
   readonly #version: string | null
   readonly #listNodes: () => readonly ConfiguredNode[]
-  readonly #reports = new Reports(() => this.#own())
+  readonly #reports: Reports
   /** Index of the last applied entry at the end of each past interval, oldest first. */
   readonly #applied: number[] = []
   /** Functions that notify the event streams of a new status. */
   readonly #subscribers = new Set<() => void>()
-  /** The present status as an event, which streams share. The key is true for identities without restrictions. */
-  readonly #texts = new Map<boolean, string>()
+  /** The present status as an event, which streams share. The key stands for the prefixes of an identity. */
+  readonly #texts = new Map<string, string>()
+  readonly #timeline: Timeline
+  #drains = new Map<number, DrainEnd>()
   #ends: readonly (() => void)[] = []
 
   /**
@@ -43,7 +55,14 @@ export class GroupStatus {
     machine: Machine,
     version: string | null,
     listNodes: () => readonly ConfiguredNode[],
+    timeline: Timeline,
   ) {
+    this.#reports = new Reports(
+      () => this.#own(),
+      (event) => timeline.record(event),
+    )
+    this.#timeline = timeline
+    this.problems = new Problems(timeline)
     this.#listNodes = listNodes
     this.#replica = replica
     this.#machine = machine
@@ -64,6 +83,11 @@ export class GroupStatus {
     ]
   }
 
+  /** Lets the other nodes record an event that only this one can see. */
+  share(event: NewEvent): void {
+    this.#reports.share(event)
+  }
+
   async close(): Promise<void> {
     for (const end of this.#ends) end()
     await this.#reports.close()
@@ -71,7 +95,7 @@ export class GroupStatus {
 
   /** Returns the present status. The keys of effects may contain names, so an identity with prefixes sees none. */
   show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
-    const { self, group, nowMs, primary, voters, leader, leaseMs } = this.#replica.status
+    const { self, group, nowMs, primary, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
     const voting = [...voters.nodeids, ...(voters.next ?? [])]
     const names = new Map(this.#listNodes().map(({ nodeid, name }) => [nodeid, name]))
     const { view } = this.#reports
@@ -100,7 +124,9 @@ export class GroupStatus {
         return { ...each, name, role, drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain }
       }),
     }
-    return { ...status, standing: standingOfGroup(status, this.#appliedBefore) }
+    const timing = { appliedBefore: this.#appliedBefore, quietMs: this.#reports.quietMs, failureDetectionMs }
+    const problems = [...findGroupProblems(status, timing), ...this.problems.ofGroup(prefixes)]
+    return { ...status, problems, standing: sumUp(problems, status.nodes) }
   }
 
   /** URLs of this node and of all nodes that have reported. */
@@ -120,9 +146,9 @@ export class GroupStatus {
       next: () => {
         if (!isNew) return ''
         isNew = false
-        const seesAll = identity.prefixes === null
-        const text = this.#texts.get(seesAll) ?? eventText('status', this.show(identity))
-        this.#texts.set(seesAll, text)
+        const key = JSON.stringify(identity.prefixes)
+        const text = this.#texts.get(key) ?? eventText('status', this.show(identity))
+        this.#texts.set(key, text)
         return text
       },
       close: () => void this.#subscribers.delete(notify),
@@ -134,9 +160,26 @@ export class GroupStatus {
     this.load.sample(appliedCommands)
     this.#applied.push(applied)
     if (this.#applied.length > lagIntervals + 1) this.#applied.shift()
+    this.#recordDrains()
+    this.problems.check(this.#replica.status)
     this.#reports.send()
     this.#texts.clear()
+    this.problems.recordChanges(this.show({ prefixes: null }))
     for (const notify of this.#subscribers) notify()
+  }
+
+  /** Records the drains and resumptions of all nodes. The first call also records a stored drain. */
+  #recordDrains(): void {
+    const { drains, primary } = this.#replica.status
+    if (!primary) return
+    const before = this.#drains
+    this.#drains = new Map(drains.map(({ nodeid, until }) => [nodeid, until]))
+    for (const node of new Set([...before.keys(), ...this.#drains.keys()])) {
+      const until = this.#drains.get(node) ?? null
+      if (until === (before.get(node) ?? null)) continue
+      const message = `Node ${node} ${drainTexts[until ?? 'none']}`
+      this.#timeline.record({ kind: 'drain', level: 'info', message, facts: { node, until } })
+    }
   }
 
   /** Last entry that this node had applied `lagMs` ago; 0 if that is not known. */
@@ -156,7 +199,7 @@ export class GroupStatus {
       version: this.#version,
       role,
       state: primary ? 'ready' : catchingUp === null ? 'no-quorum' : 'catching-up',
-      standing: standingOfNode(status, this.#appliedBefore),
+      problems: [...findNodeProblems(status, this.#appliedBefore), ...this.problems.ofNode],
       nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
       applied,
       stored: stored?.last ?? null,

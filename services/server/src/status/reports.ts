@@ -4,7 +4,8 @@
 import type { NodeReport } from '@quorate/client'
 import { parseJson } from '@quorate/client/base'
 import type { Channel, Delivery, Transport, TransportEvent, View } from '@quorate/core'
-import { type Report, report } from './schemas.ts'
+import { type Report, report, sharedEvent } from './schemas.ts'
+import type { NewEvent } from './timeline.ts'
 
 /** A node counts as silent if no report of it has arrived for this long. Nodes send one each second. */
 const silentMs = 3_000
@@ -27,7 +28,7 @@ export const unheard: Report = {
   version: null,
   role: 'voter',
   state: 'no-quorum',
-  standing: { ok: true, code: 'ok', message: '' },
+  problems: [],
   reaches: [],
   nodeList: null,
   applied: 0,
@@ -40,15 +41,29 @@ export const unheard: Report = {
   startedMs: 0,
 }
 
+/** Leaves out the last problems if the report would otherwise be too long. */
+function encode(own: Report): Buffer {
+  const bytes = Buffer.from(JSON.stringify(own))
+  const fits = bytes.length <= reportBytesMax || own.problems.length === 0
+  return fits ? bytes : encode({ ...own, problems: own.problems.slice(0, -1) })
+}
+
 export class Reports {
   readonly #own: () => Omit<Report, 'reaches'>
+  readonly #shared: (event: NewEvent) => void
   readonly #heard = new Map<number, Heard>()
   #channel: Channel | null = null
   #view: View | null = null
+  /** When Corosync last delivered anything, even a report of this node. */
+  #deliveredMs = performance.now()
 
-  /** @param own returns the present report of this node */
-  constructor(own: () => Omit<Report, 'reaches'>) {
+  /**
+   * @param own returns the present report of this node
+   * @param shared receives the events that other nodes share
+   */
+  constructor(own: () => Omit<Report, 'reaches'>, shared: (event: NewEvent) => void = () => {}) {
     this.#own = own
+    this.#shared = shared
   }
 
   /** Starts to exchange reports with the other nodes of `group`. @throws {Error} as `Transport.join` */
@@ -61,6 +76,11 @@ export class Reports {
     return this.#view
   }
 
+  /** For how long Corosync has delivered nothing, in milliseconds. Normally, that is at most a second. */
+  get quietMs(): number {
+    return performance.now() - this.#deliveredMs
+  }
+
   /** URLs of the nodes that have reported. */
   get urls(): string[] {
     return [...this.#heard.values()].flatMap(({ report }) => report.url ?? [])
@@ -68,7 +88,12 @@ export class Reports {
 
   /** Sends the report of this node. If the queue is full, the report is dropped, because the next one follows soon. */
   send(): void {
-    this.#channel?.send(Buffer.from(JSON.stringify(this.#present())))
+    this.#channel?.send(encode(this.#present()))
+  }
+
+  /** Sends an event to the other nodes. It is lost if the queue is full. */
+  share(event: NewEvent): void {
+    this.#channel?.send(Buffer.from(JSON.stringify(event)))
   }
 
   /**
@@ -106,6 +131,7 @@ export class Reports {
   }
 
   readonly #event = (event: TransportEvent): void => {
+    this.#deliveredMs = performance.now()
     if (event.type === 'message') this.#receive(event)
     else if (event.type === 'down') this.#view = null
     else if (event.type === 'view') {
@@ -117,7 +143,12 @@ export class Reports {
 
   #receive({ from, bytes }: Delivery): void {
     if (bytes.length > reportBytesMax) return
-    const received = report.safeParse(parseJson(new TextDecoder().decode(bytes)))
+    const content = parseJson(new TextDecoder().decode(bytes))
+    const received = report.safeParse(content)
     if (received.success) this.#heard.set(from.nodeid, { report: received.data, atMs: performance.now() })
+    else if (from.nodeid !== this.#channel?.self.nodeid) {
+      const event = sharedEvent.safeParse(content)
+      if (event.success) this.#shared(event.data)
+    }
   }
 }

@@ -5,9 +5,10 @@ import { allow } from '../access/rules.ts'
 import { events, failures, type Routes } from '../schemas.ts'
 import type { ServiceNode } from '../service-node.ts'
 import type { GroupStatus } from './group-status.ts'
-import { sample, status } from './schemas.ts'
+import { groupEvent, sample, status } from './schemas.ts'
+import type { Timeline } from './timeline.ts'
 
-export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus): void {
+export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus, timeline: Timeline): void {
   app.get(
     '/status',
     {
@@ -57,5 +58,31 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus)
       ...allow('reader', 'nameless'),
     },
     () => group.load.samples,
+  )
+
+  app.get(
+    '/timeline',
+    {
+      schema: {
+        summary:
+          'Returns the last events of the group that this node has seen since it started, oldest first',
+        response: { 200: z.array(groupEvent), ...failures },
+      },
+      ...allow('reader', 'unrestricted'),
+    },
+    () => timeline.since(0),
+  )
+
+  app.get(
+    '/timeline/events',
+    {
+      schema: {
+        summary: 'Sends the same events, and then new ones, in arrays named `events`',
+        response: { 200: events, ...failures },
+      },
+      ...allow('reader', 'unrestricted'),
+    },
+    (request, reply) =>
+      node.streams.send(request, reply, (wake) => timeline.follow(wake), { needsMajority: false }),
   )
 }

@@ -1,6 +1,6 @@
 // The answers of /status, and the reports between nodes.
 
-import type { Sample, Status } from '@quorate/client'
+import type { GroupEvent, Sample, Status } from '@quorate/client'
 import { z } from 'zod'
 import type { Describes } from '../schemas.ts'
 
@@ -8,6 +8,14 @@ export const standing = z.object({
   ok: z.boolean(),
   code: z.string().describe('Kind of the problem, for programs; `ok` if there is none'),
   message: z.string().describe('The problem, and what to do about it'),
+})
+
+const problem = z.object({
+  code: z.string().describe('Kind of the problem, for programs'),
+  message: z.string().describe('What is wrong'),
+  remedy: z.string().describe('What to do about it'),
+  node: z.int().nullable().describe('The node that has the problem; null if it concerns the whole group'),
+  isCritical: z.boolean().describe('Whether a node or the group does not work'),
 })
 
 const nodeids = z.array(z.int())
@@ -29,7 +37,7 @@ export const report = z.object({
   version: z.string().nullable().describe('Version of the program'),
   role: z.enum(['voter', 'standby', 'learner']),
   state: z.enum(['ready', 'catching-up', 'no-quorum']),
-  standing: standing.describe('The worst problem of this node'),
+  problems: z.array(problem).describe('The problems that this node reports of itself, the worst first'),
   reaches: nodeids.describe('Nodes whose services this node reaches, itself included'),
   nodeList: nodeids
     .nullable()
@@ -84,7 +92,8 @@ export const status = z.object({
   clusterTimeMs: count.describe(
     'Cluster time of this answer. It determines when leases end, and differs from `timeMs` after clocks were set',
   ),
-  standing: standing.describe('The worst problem that this node knows of'),
+  standing: standing.describe('Sums the problems up in one line'),
+  problems: z.array(problem).describe('Everything that needs attention, the worst first'),
   quorum: z.boolean().describe('Whether this node is part of a majority'),
   voters: z.object({
     nodeids,
@@ -112,5 +121,18 @@ export const sample = z.object({
   p99: count.nullable(),
 })
 
+export const groupEvent = z.object({
+  id: index.describe('Grows with each event of this node, and starts over when it restarts'),
+  timeMs: count.describe('In milliseconds since 1970'),
+  kind: z.string().describe('Such as ring, round, transfer, voters, problem or run'),
+  level: z.enum(['info', 'warn']),
+  message: z.string(),
+  facts: z.record(z.string(), z.unknown()).describe('The values in the message, for programs'),
+})
+
+/** An event that only one node can see, and that it sends to the others. */
+export const sharedEvent = groupEvent.omit({ id: true, timeMs: true })
+
+true satisfies Describes<typeof groupEvent, GroupEvent>
 true satisfies Describes<typeof status, Status>
 true satisfies Describes<typeof sample, Sample>

@@ -5,9 +5,11 @@ import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { unheard } from './reports.ts'
-import { standingOfGroup, standingOfNode } from './standing.ts'
+import { findGroupProblems, findNodeProblems, sumUp } from './standing.ts'
 
 const healthy = {
+  self: { nodeid: 1 },
+  voters: { nodeids: [1] },
   primary: true,
   ended: null,
   obstacle: null,
@@ -20,13 +22,15 @@ const healthy = {
 } as unknown as ReplicaStatus
 
 test('a node that otherwise works reports a slow disk, a hanging consumer and a wrong state', () => {
-  const codeOf = (changes: object): string => standingOfNode({ ...healthy, ...changes }, 90).code
+  const codeOf = (changes: object): string =>
+    [...findNodeProblems({ ...healthy, ...changes }, 90)][0]?.code ?? 'ok'
   is(codeOf({}), 'ok')
   is(codeOf({ stored: null }), 'ok')
   is(codeOf({ stored: { last: 90 } }), 'ok')
   is(codeOf({ stored: { last: 89 } }), 'slow-disk')
   is(codeOf({ slowConsumers: [{ pid: 7, name: 'x', queued: 5_000 }] }), 'slow-consumer')
   is(codeOf({ divergences: 1 }), 'diverged')
+  is(codeOf({ hasWrongClock: true }), 'wrong-clock')
   is(codeOf({ divergences: 1, primary: false }), 'no-quorum')
   is(codeOf({ stored: { last: 89 }, ended: new QuorateError('StorageFailed', 'Disk full') }), 'StorageFailed')
 })
@@ -40,18 +44,36 @@ const nodeOf = (node: number, changes: Partial<NodeReport> = {}): NodeReport => 
   drain: null,
   ...changes,
 })
-const trouble = { ok: false, code: 'diverged', message: 'Look for a bug' }
+const trouble = {
+  code: 'diverged',
+  message: 'It differs',
+  remedy: 'Look for a bug',
+  node: 2,
+  isCritical: true,
+}
 
 /** Returns the standing of a group of three, as node 1 sees it. */
-const standingOf = (changes: readonly Partial<NodeReport>[]) =>
-  standingOfGroup(
-    {
-      node: 1,
-      nodes: [1, 2, 3].map((node, place) => nodeOf(node, changes[place])),
-      ring: { id: '1.1', nodeids: [1, 2] },
-    },
-    90,
-  )
+function standingOf(changes: readonly Partial<NodeReport>[], quietMs: number = 0) {
+  const nodes = [1, 2, 3].map((node, place) => nodeOf(node, changes[place]))
+  const timing = { appliedBefore: 90, quietMs, failureDetectionMs: 8_030 }
+  return sumUp(findGroupProblems({ node: 1, nodes, ring: { id: '1.1', nodeids: [1, 2] } }, timing), nodes)
+}
+
+test('a problem that is not critical is counted, and hides no critical one', () => {
+  const minor = { problems: [{ ...trouble, isCritical: false }] }
+  equal(standingOf([{}, minor]), {
+    ok: true,
+    code: 'ok',
+    message: 'All nodes are ready, but 1 problem needs attention',
+  })
+  is(standingOf([{}, minor, { applied: 89 }]).code, 'lagging')
+})
+
+test('while Corosync delivers nothing, no node is blamed', () => {
+  const { code, message } = standingOf([{}, { state: 'silent' }, { state: 'silent' }], 4_000)
+  is(code, 'ring-stalled')
+  match(message, /nothing for 4 s.* up to 8 s/)
+})
 
 test('a drained node is no problem, unless no other is left to work', () => {
   const drained = { drain: { until: 'resume' as const, effects: [], isLeading: false } }
@@ -66,10 +88,10 @@ test('a drained node is no problem, unless no other is left to work', () => {
 test('a group reports its worst problem, and where it is', () => {
   equal(standingOf([]), { ok: true, code: 'ok', message: 'All nodes are ready' })
   const lags = { applied: 89 }
-  const differs = { standing: trouble }
-  const joins: Partial<NodeReport> = { state: 'catching-up', standing: { ...trouble, code: 'catching-up' } }
+  const differs = { problems: [trouble] }
+  const joins: Partial<NodeReport> = { state: 'catching-up', problems: [{ ...trouble, code: 'catching-up' }] }
   const silent: Partial<NodeReport> = { state: 'silent', heardMs: 12_000 }
-  const alone: Partial<NodeReport> = { state: 'no-quorum', standing: { ...trouble, code: 'no-quorum' } }
+  const alone: Partial<NodeReport> = { state: 'no-quorum', problems: [{ ...trouble, code: 'no-quorum' }] }
   const problems: Partial<NodeReport>[] = []
   for (const [problem, code] of [
     [lags, 'lagging'],
@@ -82,7 +104,7 @@ test('a group reports its worst problem, and where it is', () => {
     is(standingOf([{}, problem, problems[1] ?? {}]).code, code)
   }
   is(standingOf([alone, silent]).code, 'no-quorum')
-  equal(standingOf([{}, differs]).message, 'Node 2: Look for a bug')
+  equal(standingOf([{}, differs]).message, 'Node 2: It differs. Look for a bug')
 })
 
 test('the remedy for a silent voter depends on whether Corosync runs on its node', () => {

@@ -1,94 +1,147 @@
-// Problems of a node and its group, in words for operators.
+// The problems that every node and group can have, in words for operators. problems.ts has those of services.
 
-import type { NodeReport, Standing, Status } from '@quorate/client'
+import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
-import { whyNot } from '../operator-messages.ts'
-
-const problem = (code: string, message: string): Standing => ({ ok: false, code, message })
-
-const fine = (message: string): Standing => ({ ok: true, code: 'ok', message })
+import { describeFinding, explainOutage, type Finding } from '../operator-messages.ts'
 
 /** A disk or a node that lags by more than this is too slow. */
 export const lagMs = 5_000
 
 const lagText = `${lagMs / 1000} s`
 
+/** Each node sends a report each second. If Corosync delivers none for this long, its ring stands still. */
+const stalledMs = 2_000
+
+const critical = (node: number | null, finding: Finding): Problem => ({ ...finding, node, isCritical: true })
+
+const formatSeconds = (ms: number): string => `${Math.max(1, Math.round(ms / 1000))} s`
+
 /**
- * Says what is wrong with this node.
+ * Yields the problems of this node, the worst first.
  *
  * @param appliedBefore index of the last entry that this node had applied `lagMs` ago
  */
-export function standingOfNode(status: ReplicaStatus, appliedBefore: number): Standing {
-  const { stored, primary, ended, divergences, slowConsumers } = status
+export function* findNodeProblems(status: ReplicaStatus, appliedBefore: number): Iterable<Problem> {
+  const { self, stored, primary, ended, divergences, slowConsumers, hasWrongClock } = status
+  const own = (code: string, message: string, remedy: string): Problem =>
+    critical(self.nodeid, { code, message, remedy })
   if (ended === null && stored !== null && stored.last < appliedBefore)
-    return problem(
+    yield own(
       'slow-disk',
-      `The disk lags by ${status.applied - stored.last} entries, and by more than ${lagText}. Check the disk, and what else uses it`,
+      `The disk lags by ${status.applied - stored.last} entries, and by more than ${lagText}`,
+      'Check the disk, and what else uses it',
     )
-  if (!primary || ended !== null) return problem(...whyNot(status))
-  const [consumer] = slowConsumers
-  if (consumer !== undefined)
-    return problem(
+  if (!primary || ended !== null) yield critical(self.nodeid, explainOutage(status))
+  for (const { pid, name } of slowConsumers.slice(0, 1))
+    yield own(
       'slow-consumer',
-      `Process ${consumer.pid} (${consumer.name}) does not read its messages, which fill the RAM of this node. End it`,
+      `Process ${pid} (${name}) does not read its messages, which fill the RAM of this node`,
+      'End it',
     )
   if (divergences > 0)
-    return problem(
+    yield own(
       'diverged',
-      `The state has differed from that of the majority, and was replaced. Number of times since the service started: ${divergences}. Look for a bug in the program, and restart the service`,
+      `The state has differed from that of the majority, and was replaced. Number of times since the service started: ${divergences}`,
+      'Look for a bug in the program, and restart the service',
     )
-  return fine('This node is part of a majority')
-}
-
-/**
- * Describes the group's worst problem, as far as this node knows.
- *
- * @param appliedBefore index of the last entry that this node had applied `lagMs` ago
- */
-export function standingOfGroup(
-  { node, nodes, ring }: Pick<Status, 'node' | 'nodes' | 'ring'>,
-  appliedBefore: number,
-): Standing {
-  const isReady = ({ state }: NodeReport): boolean => state === 'ready'
-  const own = nodes.find((each) => each.node === node)
-  if (own !== undefined && !isReady(own)) return own.standing
-  const silent = nodes.find(({ role, state }) => role === 'voter' && state === 'silent')
-  if (silent !== undefined) return problem('silent', describeSilence(silent, ring?.nodeids ?? []))
-  const heard = nodes.filter(({ state }) => state !== 'silent')
-  const troubled = heard.find((each) => !isReady(each)) ?? heard.find(({ standing }) => !standing.ok)
-  if (troubled !== undefined) {
-    const { code, message } = troubled.standing
-    return problem(code, `Node ${troubled.node}: ${message}`)
+  if (!hasWrongClock) return
+  const remedy = 'Synchronize it with NTP. If it is right, correct the clocks of the other hosts'
+  yield {
+    ...own('wrong-clock', "The clock of this host differs from the group's time by a minute or more", remedy),
+    isCritical: false,
   }
-  const late = heard.find(({ applied }) => applied < appliedBefore)
-  if (late !== undefined)
-    return problem(
-      'lagging',
-      `Node ${late.node} lags by more than ${lagText}. Check its processor and its network`,
-    )
-  const [first, ...others] = heard.filter(({ nodeList }) => nodeList !== null)
-  const differing = others.find(({ nodeList }) => `${nodeList}` !== `${first?.nodeList}`)
-  if (first !== undefined && differing !== undefined)
-    return problem(
-      'node-lists',
-      `The node lists differ: ${describeList(first)}, and ${describeList(differing)}. Make corosync.conf equal on all hosts, and run "corosync-cfgtool -R"`,
-    )
-  const draining = heard.filter(({ drain }) => drain !== null).map(({ node }) => node)
-  if (draining.length === heard.length)
-    return problem('drained', 'All nodes are drained, so no work is done. Run "quorate node resume NODE"')
-  const note = draining.length === 0 ? '' : `. No new work goes to node ${draining.join(' or ')}`
-  return fine(`${heard.length < nodes.length ? 'All voters' : 'All nodes'} are ready${note}`)
 }
 
-const describeList = ({ node, nodeList }: NodeReport): string => `node ${node} lists ${nodeList?.join(', ')}`
+interface Timing {
+  /** Index of the last entry that this node had applied `lagMs` ago. */
+  readonly appliedBefore: number
+  /** For how long Corosync has delivered nothing, in milliseconds. */
+  readonly quietMs: number
+  /** How long Corosync needs to exclude a dead host, in milliseconds; 0 if that is not known. */
+  readonly failureDetectionMs: number
+}
 
-function describeSilence({ node, heardMs }: NodeReport, ring: readonly number[]): string {
-  const since =
-    heardMs === null
-      ? 'has not reported yet'
-      : `has not reported for ${Math.max(1, Math.round(heardMs / 1000))} s`
+/** Returns the problems of all nodes as far as this one knows them, the worst first. */
+export function findGroupProblems(
+  { node: self, nodes, ring }: Pick<Status, 'node' | 'nodes' | 'ring'>,
+  { appliedBefore, quietMs, failureDetectionMs }: Timing,
+): Problem[] {
+  const heard = nodes.filter(({ state }) => state !== 'silent')
+  const listReported = (reports: readonly NodeReport[]): Problem[] =>
+    reports.flatMap(({ node, problems }) =>
+      problems.map((each) => ({ ...each, node, message: `Node ${node}: ${each.message}` })),
+    )
+  const own = nodes.find(({ node }) => node === self)
+  const isBlocked = own !== undefined && own.state !== 'ready'
+  const isStalled = ring !== null && quietMs > stalledMs
+  // While the ring stands still, all nodes seem silent. Without a majority, this node's own problem names the missing.
+  const silent = nodes.filter(
+    ({ role, state }) => role === 'voter' && state === 'silent' && !isStalled && !isBlocked,
+  )
+  const ready = heard.filter(({ state }) => state === 'ready')
+  const problems = [
+    ...(isBlocked ? own.problems : []),
+    ...(isStalled ? [describeStall(quietMs, failureDetectionMs)] : []),
+    ...silent.map((each) => describeSilence(each, ring?.nodeids ?? [])),
+    ...listReported(heard.filter((each) => each.state !== 'ready' && each !== own)),
+    ...listReported(ready),
+    ...ready.filter(({ applied }) => applied < appliedBefore).map(describeLag),
+    ...findDifferentLists(heard),
+    ...(heard.every(({ drain }) => drain !== null) ? [allDrained] : []),
+  ]
+  return problems.sort((a, b) => Number(b.isCritical) - Number(a.isCritical))
+}
+
+/** Describes the group in one line: by its first critical problem, or else by the number of the others. */
+export function sumUp(problems: readonly Problem[], nodes: readonly NodeReport[]): Standing {
+  const worst = problems.find(({ isCritical }) => isCritical)
+  if (worst !== undefined) return { ok: false, code: worst.code, message: describeFinding(worst) }
+  const heard = nodes.filter(({ state }) => state !== 'silent')
+  const { length } = problems
+  const but =
+    length === 0 ? '' : `, but ${length === 1 ? '1 problem needs' : `${length} problems need`} attention`
+  const draining = heard.filter(({ drain }) => drain !== null).map(({ node }) => node)
+  const note = draining.length === 0 ? '' : `. No new work goes to node ${draining.join(' or ')}`
+  const message = `${heard.length < nodes.length ? 'All voters' : 'All nodes'} are ready${but}${note}`
+  return { ok: true, code: 'ok', message }
+}
+
+function describeStall(quietMs: number, failureDetectionMs: number): Problem {
+  const limit = failureDetectionMs === 0 ? '' : `, which takes up to ${formatSeconds(failureDetectionMs)}`
+  return critical(null, {
+    code: 'ring-stalled',
+    message: `Corosync has delivered nothing for ${formatSeconds(quietMs)}, so a host has probably died or was cut off`,
+    remedy: `Wait until Corosync has excluded it${limit}. If this lasts, run "corosync-cfgtool -s"`,
+  })
+}
+
+function describeSilence({ node, heardMs }: NodeReport, ring: readonly number[]): Problem {
+  const since = heardMs === null ? 'has not reported yet' : `has not reported for ${formatSeconds(heardMs)}`
   const remedy = ring.includes(node)
     ? 'Corosync runs there, so start or restart the service'
     : 'Start the node and its Corosync, or restore the network to it'
-  return `Node ${node} ${since}. ${remedy}`
+  return critical(node, { code: 'silent', message: `Node ${node} ${since}`, remedy })
 }
+
+const describeLag = ({ node }: NodeReport): Problem =>
+  critical(node, {
+    code: 'lagging',
+    message: `Node ${node} lags by more than ${lagText}`,
+    remedy: 'Check its processor and its network',
+  })
+
+function findDifferentLists(heard: readonly NodeReport[]): Problem[] {
+  const [first, ...others] = heard.filter(({ nodeList }) => nodeList !== null)
+  const differing = others.find(({ nodeList }) => `${nodeList}` !== `${first?.nodeList}`)
+  if (first === undefined || differing === undefined) return []
+  const describe = ({ node, nodeList }: NodeReport): string => `node ${node} lists ${nodeList?.join(', ')}`
+  const message = `The node lists differ: ${describe(first)}, and ${describe(differing)}`
+  const remedy = 'Make corosync.conf equal on all hosts, and run "corosync-cfgtool -R"'
+  return [critical(null, { code: 'node-lists', message, remedy })]
+}
+
+const allDrained = critical(null, {
+  code: 'drained',
+  message: 'All nodes are drained, so no work is done',
+  remedy: 'Run "quorate node resume NODE"',
+})

@@ -89,6 +89,11 @@ export class Endpoint {
     return Boolean(this.#settings.tls)
   }
 
+  /** The certificate that the operator has given this node, in PEM; `undefined` if there is none. */
+  get ownCertificate(): string | Buffer | undefined {
+    return this.#settings.tls?.pair.cert
+  }
+
   /** Whether clients on other hosts must use TLS. */
   get isSecure(): boolean {
     return this.hasOwnCertificate || findAuthority(this.#replica) !== undefined

@@ -80,7 +80,7 @@ export class Autopilot {
     const ready = reports.filter(({ node, state }) => state === 'ready' && upToDate.includes(node))
     const mayVote = (each: NodeReport): boolean =>
       each.role === 'standby' &&
-      each.standing.ok &&
+      !each.problems.some(({ isCritical }) => isCritical) &&
       agrees(each) &&
       listed.includes(each.node) &&
       !listRemoved(replica).includes(each.node) &&

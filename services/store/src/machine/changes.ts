@@ -37,15 +37,17 @@ export function charge(state: State, by: string | null, bytes: number): void {
 export const isFull = ({ bytes, config, isAlarmRaised }: StoreState): boolean =>
   isAlarmRaised || bytes >= config.bytesMax
 
+export const roomAdvice =
+  'Old values count, too. Delete keys, and then let an operator run "quorate kv compact"'
+
 /** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends by itself. */
 export function checkRoom(state: StoreState, { name, hasShare }: Caller): void {
   const { bytesMax, bytesPerClientMax } = state.config
-  const advice = 'Old values count, too. Delete keys, and then let an operator run "quorate kv compact"'
   if (state.isAlarmRaised)
     reject('full', 'An operator has raised the alarm NOSPACE. "etcdctl alarm disarm" ends it')
-  if (isFull(state)) reject('full', `The store has reached its quota of ${bytesMax} bytes. ${advice}`)
+  if (isFull(state)) reject('full', `The store has reached its quota of ${bytesMax} bytes. ${roomAdvice}`)
   if (hasShare && (state.accounts.get(name) ?? 0) >= bytesPerClientMax)
-    reject('full', `'${name}' has reached its share of ${bytesPerClientMax} bytes. ${advice}`)
+    reject('full', `'${name}' has reached its share of ${bytesPerClientMax} bytes. ${roomAdvice}`)
 }
 
 /** Returns the last put of a key that exists. */

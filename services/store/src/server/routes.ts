@@ -22,6 +22,7 @@ import { callerOf, KeyScope } from './key-scope.ts'
 import { KeyValueStore, type StoreNode } from './key-value-store.ts'
 import { manyKeysRoutes } from './many-keys.ts'
 import { readHistoryPage, readKeyPage, showEntry } from './pages.ts'
+import { monitorStore } from './problems.ts'
 import {
   changed,
   entry,
@@ -69,6 +70,7 @@ export async function storeRoutes(app: Routes, node: StoreNode): Promise<void> {
     manyKeysRoutes(json, store)
   })
   await serveEtcd(app, store)
+  monitorStore(node)
   await node.shareConfig({
     schema: config,
     select: (state) => state.config,

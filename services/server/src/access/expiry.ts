@@ -1,0 +1,55 @@
+// Warns before tokens and certificates expire.
+
+import { X509Certificate } from 'node:crypto'
+import type { IdentityInfo } from '@quorate/client'
+import type { ServiceNode } from '../service-node.ts'
+import type { FoundProblem } from '../status/problems.ts'
+import type { Endpoint } from '../tls/endpoint.ts'
+
+const dayMs = 86_400_000
+
+/** Returns whether the last quarter of a lifetime has begun, and at most 14 days are left. */
+const endsSoon = (startMs: number, endMs: number): boolean =>
+  endMs - Date.now() < Math.min(14 * dayMs, (endMs - startMs) / 4)
+
+const formatTime = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+
+export function watchCredentials(node: ServiceNode, endpoint: Endpoint): void {
+  node.addProblems(() => node.identities.list().flatMap(findExpiring))
+  node.addProblems(() => findTlsProblems(endpoint), { scope: 'node' })
+}
+
+/** Reports an identity whose last credential expires soon. One for less than a day, such as a link to the page, is meant to. */
+export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[] {
+  const [last] = credentials.toSorted(
+    (a, b) => (b.expiresAtMs ?? Number.MAX_VALUE) - (a.expiresAtMs ?? Number.MAX_VALUE),
+  )
+  if (last?.expiresAtMs == null) return []
+  const { kind, createdAtMs, expiresAtMs } = last
+  if (expiresAtMs - createdAtMs <= dayMs || expiresAtMs < Date.now() || !endsSoon(createdAtMs, expiresAtMs))
+    return []
+  const command = kind === 'token' ? 'token create' : 'tls client'
+  return [
+    {
+      code: 'credential-expiring',
+      message: `The ${kind} of '${name}' expires at ${formatTime(expiresAtMs)}`,
+      remedy: `Give its user a new one from "${command}", or end it with "token revoke"`,
+      subject: { kind: 'identities', name },
+    },
+  ]
+}
+
+function* findTlsProblems({ ownCertificate, problem }: Endpoint): Iterable<FoundProblem> {
+  if (problem !== null)
+    yield { code: 'tls-failed', message: problem, remedy: 'Look for another program that uses the port' }
+  if (ownCertificate === undefined) return
+  const { validFrom, validTo } = new X509Certificate(ownCertificate)
+  const endMs = Date.parse(validTo)
+  if (!endsSoon(Date.parse(validFrom), endMs)) return
+  const message = `The certificate of --tls-cert is valid only until ${formatTime(endMs)}`
+  yield {
+    code: 'certificate-expiring',
+    message,
+    remedy: 'Replace the file, and run "systemctl reload quorate"',
+  }
+}

@@ -1,0 +1,149 @@
+// The problems that services report, and the events for the start and the end of every problem.
+
+import type { Identity, Problem, Status } from '@quorate/client'
+import { formatBytes } from '@quorate/client/base'
+import { QuorateError, type ReplicaStatus } from '@quorate/core'
+import { Scope } from '../access/prefixes.ts'
+import { describeFinding, type Finding } from '../operator-messages.ts'
+import { shorten, type Timeline } from './timeline.ts'
+
+/** A problem as a service reports it. */
+export interface FoundProblem extends Finding {
+  /**
+   * What has the problem, such as `{ kind: 'jobs', name: 'backup' }`. It tells problems with the same code apart. An
+   * identity with prefixes sees a problem of the group only if it may use this name.
+   */
+  readonly subject?: { readonly kind: string; readonly name: string }
+}
+
+/** Returns the present problems. Only the first ten are listed, and the others are counted. */
+export type FindProblems = () => Iterable<FoundProblem>
+
+export interface ProblemOptions {
+  /**
+   * `group` (the default): the problems follow from the replicated state, so each node finds the same ones. `node`: they
+   * concern this node, which reports them to the others.
+   */
+  readonly scope?: 'group' | 'node'
+}
+
+/**
+ * Returns the problem `KIND-full` if a quota is reached, and `KIND-nearly-full` from 90 % on.
+ *
+ * @param title begins the message, such as `The store`
+ */
+export function checkQuota(
+  kind: string,
+  title: string,
+  bytes: number,
+  bytesMax: number,
+  remedy: string,
+): FoundProblem[] {
+  if (bytes < 0.9 * bytesMax) return []
+  const state = bytes < bytesMax ? 'nearly full' : 'full'
+  const message = `${title} is ${state}, with ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
+  return [{ code: `${kind}-${state.replace(' ', '-')}`, message, remedy }]
+}
+
+const listedMax = 10
+
+/** A problem becomes an event once this many checks in a row have found it. Shorter ones are part of every restart. */
+const checksMin = 2
+
+/** The events `quorum`, `transfer` and `warning` report these problems of a node. */
+const reportedOtherwise = /^(catching-up|no-quorum|bootstrap|cut-off|corosync-down)$/
+
+type Listed = Problem & Pick<FoundProblem, 'subject'>
+
+const withoutSubject = ({ subject: _, ...problem }: Listed): Problem => problem
+
+interface Source extends Required<ProblemOptions> {
+  readonly find: FindProblems
+  found: readonly Listed[]
+}
+
+export class Problems {
+  readonly #timeline: Timeline
+  readonly #sources: Source[] = []
+  /** The problems of the last check, each with the number of checks that have found it. */
+  #known = new Map<string, { readonly problem: Listed; readonly checks: number }>()
+
+  constructor(timeline: Timeline) {
+    this.#timeline = timeline
+  }
+
+  add(find: FindProblems, { scope = 'group' }: ProblemOptions): void {
+    this.#sources.push({ find, scope, found: [] })
+  }
+
+  /** The problems of this node, as of the last check. */
+  get ofNode(): Problem[] {
+    return this.#list('node').map(withoutSubject)
+  }
+
+  /** Returns those problems of the group that an identity may see, as of the last check. */
+  ofGroup(prefixes: Identity['prefixes']): Problem[] {
+    const isVisible = ({ subject }: Listed): boolean =>
+      prefixes === null ||
+      (subject !== undefined && new Scope({ name: '', prefixes }, subject.kind).has(subject.name))
+    return this.#list('group').filter(isVisible).map(withoutSubject)
+  }
+
+  /** Asks the services. A replica without a majority keeps the problems of the group that it last found. */
+  check({ primary, self }: ReplicaStatus): void {
+    for (const source of this.#sources) {
+      if (source.scope === 'group' && !primary) continue
+      const node = source.scope === 'node' ? self.nodeid : null
+      source.found = collect(source.find).map((each) => ({
+        ...each,
+        message: shorten(each.message),
+        remedy: shorten(each.remedy),
+        node,
+        isCritical: false,
+      }))
+    }
+  }
+
+  /** Records the problems that have begun or ended since the last call. */
+  recordChanges({ problems }: Pick<Status, 'problems'>): void {
+    const ofNodes = problems.filter(
+      ({ node, isCritical, code }) => (node !== null || isCritical) && !reportedOtherwise.test(code),
+    )
+    const before = this.#known
+    this.#known = new Map()
+    for (const problem of [...ofNodes, ...this.#list('group')] as Listed[]) {
+      const key = JSON.stringify([problem.code, problem.node, problem.subject])
+      if (this.#known.has(key)) continue
+      const { problem: first = problem, checks = 0 } = before.get(key) ?? {}
+      this.#known.set(key, { problem: checks < checksMin ? problem : first, checks: checks + 1 })
+      if (checks + 1 === checksMin) this.#record('warn', describeFinding(problem), problem)
+    }
+    for (const [key, { problem, checks }] of before)
+      if (checks >= checksMin && !this.#known.has(key))
+        this.#record('info', `This has ended: ${problem.message}`, problem)
+  }
+
+  #record(level: 'info' | 'warn', message: string, { code, node, subject }: Listed): void {
+    this.#timeline.record({ kind: 'problem', level, message, facts: { code, node, subject } })
+  }
+
+  #list(scope: Source['scope']): Listed[] {
+    return this.#sources.flatMap((source) => (source.scope === scope ? source.found : []))
+  }
+}
+
+/** Calls a function of a service. Its failure is a problem, too, and must not end the node. */
+function collect(find: FindProblems): FoundProblem[] {
+  try {
+    const all = [...find()]
+    const [next, ...more] = all.splice(listedMax)
+    if (next === undefined) return all
+    const message = `${more.length + 1} more problems of this kind are not listed`
+    return [...all, { code: next.code, message, remedy: 'Mend the listed ones first' }]
+  } catch (error) {
+    // During an upgrade, the state does not have the version that the service expects.
+    if (error instanceof QuorateError) return []
+    const message = `A check for problems has failed: ${error}`
+    return [{ code: 'check-failed', message, remedy: 'Look for a bug in the function given to addProblems' }]
+  }
+}

@@ -1,0 +1,40 @@
+// Tells operators that the store is nearly full, and shows its size to monitors.
+
+import { addGauges, checkQuota, type FoundProblem } from '@quorate/server'
+import { roomAdvice } from '../machine/changes.ts'
+import type { StoreNode } from './key-value-store.ts'
+
+export function monitorStore(node: StoreNode): void {
+  addGauges(node.metrics, 'quorate_store_', {
+    keys: ['Keys', () => node.state.keys.size],
+    leases: ['Leases', () => node.state.leases.size],
+    revision: ['Revision of the last change', () => node.state.revision],
+    size_bytes: ['Size of keys, values, their history and leases', () => node.state.bytes],
+    quota_bytes: ['Size at which the store refuses writes', () => node.state.config.bytesMax],
+  })
+  const remedy = `${roomAdvice}. Or raise the setting`
+  node.addProblems(() => {
+    const { bytes, config, isAlarmRaised } = node.state
+    return isAlarmRaised
+      ? [alarm]
+      : checkQuota('store', 'The store', bytes, config.bytesMax, `${remedy} store.bytesMax`)
+  })
+  node.addProblems(function* () {
+    const { accounts, config } = node.state
+    for (const [name, bytes] of accounts)
+      for (const problem of checkQuota(
+        'share',
+        `The share of '${name}' in the store`,
+        bytes,
+        config.bytesPerClientMax,
+        `${remedy} store.bytesPerClientMax`,
+      ))
+        yield { ...problem, subject: { kind: 'identities', name } }
+  })
+}
+
+const alarm: FoundProblem = {
+  code: 'store-full',
+  message: 'The store refuses writes, because an operator has raised the alarm NOSPACE',
+  remedy: 'End it with "etcdctl alarm disarm"',
+}
