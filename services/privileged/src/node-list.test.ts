@@ -16,7 +16,7 @@ const formatNode = (nodeid: number, name: string, extra: string = ''): string =>
 const formatConf = (...nodes: readonly string[]): string =>
   `${managedMark}\ntotem {\n  token: 1000\n}\nnodelist {\n${nodes.join('')}}\nquorum {\n  provider: corosync_votequorum\n}\n`
 
-const founder = formatNode(1, 'a', '    # Set by hand\n    quorum_votes: 2\n')
+const founder = formatNode(1, 'a', '    # Set by hand {for now}, see :-}\n    quorum_votes: 2\n')
 
 const entry = (nodeid: number, name: string, ...addresses: string[]): NodeEntry => ({
   nodeid,

@@ -23,7 +23,9 @@ use POSIX 'strftime';
 my ($folder, $storage) = @ARGV;
 my $path = "$folder/corosync.conf";
 my $conf;
-my $block = qr/^[ \t]*node\s*\{[^{}]*\}[ \t]*\n/m;
+# Text up to the next brace that is not part of a comment.
+my $plain = qr/(?:^[ \t]*#.*|[^{}])*+/m;
+my $block = qr/^[ \t]*node\s*\{$plain\}[ \t]*\n/m;
 umask 022;
 # The service ends before it can read the answer to "leave".
 $SIG{PIPE} = 'IGNORE';
@@ -42,12 +44,13 @@ sub add {
   }
   my $links = join '', map { "    ring" . $_ . "_addr: $addresses[$_]\n" } 0 .. $#addresses;
   my $entry = "  node {\n    nodeid: $nodeid\n    name: $name\n$links  }\n";
-  $conf =~ s/^\s*nodelist\s*\{(?:[^{}]++|\{[^{}]*+\})*+\K\}/$entry}/m or die "$path has no nodelist\n";
+  $conf =~ s/^\s*nodelist\s*\{$plain(?:\{$plain\}$plain)*+\K\}/$entry}/m or die "$path has no nodelist\n";
 }
 
 sub remove {
   my ($nodeid) = @_;
   $conf =~ s/($block)/my $entry = $1; has($entry, 'nodeid', $nodeid) ? '' : $entry/ge;
+  has($conf, 'nodeid', $nodeid) and die "Cannot find the block of node $nodeid in $path\n";
 }
 
 sub save {
