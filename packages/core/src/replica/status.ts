@@ -24,6 +24,8 @@ export interface ReplicaStatus {
   readonly standbys: readonly number[]
   /** Voters and standbys that have caught up in the present epoch. Ascending; empty between two epochs. */
   readonly upToDate: readonly number[]
+  /** Random id of the group. A restored backup gets a new one. `null` while this replica belongs to no group. */
+  readonly groupId: number | null
   /** Changes each time `replica.force` takes effect. `null` while this replica belongs to no group. */
   readonly generation: string | null
   /** Processes in the view, sorted by node id. Empty while the local daemon is down. */
@@ -104,6 +106,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     voters,
     standbys: standbys.map(({ nodeid }) => nodeid),
     upToDate: unite([...(installed?.upToDate ?? [])]),
+    groupId: group?.random ?? null,
     generation: group && describeBallot(group.generation),
     members,
     primary,

@@ -11,7 +11,6 @@ import { findPending, isEmpty, listEntries, readRoster } from './roster.ts'
 import { derivePeerToken } from './routes.ts'
 
 export interface FollowerOptions {
-  readonly clusterId: string
   readonly paths: HostPaths
   /** Port at which the other nodes answer. */
   readonly port: number
@@ -108,7 +107,7 @@ class Follower {
   /** Returns the roster; `null` if this node's may be outdated, and no other host answers. */
   async #learn(access: PeerAccess | null): Promise<NodeListChanges | null> {
     const { nodeid: self, replica } = this.#node
-    const own = readRoster(this.#node, this.#options.clusterId)
+    const own = readRoster(this.#node)
     const wasAlone = this.#isAlone
     this.#isAlone = !replica.status.primary
     if (!this.#isAlone || own.removed.includes(self)) return own

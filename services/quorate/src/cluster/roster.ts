@@ -23,23 +23,24 @@ export interface Claim {
 
 const empty: Roster = { added: [], removed: [], claims: [], last: null }
 
-/** The key contains the cluster's id, because a backup can be restored into another cluster. */
-const recordKey = (clusterId: string): string => `cluster/${clusterId}`
-
 type Host = Pick<ServiceNode, 'replica' | 'limits'>
 
-export const readRoster = ({ replica }: Host, clusterId: string): Roster =>
-  (replica.metadata.records.get(recordKey(clusterId)) as Roster | undefined) ?? empty
+/** A restored group ignores the roster of its backup, which is outdated or belongs to another cluster. */
+const recordKey = ({ status }: Host['replica']): string => `cluster/${status.groupId}`
+
+export const readRoster = ({ replica }: Host): Roster =>
+  (replica.metadata.records.get(recordKey(replica)) as Roster | undefined) ?? empty
 
 /** @throws {QuorateError} as `replica.metadata.update` */
-export const updateRoster = (
+export async function updateRoster(
   { replica, limits: { deadlineMs } }: Host,
-  clusterId: string,
   change: (roster: Roster) => Roster,
-): Promise<Roster> =>
-  replica.metadata.update(recordKey(clusterId), (old) => change((old as Roster | undefined) ?? empty), {
-    deadlineMs,
-  })
+): Promise<Roster> {
+  // Only then does a new node know its group.
+  await replica.barrier({ deadlineMs })
+  const changeRecord = (old: unknown): Roster => change((old as Roster | undefined) ?? empty)
+  return replica.metadata.update(recordKey(replica), changeRecord, { deadlineMs })
+}
 
 /** Returns the node list of this host's Corosync. */
 export const listEntries = ({ nodeList }: Pick<ServiceNode, 'nodeList'>): NodeEntry[] =>

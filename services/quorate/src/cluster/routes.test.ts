@@ -11,6 +11,7 @@ import { service } from '../serve.ts'
 import { findClusterId, formatFirstConf, hostPaths } from './conf.ts'
 import { createToken, locateInvitation, proveToken, seal, sha256, unseal } from './invitation.ts'
 import { fetchRosters, mergeRosters } from './peers.ts'
+import { readRoster } from './roster.ts'
 import { clusterRoutes, derivePeerToken } from './routes.ts'
 import { fetchAuthority } from './set-up.ts'
 
@@ -122,6 +123,15 @@ test('only nodes get the roster, and a joining host trusts only the authority th
   is(await fetchAuthority(url, createToken(clusterId, ca)), ca)
   const refusal = await fetchAuthority(url, createToken(clusterId, 'other')).catch(({ message }) => message)
   match(refusal, /does not have the certificate authority/)
+})
+
+test('a group ignores the roster of another one, as after the restore of a backup', async () => {
+  await using old = await open()
+  await using restored = await open()
+  await old.invite().join('b', '10.0.0.2')
+  for (const [key, record] of old.replica.metadata.records)
+    await restored.replica.metadata.update(key, () => record)
+  equal([readRoster(old.service).added.length, readRoster(restored.service).added.length], [1, 0])
 })
 
 test('a removal outweighs an outdated roster that still has the node', () => {

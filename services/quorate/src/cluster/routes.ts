@@ -78,9 +78,9 @@ export function clusterRoutes(
   /** @throws {RequestError} `unknown-token` */
   const checkToken = ({ proof, secret }: z.infer<typeof credentials>) => {
     const invitation = clusterId && readInvitation(locateInvitation(paths.invitations, proof))
-    if (!clusterId || !invitation) throw new RequestError(401, 'unknown-token', unknownToken)
+    if (!invitation) throw new RequestError(401, 'unknown-token', unknownToken)
     const { sealed, expiresAtMs } = invitation
-    return { clusterId, sealed, claim: { token: sha256(proof), host: sha256(secret), expiresAtMs } }
+    return { sealed, claim: { token: sha256(proof), host: sha256(secret), expiresAtMs } }
   }
 
   app.post(
@@ -94,8 +94,8 @@ export function clusterRoutes(
       ...allow(null),
     },
     async ({ body, ip, log }) => {
-      const { clusterId, sealed, claim } = checkToken(body)
-      await updateRoster(node, clusterId, (old) => addClaim(old, claim))
+      const { sealed, claim } = checkToken(body)
+      await updateRoster(node, (old) => addClaim(old, claim))
       writeAudit(log, `join token ${claim.token.slice(0, 12)}`, "receives Corosync's key", { from: ip })
       return { sealed }
     },
@@ -120,10 +120,10 @@ export function clusterRoutes(
       ...allow(null),
     },
     async ({ body, ip, log }, reply) => {
-      const { clusterId, claim } = checkToken(body)
+      const { claim } = checkToken(body)
       const applicant = { name: body.name, addresses: body.addresses }
       const findOwn = (roster: Roster) => findEntry(applyChanges(listEntries(node), roster), applicant)
-      const roster = await updateRoster(node, clusterId, (old) => {
+      const roster = await updateRoster(node, (old) => {
         const claimed = addClaim(old, claim)
         if (findObstacle(old, node.status, findOwn(old)?.nodeid) !== null) return claimed
         return findOwn(old) === undefined ? addHost(claimed, listEntries(node), applicant) : claimed
@@ -158,7 +158,7 @@ export function clusterRoutes(
           'unauthorized',
           'Only nodes of the cluster may ask for this. See GET /status',
         )
-      return readRoster(node, clusterId)
+      return readRoster(node)
     },
   )
 
@@ -176,7 +176,7 @@ export function clusterRoutes(
     async ({ params: { nodeid } }, reply) => {
       if (clusterId === null) throw new RequestError(409, 'not-managed', notManaged)
       await node.barrier()
-      const roster = readRoster(node, clusterId)
+      const roster = readRoster(node)
       const listed = applyChanges(listEntries(node), roster).map((each) => each.nodeid)
       if (![...listed, ...roster.removed].includes(nodeid))
         throw new RequestError(
@@ -188,7 +188,7 @@ export function clusterRoutes(
       const remove = listed.some((each) => each !== nodeid) ? [nodeid] : []
       const { to, waitingFor, isDone } = await changeVoters(node, { remove })
       if (!isDone) return reply.code(202).send({ waitingFor: `node ${waitingFor.join(' and ')} to catch up` })
-      await updateRoster(node, clusterId, (old) => ({
+      await updateRoster(node, (old) => ({
         ...old,
         added: old.added.filter((each) => each.nodeid !== nodeid),
         removed: [...new Set([...old.removed, nodeid])],

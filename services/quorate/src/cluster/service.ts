@@ -17,7 +17,7 @@ export function serveCluster(
   if (clusterId === null) return
   const stop = new AbortController()
   app.addHook('preClose', async () => stop.abort())
-  void followRoster(node, { clusterId, paths, port, log: app.log }, stop.signal)
+  void followRoster(node, { paths, port, log: app.log }, stop.signal)
 }
 
 function readClusterId(path: string): string | null {
