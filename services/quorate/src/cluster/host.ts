@@ -161,7 +161,7 @@ export async function writeInvitation(token: JoinToken, expiresAtMs: number): Pr
     jobUsers: `${readIfExists(jobUsers) ?? ''}`,
   }
   const invitation: Invitation = { expiresAtMs, sealed: seal(token, files) }
-  replaceFile(locateInvitation(folder, proveToken(token)), JSON.stringify(invitation), 0o640)
+  replaceFile(locateInvitation(folder, token.clusterId, proveToken(token)), JSON.stringify(invitation), 0o640)
 }
 
 /** Returns the secret that binds a join token to this host. Other users may see the token, but not this secret. */

@@ -50,14 +50,15 @@ export function parseToken(text: string): JoinToken | null {
   return clusterId && secret && authority ? { clusterId, secret, authority } : null
 }
 
-const derive = ({ secret }: JoinToken, purpose: string): Buffer =>
-  createHmac('sha256', secret).update(purpose).digest()
+const derive = ({ clusterId, secret }: JoinToken, purpose: string): Buffer =>
+  createHmac('sha256', secret).update(`${clusterId} ${purpose}`).digest()
 
 /** Returns the value with which a host proves that it has the token. */
 export const proveToken = (token: JoinToken): string => derive(token, 'proof').toString('hex')
 
-export const locateInvitation = (folder: string, proof: string): string =>
-  join(folder, `${sha256(proof)}.json`)
+/** The name contains the cluster's id, because the invitations of a host's earlier cluster may not have expired. */
+export const locateInvitation = (folder: string, clusterId: string, proof: string): string =>
+  join(folder, `${clusterId}.${sha256(proof)}.json`)
 
 /** Returns `null` if the file does not exist, or the invitation has expired. */
 export function readInvitation(path: string): Invitation | null {

@@ -51,11 +51,11 @@ async function open() {
     const answer = await node.app.inject({ method, url, ...(body && { body }) })
     return { status: answer.statusCode, ...answer.json() }
   }
-  const invite = (expiresAtMs = Date.now() + 3_600_000) => {
-    const token = createToken(clusterId, '')
+  const invite = (expiresAtMs = Date.now() + 3_600_000, cluster = clusterId) => {
+    const token = createToken(cluster, '')
     const proof = proveToken(token)
     writeFileSync(
-      locateInvitation(folder, proof),
+      locateInvitation(folder, cluster, proof),
       JSON.stringify({ expiresAtMs, sealed: seal(token, files) }),
     )
     return {
@@ -81,6 +81,14 @@ test('a token gives the key to one host, until it expires, and the key never ent
   throws(() => unseal({ ...token, secret: proveToken(token) }, sealed))
   const records = JSON.stringify([...node.replica.metadata.records])
   for (const secret of [sealed, token.secret, proveToken(token)]) not.ok(records.includes(secret))
+})
+
+test('a token works only in its own cluster', async () => {
+  await using node = await open()
+  const earlier = node.invite(undefined, '89abcdef')
+  is((await earlier.join('b', '10.0.0.2')).error?.code, 'unknown-token')
+  const proof = proveToken({ ...node.invite().token, clusterId: '89abcdef' })
+  is((await node.request('POST', '/cluster/invitation', { proof, secret: sha256('b') })).status, 401)
 })
 
 test('hosts join one at a time, after all nodes list them, and never get an id that was used', async () => {

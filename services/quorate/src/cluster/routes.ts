@@ -77,7 +77,7 @@ export function clusterRoutes(
 ): void {
   /** @throws {RequestError} `unknown-token` */
   const checkToken = ({ proof, secret }: z.infer<typeof credentials>) => {
-    const invitation = clusterId && readInvitation(locateInvitation(paths.invitations, proof))
+    const invitation = clusterId && readInvitation(locateInvitation(paths.invitations, clusterId, proof))
     if (!invitation) throw new RequestError(401, 'unknown-token', unknownToken)
     const { sealed, expiresAtMs } = invitation
     return { sealed, claim: { token: sha256(proof), host: sha256(secret), expiresAtMs } }
@@ -222,7 +222,7 @@ function findObstacle(roster: Roster, { nodes }: Status, own: number | undefined
 }
 
 const unknownToken =
-  'This join token has expired, or another host has created it. Get a new one with "quorate cluster token" on a host of the cluster'
+  'This join token is wrong or has expired, or another host has created it. Get a new one with "quorate cluster token" on a host of the cluster'
 
 const notManaged =
   '"quorate cluster" does not manage the corosync.conf of this node. Run "quorate members remove", and then delete the host from the node list yourself'
