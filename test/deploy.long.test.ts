@@ -671,6 +671,15 @@ test('a host that was cut off during a change fetches the node list, and a host 
   await host(1).run('quorate cluster remove d')
 })
 
+test('a host that was removed while it was off can join again at once', async () => {
+  await untilLeft(4)
+  await host(4).run(await invite(1))
+  await host(4).run('systemctl stop quorate corosync')
+  await host(1).run('quorate cluster remove d')
+  match(await host(4).run(await invite(1)), /node 10, a /)
+  await host(1).run('quorate cluster remove d')
+})
+
 test('`init` and `join` refuse a host with another configuration, other data, or another cluster', async () => {
   await untilLeft(4)
   const command = await invite(1)

@@ -122,13 +122,18 @@ export const editNodeList = (socket: string, { added, removed }: NodeListChanges
     ...added.map(({ nodeid, name, addresses }) => `add ${nodeid} ${name} ${addresses.join(' ')}`),
   ])
 
-/** Takes this host out of its cluster, which also stops the service. @throws {Error} as `editNodeList` */
-export const leaveCluster = (socket: string): Promise<void> => ask(socket, ['leave'])
+/**
+ * Takes this host out of its cluster. The editor answers only after the service has ended.
+ *
+ * @param signal ends the wait for the answer, but not the editor's work
+ * @throws {Error} as `editNodeList`
+ */
+export const leaveCluster = (socket: string, signal?: AbortSignal): Promise<void> =>
+  ask(socket, ['leave'], signal)
 
-async function ask(path: string, lines: readonly string[]): Promise<void> {
-  const socket = connect({ path, allowHalfOpen: true }).end(lines.map((line) => `${line}\n`).join(''))
-  // The editor answers `leave` only after this process has ended.
-  if (lines[0] === 'leave') socket.unref()
+async function ask(path: string, lines: readonly string[], signal?: AbortSignal): Promise<void> {
+  const socket = connect({ path, allowHalfOpen: true, ...(signal && { signal }) })
+  socket.end(lines.map((line) => `${line}\n`).join(''))
   const answer = (await text(socket)).trim()
   if (answer !== 'ok') throw new Error(answer || 'The editor of the node list has ended without an answer')
 }

@@ -76,7 +76,7 @@ class Follower {
     const { paths, log } = this.#options
     if (changes.removed.includes(this.#node.nodeid)) {
       log.info('This host was removed from its cluster. It now stops, and archives its data')
-      return leaveCluster(paths.editor)
+      return leaveCluster(paths.editor, this.#signal)
     }
     const findDue = (): NodeListChanges => {
       const { added, removed } = findPending(changes, this.#listed)

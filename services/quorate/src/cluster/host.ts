@@ -55,6 +55,9 @@ export async function checkHost(): Promise<void> {
 /** Returns the id of this host's cluster; `null` unless `quorate cluster` manages its corosync.conf. */
 export const readOwnClusterId = (): string | null => findClusterId(`${readIfExists(hostPaths.conf)}`)
 
+export const hasData = (): boolean =>
+  existsSync(hostPaths.storage) && readdirSync(hostPaths.storage).length > 0
+
 /** @throws {ProgramError} somebody has configured Corosync, or the service has data */
 export async function checkUnused(): Promise<void> {
   const { conf, key, storage } = hostPaths
@@ -67,7 +70,7 @@ export async function checkUnused(): Promise<void> {
         'cluster, Quorate already runs on it: see "quorate status". Otherwise, move the file away',
     )
   if (existsSync(key)) throw new ProgramError(1, `${key} is the key of another cluster. Move it away`)
-  if (existsSync(storage) && readdirSync(storage).length > 0)
+  if (hasData())
     throw new ProgramError(
       1,
       `${storage} contains the data of another group. Stop the service, and move the data away`,

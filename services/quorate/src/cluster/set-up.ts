@@ -7,7 +7,7 @@ import { get } from 'node:https'
 import { type NodeReport, ServiceError, type Status } from '@quorate/client'
 import { type Nodes, pause, type Request, resultOf } from '@quorate/client/base'
 import { ProgramError, plain } from '@quorate/command-line'
-import { editNodeList } from '@quorate/privileged'
+import { editNodeList, leaveCluster } from '@quorate/privileged'
 import { defaultPort, operatorSocket } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { GroupClient } from '../status.ts'
@@ -17,6 +17,7 @@ import {
   checkUnused,
   chooseAddresses,
   ensureHostSecret,
+  hasData,
   readHostName,
   readOwnClusterId,
   startUnits,
@@ -100,10 +101,18 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   const addresses = await chooseAddresses(given, listLinks(files.conf))
   const { node, changes } = await post<Admitted>('/cluster/nodes', { name, addresses })
 
+  // A host that was removed while it was down still has the data of its old node, which the new one cannot use.
+  const listed = listValues(`${readIfExists(hostPaths.conf)}`, /nodeid/).map(Number)
+  if (hasData() && !listed.includes(node) && listed.some((each) => changes.removed.includes(each))) {
+    io.problem('This host was removed from the cluster. Archiving its old data ...')
+    await leaveCluster(hostPaths.editor, io.signal)
+  }
+
   const readFiles = (): string =>
     `${readIfExists(hostPaths.conf)}${readIfExists(hostPaths.key)?.toString('base64')}`
   const before = readFiles()
-  if (ownId === null) {
+  // A removed host may also have left while this command waited.
+  if (readOwnClusterId() === null) {
     replaceFile(hostPaths.jobUsers, files.jobUsers, 0o644)
     replaceFile(hostPaths.conf, files.conf, 0o644)
   }
