@@ -127,6 +127,16 @@ test('a node that was removed by command stays a standby, until it is added or i
   await group.untilVoters('1,2,3')
 })
 
+test('the drain of a node ends when it has stopped and left the node list', async () => {
+  await using group = await Group.open([1, 2, 3])
+  const { replica } = group.node(1)
+  for (const nodeid of [2, 3]) await replica.drain({ nodeid, wait: false })
+  await group.stop(3)
+  group.list([1, 2], [1, 2])
+  await until(() => replica.status.drains.length === 1)
+  is(replica.status.drains[0]?.nodeid, 2)
+})
+
 test('a standby replaces a voter that stays away, which returns as a standby', async () => {
   await using group = await Group.open([1, 2, 3, 4], { max: 3, replaceAfterMs: 2_000 })
   is(group.voters, '1,2,3')

@@ -106,7 +106,7 @@ export class Autopilot {
       removed.filter((each) => listed.includes(each))
     if (listRemoved(replica).some((nodeid) => !listed.includes(nodeid)))
       return updateRemoved(replica, keepListed, deadlineMs)
-    if (change === null) return
+    if (change === null) return this.#endDrains(listed)
     const { add, remove, reason } = change
     const to = [...voters.filter((nodeid) => !remove.includes(nodeid)), ...add].sort((a, b) => a - b)
     this.#write(
@@ -114,6 +114,15 @@ export class Autopilot {
       `Changing the voters from ${voters.join(', ')} to ${to.join(', ')}, because ${reason}`,
     )
     await replica.changeVoters({ add, remove, deadlineMs, signal })
+  }
+
+  /** A node that drained before it stopped is expected back, and work waits for it. That ends with its removal. */
+  async #endDrains(listed: readonly number[]): Promise<void> {
+    const { replica } = this.#options
+    const { drains, members } = replica.status
+    const remaining = [...listed, ...members.map(({ nodeid }) => nodeid)]
+    for (const { nodeid } of drains)
+      if (!remaining.includes(nodeid)) await replica.resume({ nodeid, deadlineMs })
   }
 
   #report(error: Error): void {
