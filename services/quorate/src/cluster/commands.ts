@@ -14,7 +14,16 @@ import { hostPaths } from './conf.ts'
 import { type JoinToken, parseToken } from './invitation.ts'
 import { refreshNodeList } from './peers.ts'
 import type { Removal } from './routes.ts'
-import { answerMs, createJoinToken, init, join, lookMs, type Outcome, repeatWhileWaiting } from './set-up.ts'
+import {
+  answerMs,
+  createJoinToken,
+  init,
+  join,
+  lookMs,
+  type Outcome,
+  repeatWhileWaiting,
+  sayWaiting,
+} from './set-up.ts'
 
 const notes = `
 These commands need root and the Debian package. It is safe to repeat one after an interruption. They never
@@ -139,14 +148,21 @@ async function remove(client: GroupClient, nodeid: number, io: Io): Promise<Remo
   const isOwn = (await client.status()).node === nodeid
   const request = { method: 'DELETE', path: `/cluster/nodes/${nodeid}`, answerMs } as const
   const removal = await repeatWhileWaiting<Removal>(client.nodes, request, io)
-  for (let look = 0; ; look++) {
+  const say = sayWaiting(io)
+  for (;;) {
     const status = await client.status().catch((error) => {
       if (isOwn && error instanceof ServiceError && error.code === 'unavailable') return null
       throw error
     })
-    if (!status?.nodes.some(({ state, nodeList }) => state !== 'silent' && nodeList?.includes(nodeid)))
-      return removal
-    if (look === 0) io.problem(`Waiting for node ${nodeid} to stop, and to leave the node list ...`)
+    const listing = (status?.nodes ?? [])
+      .filter(({ state, nodeList }) => state !== 'silent' && nodeList?.includes(nodeid))
+      .map(({ node }) => node)
+    if (listing.length === 0) return removal
+    say(
+      listing.includes(nodeid)
+        ? `node ${nodeid} to finish its jobs, and to stop`
+        : `node ${listing[0]} to reload its node list`,
+    )
     await pause(lookMs, io.signal)
     io.signal.throwIfAborted()
   }

@@ -91,8 +91,9 @@ export function findEntry(
   )
   if (found === undefined || (found.name === name && `${found.addresses}` === `${addresses}`)) return found
   throw refuse(
-    `Node ${found.nodeid} has the name ${found.name} and the address ${found.addresses.join(' and ')}. Give this host ` +
-      `another name and address, or first run "quorate cluster remove ${found.nodeid}" on a host of the cluster`,
+    `Node ${found.nodeid} has the name ${found.name} and the address ${found.addresses.join(' and ')}. ` +
+      `This host needs another ${found.name === name ? 'name: change it with hostnamectl' : 'address'}. Only if it replaces ` +
+      `that node, first run "quorate cluster remove ${found.nodeid}" on a host of the cluster`,
   )
 }
 

@@ -49,6 +49,9 @@ export const answerMs = 30_000
 /** A step fails after this long without progress, in milliseconds. */
 const patienceMs = 120_000
 
+/** A wait for another node is unusual after this time, in milliseconds. */
+const hintMs = 15_000
+
 /** A new node that has no vote after this time remains a standby, in milliseconds. */
 const voteMs = 5_000
 
@@ -141,21 +144,28 @@ export async function createJoinToken(): Promise<Outcome> {
 
 /** Sends a request until its answer is not 202, and says what it waits for. @throws {ServiceError} */
 export async function repeatWhileWaiting<T>(nodes: Nodes, request: Request, io: Io): Promise<T> {
-  const say = sayChanges(io)
+  const say = sayWaiting(io)
   for (;;) {
     const answer = await nodes.ask(() => request, { signal: io.signal })
     if (answer.status !== 202) return resultOf(answer)
-    say(`Waiting for ${resultOf<Waiting>(answer).waitingFor}`)
+    say(resultOf<Waiting>(answer).waitingFor)
     await pause(lookMs, io.signal)
   }
 }
 
-/** Returns a function that prints a line of progress, unless it is the same as the last one. */
-function sayChanges(io: Io): (line: string) => void {
+/** Returns a function that says what a command waits for, unless that is unchanged. A long wait gets one hint. */
+export function sayWaiting(io: Io): (what: string) => void {
   let last = ''
-  return (line) => {
-    if (line !== last) io.problem(plain(line))
-    last = line
+  let hintAtMs = 0
+  return (what) => {
+    if (what !== last) {
+      io.problem(plain(`Waiting for ${what}`))
+      last = what
+      hintAtMs = performance.now() + hintMs
+    } else if (performance.now() > hintAtMs) {
+      io.problem('Still waiting. On the host of that node, "journalctl --unit=quorate" may say why')
+      hintAtMs = Number.POSITIVE_INFINITY
+    }
   }
 }
 
