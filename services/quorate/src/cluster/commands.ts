@@ -17,6 +17,7 @@ import type { Removal } from './routes.ts'
 import {
   answerMs,
   createJoinToken,
+  hostPattern,
   init,
   join,
   lookMs,
@@ -122,7 +123,7 @@ export function clusterCommands(program: Command, io: Io): void {
 function parseHost(text: string): URL {
   const host = isIPv6(text) ? `[${text}]` : text
   const url = `https://${/:\d+$/.test(host) ? host : `${host}:${defaultPort}`}`
-  if (/^[\w.:[\]-]+$/.test(text) && URL.canParse(url)) return new URL(url)
+  if (hostPattern.test(text) && URL.canParse(url)) return new URL(url)
   throw new InvalidArgumentError('It must be an address such as 10.0.0.1 or 10.0.0.1:8090.')
 }
 

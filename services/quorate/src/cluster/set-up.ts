@@ -26,6 +26,9 @@ import {
 import { createToken, formatToken, type JoinToken, pinAuthority, proveToken, unseal } from './invitation.ts'
 import type { Admitted, Invited, Waiting } from './routes.ts'
 
+/** The characters of `HOST` and `HOST:PORT`. */
+export const hostPattern = /^[\w.:[\]-]+$/
+
 /** The result of each command, which `--json` prints. */
 export interface Outcome {
   /** Node id of this host. */
@@ -225,6 +228,9 @@ async function invite(client: GroupClient, clusterId: string): Promise<Outcome> 
       'Other hosts cannot reach this node. See QUORATE_HOST in /etc/default/quorate, and "journalctl --unit=quorate"',
     )
   const { hostname, port } = new URL(url)
+  // Root pastes the address into a shell, and a URL from the service may contain `;` or `$(`.
+  if (!hostPattern.test(hostname))
+    throw new ProgramError(1, plain(`The URL of this node has no valid host name (got ${url})`))
   const [token, expiresAtMs] = [createToken(clusterId, ca), Date.now() + tokenLifetimeMs]
   await writeInvitation(token, expiresAtMs)
   return {
