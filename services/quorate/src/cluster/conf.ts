@@ -20,7 +20,7 @@ export const hostPaths = {
 export type HostPaths = Readonly<typeof hostPaths>
 
 /** Corosync accepts these characters in a name without quoting, and so does the editor. */
-export const nodeNamePattern = /^\w[\w.-]{0,63}$/
+export const nodeNamePattern: RegExp = /^\w[\w.-]{0,63}$/
 
 /** Corosync supports this many networks between the nodes. */
 export const linksMax = 8

@@ -2,9 +2,11 @@
 
 import { createHmac } from 'node:crypto'
 import type { Status } from '@quorate/client'
+import type { NodeListChanges } from '@quorate/privileged'
 import {
   allow,
   changeVoters,
+  type Describes,
   failures,
   findAuthority,
   RequestError,
@@ -49,10 +51,15 @@ const admitted = z.object({
 
 const removal = z.object({ voters: z.array(z.int()).describe('The voters after the removal') })
 
-export type Invited = z.infer<typeof invited>
-export type Admitted = z.infer<typeof admitted>
-export type Waiting = z.infer<typeof waiting>
-export type Removal = z.infer<typeof removal>
+export type Invited = { readonly sealed: string }
+export type Admitted = { readonly node: number; readonly changes: NodeListChanges }
+export type Waiting = { readonly waitingFor: string }
+export type Removal = { readonly voters: readonly number[] }
+
+true satisfies Describes<typeof invited, Invited>
+true satisfies Describes<typeof admitted, Admitted>
+true satisfies Describes<typeof waiting, Waiting>
+true satisfies Describes<typeof removal, Removal>
 
 const hash = z.string().regex(/^[0-9a-f]{64}$/)
 

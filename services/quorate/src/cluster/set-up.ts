@@ -27,7 +27,7 @@ import { createToken, formatToken, type JoinToken, pinAuthority, proveToken, uns
 import type { Admitted, Invited, Waiting } from './routes.ts'
 
 /** The characters of `HOST` and `HOST:PORT`. */
-export const hostPattern = /^[\w.:[\]-]+$/
+export const hostPattern: RegExp = /^[\w.:[\]-]+$/
 
 /** The result of each command, which `--json` prints. */
 export interface Outcome {
