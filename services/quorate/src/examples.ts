@@ -7,7 +7,12 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "quorate job add backup --cron '0 2 * * *' -- pg_dump -f /backup/db.sql",
   ],
   'quorate serve': ['quorate serve --dev', 'quorate serve --storage /var/lib/quorate --host 10.0.0.1'],
-  'quorate status': ['quorate status', 'watch quorate status', 'quorate status --json | jq .standing'],
+  'quorate status': ['quorate status', 'watch quorate status', 'quorate status --json | jq .problems'],
+  'quorate events': [
+    'quorate events',
+    'quorate events --follow',
+    'quorate events ring round transfer --json',
+  ],
   'quorate cluster': ['quorate cluster init', 'quorate cluster token', 'quorate cluster remove b'],
   'quorate cluster init': [
     'quorate cluster init',

@@ -4,6 +4,7 @@ import { constants } from 'node:os'
 import { type AnyCommand, createProgram, runProgram } from '@quorate/command-line'
 import { tokenCommands } from './access.ts'
 import { completionCommands } from './completion.ts'
+import { eventsCommand } from './events.ts'
 import { examples } from './examples.ts'
 import { fencedCommand } from './fenced.ts'
 import { forceCommand } from './force.ts'
@@ -34,6 +35,7 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   if (args.includes('serve')) program.addCommand((await import('./serve.ts')).serve)
   else program.command('serve').description('run a node of the service')
   statusCommand(program, io)
+  eventsCommand(program, io)
   if (args.includes('cluster')) (await import('./cluster/commands.ts')).clusterCommands(program, io)
   else program.command('cluster').description('create a cluster, and add and remove its hosts')
   membersCommands(program, io)

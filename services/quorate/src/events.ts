@@ -1,0 +1,47 @@
+// `quorate events`: what has happened in the group, as one of its nodes has seen it.
+
+import type { GroupEvent } from '@quorate/client'
+import { follow, resultOf } from '@quorate/client/base'
+import { type Command, plain } from '@quorate/command-line'
+import { addConnectionOptions, withClient } from './connection.ts'
+import type { Io } from './io.ts'
+import { GroupClient } from './status.ts'
+
+const notes = `
+Kinds: ring, round, quorum, transfer, voters, node-list, drain, migration, settings, run, effect, problem and
+warning. A node keeps the last 100 events of each kind since its start. Its log has all of them:
+journalctl --unit=quorate`
+
+export function eventsCommand(program: Command, io: Io): void {
+  const command = program
+    .command('events')
+    .description('show what has happened: changes of the ring, transfers, failed runs and more')
+    .argument('[kind...]', 'show only these kinds')
+    .option('-f, --follow', 'then show new events, until Ctrl-C')
+    .option('--json', 'print one JSON object for each event')
+    .addHelpText('after', notes)
+    .action((kinds, { follow: isFollowing, json }, self) =>
+      withClient(GroupClient, self, io, async (client) => {
+        for await (const event of isFollowing ? followEvents(client, io.signal) : await listEvents(client))
+          if (kinds.length === 0 || kinds.includes(event.kind))
+            await io.out(json ? JSON.stringify(event) : formatEvent(event))
+      }),
+    )
+  addConnectionOptions(command)
+}
+
+const listEvents = async ({ nodes }: GroupClient): Promise<GroupEvent[]> =>
+  resultOf(await nodes.ask(() => ({ method: 'GET', path: '/timeline' })))
+
+async function* followEvents({ nodes }: GroupClient, signal: AbortSignal): AsyncIterable<GroupEvent> {
+  let lastMs = 0
+  for await (const { event, data, isFirst } of follow<GroupEvent[]>(nodes, '/timeline/events', signal)) {
+    if (event !== 'events') continue
+    // Each stream begins with all events that its node has kept.
+    yield* data.filter(({ timeMs }) => !isFirst || timeMs > lastMs)
+    lastMs = data.at(-1)?.timeMs ?? lastMs
+  }
+}
+
+const formatEvent = ({ timeMs, level, kind, message }: GroupEvent): string =>
+  plain(`${new Date(timeMs).toISOString()}  ${level === 'warn' ? '!' : ' '} ${kind.padEnd(9)}  ${message}`)
