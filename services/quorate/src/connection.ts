@@ -107,7 +107,7 @@ const whereToFindNodes =
   'Name the nodes with --url or $QUORATE_URL. "quorate serve" starts a node, and "quorate serve --dev" three nodes for a trial'
 
 /** Returns the message of an error, with a hint about what to do. */
-export function explain({ code, message, details }: ServiceError): string {
+export function explain({ code, message, details, cause }: ServiceError): string {
   // The service's own message suggests HTTP headers, which do not help in a shell.
   if (code === 'version-mismatch')
     return details['version'] === null
@@ -117,5 +117,6 @@ export function explain({ code, message, details }: ServiceError): string {
   // The message can begin with the location of the wrong value. Shorten `body/retries` to `retries`. For a key in the
   // URL, the location is literally `params/*`: omit it.
   if (code === 'bad-request') return message.replace(/^(params|querystring|body)\/(\* )?/, '')
-  return code === 'unavailable' ? `${message}. ${whereToFindNodes}` : message
+  // If a node has said why it cannot serve the request, the nodes were found.
+  return code === 'unavailable' && cause === undefined ? `${message}. ${whereToFindNodes}` : message
 }

@@ -9,7 +9,7 @@ import type { DrainEnd } from '../machine/nodes.ts'
 import { type ReadonlyTable, Table, type TableChange } from '../machine/tables/table.ts'
 import type { Index } from '../model/entry.ts'
 import type { VoterSet } from '../model/group.ts'
-import type { Member } from '../model/identity.ts'
+import type { Departed, Member } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Notice, Obstacle } from '../protocol/output.ts'
 import { givenUp, notAFunction } from './call-errors.ts'
@@ -89,8 +89,12 @@ export interface ReplicaEventMap {
   /** The members that this replica can reach have changed, or Corosync has formed a new ring. */
   readonly view: {
     readonly members: readonly Member[]
+    /** Members of the previous view that are missing in this one, and why. */
+    readonly left: readonly Departed[]
     /** Id of the ring as in corosync's log and in `corosync-quorumtool`, such as `1.2c`. */
     readonly ring: string
+    /** Nodes of the ring in ascending order, including those without a member. */
+    readonly nodeids: readonly number[]
   }
   /** A round has ended with a new epoch, which this replica has adopted. */
   readonly epoch: {

@@ -74,11 +74,11 @@ export class Participation {
     })
   }
 
-  view({ members, ring }: View): void {
+  view({ members, left, ring, nodeids }: View): void {
     this.members = members
     this.obstacle = null
     this.catchingUp = null
-    this.#options.publish('view', { members, ring: describeRing(ring) })
+    this.#options.publish('view', { members, left, ring: describeRing(ring), nodeids })
   }
 
   down(error: Error): void {

@@ -43,7 +43,9 @@ export function recordReplica(
   })
   const [describeView, describeVoters] = [followViews(replica), followVoters()]
   const ends = [
-    replica.on('view', (view) => record(describeView(view))),
+    replica.on('view', (view) => {
+      for (const event of describeView(view)) record(event)
+    }),
     replica.on('epoch', (epoch) => record(describeEpoch(epoch))),
     replica.on('voters', ({ voters }) => record(describeVoters(voters))),
     logQuorum(replica, (message, isGood) =>
@@ -55,32 +57,28 @@ export function recordReplica(
   }
 }
 
-const without = (all: readonly number[], others: readonly number[]): number[] =>
-  all.filter((nodeid) => !others.includes(nodeid))
+const departures: Readonly<Record<ReplicaEventMap['view']['left'][number]['reason'], string>> = {
+  left: 'its service has stopped',
+  'process-died': 'its service has died, or its Corosync was stopped',
+  'node-lost': 'its host has died or was cut off',
+}
 
-/** Returns a function that describes how a view differs from the previous one; `null` if it does not. */
-function followViews(replica: Replica): (view: ReplicaEventMap['view']) => NewEvent | null {
-  const listNodes = (members: ReplicaEventMap['view']['members']): number[] => [
-    ...new Set(members.map((each) => each.nodeid)),
-  ]
-  let last = { ring: '', nodeids: listNodes(replica.status.members) }
-  return ({ ring, members }) => {
-    const [before, nodeids] = [last, listNodes(members)]
-    last = { ring, nodeids }
-    const [joined, left] = [without(nodeids, before.nodeids), without(before.nodeids, nodeids)]
-    if (ring === before.ring && joined.length + left.length === 0) return null
-    const describe = (moved: readonly number[], verb: string): string[] =>
-      moved.length === 0 ? [] : [`${nameNodes(moved)} ${moved.length === 1 ? 'has' : 'have'} ${verb}`]
-    const changes = [...describe(joined, 'joined'), ...describe(left, 'left')].join(', and ')
-    const isNewRing = ring !== before.ring && before.ring !== ''
-    const start = isNewRing
-      ? `Corosync has formed ring ${ring}`
-      : `The membership has changed in ring ${ring}`
-    const message = `${start}${changes && `: ${changes}`}. The service runs on ${nameNodes(nodeids)}`
-    return {
-      ...info('ring', message, { ring, nodeids, joined, left }),
-      level: left.length > 0 ? 'warn' : 'info',
+/** Returns a function that describes how a view differs from the previous one. */
+function followViews(replica: Replica): (view: ReplicaEventMap['view']) => Iterable<NewEvent> {
+  let last = { ring: '', members: replica.status.members }
+  return function* ({ ring, nodeids, members, left }) {
+    const before = last
+    last = { ring, members }
+    for (const { nodeid: node, reason } of left) {
+      const event = info('ring', `Node ${node} has left the group: ${departures[reason]}`, { node, reason })
+      yield { ...event, level: reason === 'left' ? 'info' : 'warn' }
     }
+    // Corosync calls this a change of the totem configuration.
+    if (ring !== before.ring)
+      yield info('ring', `Corosync has formed ring ${ring} of ${nameNodes(nodeids)}`, { ring, nodeids })
+    for (const { nodeid: node, pid } of members)
+      if (!before.members.some((each) => each.nodeid === node && each.pid === pid))
+        yield info('ring', `Node ${node} has joined the group`, { node })
   }
 }
 
