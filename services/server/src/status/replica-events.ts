@@ -73,9 +73,10 @@ function followViews(replica: Replica): (view: ReplicaEventMap['view']) => Itera
       const event = info('ring', `Node ${node} has left the group: ${departures[reason]}`, { node, reason })
       yield { ...event, level: reason === 'left' ? 'info' : 'warn' }
     }
+    const start = before.ring === '' ? "This node is in Corosync's" : 'Corosync has formed'
     // Corosync calls this a change of the totem configuration.
     if (ring !== before.ring)
-      yield info('ring', `Corosync has formed ring ${ring} of ${nameNodes(nodeids)}`, { ring, nodeids })
+      yield info('ring', `${start} ring ${ring} of ${nameNodes(nodeids)}`, { ring, nodeids })
     for (const { nodeid: node, pid } of members)
       if (!before.members.some((each) => each.nodeid === node && each.pid === pid))
         yield info('ring', `Node ${node} has joined the group`, { node })
