@@ -97,14 +97,19 @@ export interface JobInfo {
   readonly by: string
   readonly changedMs: number
   readonly isPaused: boolean
+  /** Whether a run has failed since the last success, on any node. */
+  readonly isBroken: boolean
   /** Whether the time `overdueAfter` has passed without a successful run. */
   readonly isOverdue: boolean
   readonly lastSuccessMs: number | null
   /** When it is due next; `null` if it is paused or has no such time. */
   readonly nextMs: number | null
-  /** The newest run; a skipped one only if all recent runs were skipped. */
+  /**
+   * The newest run; a skipped one only if all recent runs were skipped. With `nodes: every`, the worst of the newest
+   * runs of the nodes.
+   */
   readonly last: RunInfo | null
-  /** The last 10 runs at most, the oldest first. */
+  /** The last 10 runs at most, the oldest first. With `nodes: every`, the worst of each due time. */
   readonly recent: Pick<RunInfo, 'id' | 'status'>[]
   /** Number of runs that have not ended. */
   readonly running: number

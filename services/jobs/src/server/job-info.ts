@@ -3,6 +3,7 @@
 import type { JobDetails, JobInfo, JobSpec } from '@quorate/client'
 import { nodesFor } from '../machine/nodes.ts'
 import type { Job } from '../machine/state.ts'
+import { findLastRuns } from './last-runs.ts'
 import { timesOf } from './next-times.ts'
 import type { JobsNode } from './routes.ts'
 import { type JobState, jobInfo } from './schemas.ts'
@@ -16,18 +17,14 @@ const readable = (spec: JobSpec): JobSpec =>
     ? spec
     : { description: 'This job is not valid. Replace or delete it' }
 
-const recentMax = 10
 const nextMax = 10
 
 export function infoOf({ replica, state }: JobsNode, job: Job): JobInfo {
-  const recent = [...state.runs.where('job', job.name, { reverse: true, limit: recentMax })]
-  const runs = recent.map(([, run]) => run)
   return {
     ...job,
     spec: readable(job.spec),
     nextMs: timesOf(replica, job).next().value ?? null,
-    last: runs.find(({ status }) => status !== 'skipped') ?? runs[0] ?? null,
-    recent: runs.toReversed(),
+    ...findLastRuns(state, job),
     running: [...state.runs.where('open', job.name)].length,
     nodes: nodesFor(state, job.spec),
   }

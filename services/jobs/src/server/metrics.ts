@@ -10,7 +10,8 @@ import { runStatus } from './schemas.ts'
 export function measure(node: JobsNode): () => void {
   addGauges(node.metrics, 'job_service_', {
     jobs: ['Jobs', () => node.state.jobs.size],
-    jobs_overdue: ['Jobs that are overdue', () => countOverdue(node)],
+    jobs_failing: ['Jobs with a failed run since their last success', () => countJobs(node, 'isBroken')],
+    jobs_overdue: ['Jobs that are overdue', () => countJobs(node, 'isOverdue')],
     runs_open: ['Runs that have not ended', () => node.state.openRuns],
   })
   const runs = new Counter({
@@ -25,8 +26,8 @@ export function measure(node: JobsNode): () => void {
   return followEndedRuns(node, ({ status }) => runs.inc({ status }))
 }
 
-function countOverdue({ state }: JobsNode): number {
+function countJobs({ state }: JobsNode, flag: 'isBroken' | 'isOverdue'): number {
   let count = 0
-  for (const [, { isOverdue }] of state.jobs) if (isOverdue) count++
+  for (const [, job] of state.jobs) if (job[flag]) count++
   return count
 }

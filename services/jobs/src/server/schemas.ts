@@ -69,13 +69,19 @@ export const jobInfo = z.object({
   by: z.string().describe('Name of the client that has changed the job last'),
   changedMs: time,
   isPaused: z.boolean(),
+  isBroken: z.boolean().describe('Whether a run has failed since the last success, on any node'),
   isOverdue: z.boolean().describe('Whether the time `overdueAfter` has passed without a successful run'),
   lastSuccessMs: time.nullable(),
   nextMs: time.nullable().describe('When it is due next; null if it is paused or has no such time'),
-  last: runInfo.nullable().describe('The newest run; a skipped one only if all recent runs were skipped'),
+  last: runInfo
+    .nullable()
+    .describe(
+      'The newest run; a skipped one only if all recent runs were skipped. With `nodes: every`, the worst of the ' +
+        'newest runs of the nodes',
+    ),
   recent: z
     .array(runInfo.pick({ id: true, status: true }))
-    .describe('The last 10 runs at most, the oldest first'),
+    .describe('The last 10 runs at most, the oldest first. With `nodes: every`, the worst of each due time'),
   running: z.number().describe('Number of runs that have not ended'),
   nodes: z.array(z.number()).describe('Present nodes that can run it'),
 })

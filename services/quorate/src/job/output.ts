@@ -13,9 +13,16 @@ export function jobsText(jobs: readonly JobInfo[]): string {
     whenText(spec),
     isPaused ? 'paused' : timeText(nextMs),
     timeText(last?.dueMs ?? null),
-    `${last?.status ?? '-'}${isOverdue ? ', overdue' : ''}`,
+    `${lastText(spec, last)}${isOverdue ? ', overdue' : ''}`,
   ])
   return table([head, ...rows])
+}
+
+/** For a job that runs on every node, this names the node that has not succeeded. */
+function lastText({ nodes }: JobSpec, last: RunInfo | null): string {
+  if (last === null) return '-'
+  const namesNode = nodes === 'every' && last.node !== null && last.status !== 'succeeded'
+  return namesNode ? `${last.status} on node ${last.node}` : last.status
 }
 
 /** Names the next three times of a job, so that its author notices a schedule that was misread. */
