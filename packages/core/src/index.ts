@@ -59,6 +59,7 @@ export {
 export type { Idempotency } from './machine/idempotency.ts'
 export { parseInput, type Schema } from './machine/input-schemas.ts'
 export type { DrainEnd } from './machine/nodes.ts'
+export type { PendingCall, PendingEffect, PendingTimer } from './machine/pending-work.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
 export type { GroupMember, MembershipChange } from './machine/sessions.ts'
 export {

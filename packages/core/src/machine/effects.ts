@@ -56,6 +56,8 @@ export interface Effect extends Placement {
   readonly attemptsIfLost: number
   /** Whether a reducer has stopped the effect. Its performer may not know that yet. */
   readonly isStopped: boolean
+  /** Why the last unsuccessful attempt has ended, in at most 1,000 characters; `null` if there was none. */
+  readonly lastError: string | null
 }
 
 /**
@@ -123,6 +125,16 @@ export const leadership = '$lead'
 /** Returns the key of an effect with a reserved name. The NUL distinguishes it from a machine's keys. */
 export const reservedKey = (name: string): string => `\0${name}`
 
+const errorLengthMax = 1_000
+
+/** Notes why an attempt has ended. The outcome comes from a command, so its `error` may have any type. */
+function withError(effect: Effect, outcome: EffectOutcome): Effect {
+  if (outcome.status === 'failed' && typeof outcome.error === 'string')
+    return { ...effect, lastError: outcome.error.slice(0, errorLengthMax) }
+  const isLost = outcome.status === 'lost'
+  return { ...effect, lastError: isLost ? 'Its node was lost or restarted' : 'It did not end in time' }
+}
+
 export class Effects {
   readonly journal: Journal = new Journal()
   /** The default lifetime of leases, and the nodes that get no effects. */
@@ -156,6 +168,11 @@ export class Effects {
 
   get(key: string): Effect | undefined {
     return this.#byKey.get(key)
+  }
+
+  /** Iterates over all effects. Unlike `all`, it costs no time for those that the caller does not reach. */
+  values(): Iterable<Effect> {
+    return this.#byKey.values()
   }
 
   /** Returns all effects in the order of their starts. */
@@ -202,6 +219,7 @@ export class Effects {
       token: 0,
       attemptsIfLost: 0,
       isStopped: false,
+      lastError: null,
     })
     this.#started += 1
     return true
@@ -242,7 +260,7 @@ export class Effects {
     this.#release(effect)
     if (outcome === null) this.#retry({ ...effect, attempt: effect.attempt - 1 }, { status: 'lost' }, nowMs)
     else if (retryAfterMs === null) this.#end(effect, outcome, nowMs)
-    else this.#retry(effect, outcome, nowMs + retryAfterMs)
+    else this.#retry(withError(effect, outcome), outcome, nowMs + retryAfterMs)
   }
 
   /** Records the members of the group. A performer that has left keeps its effects until its lease ends. */
@@ -331,8 +349,9 @@ export class Effects {
   /** Takes an effect from its performer, which may still be at work. */
   #lose(effect: Effect, nowMs: number): void {
     this.#release(effect)
-    if (effect.attempt < effect.attemptsIfLost) this.#retry(effect, { status: 'lost' }, nowMs)
-    else this.#end(effect, { status: 'lost' }, nowMs)
+    const outcome = { status: 'lost' } as const
+    if (effect.attempt < effect.attemptsIfLost) this.#retry(withError(effect, outcome), outcome, nowMs)
+    else this.#end(effect, outcome, nowMs)
   }
 
   #release({ key, performer: incarnation }: Effect): void {

@@ -31,7 +31,7 @@ import type { HistoryLog } from './history.ts'
 import { KeyedCommands } from './idempotency.ts'
 import { DroppedAtSwitch, explain, type MachineFailure } from './machine-failure.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
-import { type CronTimer, DueTimers, decodeTimer } from './timers.ts'
+import { type CronTimer, DueTimers, decodeTimer, type Timer } from './timers.ts'
 import { findVersion } from './versions.ts'
 
 /** The results of an entry, besides the new state. */
@@ -138,11 +138,9 @@ export class ReplicatedState<State = unknown> {
     return this.#group.timers.timesOf(timer, this.timeOfDayOffsetMs)
   }
 
-  /** Yields the keys of the timers and the times of day at which they fire, in order. */
-  *timersInOrder(): Generator<{ readonly key: string; readonly dueMs: number }, undefined> {
-    const offsetMs = this.timeOfDayOffsetMs
-    for (const { key, atMs, isTimeOfDay } of this.#group.timers.inOrder(offsetMs))
-      yield { key, dueMs: isTimeOfDay ? atMs : atMs + offsetMs }
+  /** Iterates over the timers in the order of firing. */
+  timersInOrder(): Iterable<Timer> {
+    return this.#group.timers.inOrder(this.timeOfDayOffsetMs)
   }
 
   /** The effects that have not ended, and the processes that perform them. Callers must not change them. */

@@ -19,6 +19,7 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
       token: 5,
       attemptsIfLost: 0,
       isStopped: false,
+      lastError: null,
     },
     rules: {
       timeoutMs: null,

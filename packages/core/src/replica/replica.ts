@@ -7,6 +7,7 @@ import type { Commands, EventOf, Machine, StateOf } from '../machine/define-mach
 import { History } from '../machine/history.ts'
 import { checkLabels } from '../machine/labels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
+import { listEffects, listTimers, type PendingEffect, type PendingTimer } from '../machine/pending-work.ts'
 import type { ReadonlyTable, TableChange } from '../machine/tables/table.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { Stored } from '../ports/storage.ts'
@@ -172,16 +173,25 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
   }
 
   /**
-   * Yields the timers of the machine in the order in which they will fire. `dueMs` is in milliseconds since 1970. It is
-   * infinite if the next time of a cron expression is not known yet. Do not use `await` in the loop.
+   * Yields the timers of the machine in the order in which they will fire. Do not use `await` in the loop.
    *
    * ```ts
    * for (const { key, dueMs } of replica.timers()) console.log(key, new Date(dueMs))
    * ```
    */
-  *timers(): Generator<{ readonly key: string; readonly dueMs: number }, undefined> {
-    for (const { key, dueMs } of this.#runtime.loop.replicated.timersInOrder())
-      if (key.startsWith(this.#view.prefix)) yield { key: key.slice(this.#view.prefix.length), dueMs }
+  timers(): Generator<PendingTimer, undefined> {
+    return listTimers(this.#runtime.loop.replicated, this.#view.prefix)
+  }
+
+  /**
+   * Yields the effects of the machine that have not ended, the oldest first. Do not use `await` in the loop.
+   *
+   * ```ts
+   * for (const { key, attempt, lastError } of replica.effects()) console.log(key, attempt, lastError)
+   * ```
+   */
+  effects(): Generator<PendingEffect, undefined> {
+    return listEffects(this.#runtime.loop.replicated, this.#view.prefix)
   }
 
   /** Small replicated records beside the machine's state, for the program that hosts the machine. */

@@ -473,3 +473,7 @@ function checkIndexKey(name: string, key: unknown): void {
       `where: ${name} must be an index key: a string, number, bigint or boolean (got ${inspect(key)})`,
     )
 }
+
+/** Returns the names of a table's indexes. */
+export const listIndexes = (table: Table<unknown>): string[] =>
+  Object.keys(internalsOf(table).tree.indexFunctions ?? {})
