@@ -32,6 +32,7 @@ import { measure, monitoringRoutes } from './health-and-metrics.ts'
 import { timeRoute } from './idempotency.ts'
 import { bodyBytesMax } from './limits.ts'
 import { logRoutes } from './log/routes.ts'
+import { machineRoutes } from './machine/routes.ts'
 import { forceRoute } from './operator-socket.ts'
 import { pageRoutes } from './page.ts'
 import { Port } from './port.ts'
@@ -53,6 +54,7 @@ import { votersRoute } from './voters/routes.ts'
 export type ServiceRoutes<M extends Machine> = (app: Routes, node: ServiceNode<M>) => void | Promise<void>
 
 export interface AppOptions<M extends Machine> extends AccessOptions {
+  readonly machine: M
   readonly routes: ServiceRoutes<M>
   readonly status: GroupStatus
   readonly timeline: Timeline
@@ -153,6 +155,7 @@ export async function openApp<M extends Machine>(
   votersRoute(app, node)
   fencingRoute(app, node)
   logRoutes(app, node)
+  machineRoutes(app, node, options.machine)
   tlsRoutes(app, node, endpoint)
   certificateRoute(app, node, prefixKinds)
   pageRoutes(app)

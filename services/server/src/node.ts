@@ -197,6 +197,7 @@ async function open<M extends Machine>(
   const service = new ServiceNode(replica, host, prefix)
   const served = await openApp(service, {
     ...options,
+    machine,
     routes,
     prefixKinds,
     status,

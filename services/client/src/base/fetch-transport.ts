@@ -2,6 +2,9 @@
 
 import { type Message, NoAnswer, type Reply, type Transport } from './transport.ts'
 
+/** A browser does not tell the name of its host. */
+export const describeProgram = (_file?: string): string | undefined => undefined
+
 /** @throws {TypeError} `url` is not a URL of HTTP or HTTPS */
 export function openTransport(url: string): Transport {
   const { protocol, origin, pathname } = new URL(url)

@@ -1,5 +1,6 @@
 // Public exports of `@quorate/client/base`: the parts from which all clients are built, and what servers share with them.
 
+export { describeProgram } from '#transport'
 export { Output } from '../jobs/output.ts'
 export { defaultGraceMs, renewalPart, shortSessionWarning } from '../locks/lifetimes.ts'
 export { ServiceCalls } from './calls.ts'
@@ -15,5 +16,6 @@ export { type Answer, type Attempt, backupType, Node } from './node.ts'
 export { Nodes, type Patience, pause, type Request } from './nodes.ts'
 export { randomId } from './random-id.ts'
 export { readAhead } from './read-ahead.ts'
+export { isRenewal } from './renewals.ts'
 export { NoAnswer } from './transport.ts'
 export { type Codec, fromPlainForm, plainJson, typedJson } from './values.ts'

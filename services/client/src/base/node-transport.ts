@@ -3,6 +3,8 @@
 
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
+import { hostname as nameOfHost } from 'node:os'
+import { basename, isAbsolute } from 'node:path'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { urlToHttpOptions } from 'node:url'
 import { reasonOf } from './errors.ts'
@@ -15,6 +17,22 @@ import { NoAnswer, type Reply, type Transport, type TransportOptions } from './t
  * `idleMs`, Node.js would ignore the time that the server announces.
  */
 const idleMs = 60_000
+
+/**
+ * Describes this process to people, as in `backup.js on web1 (pid 42)`. The arguments are left out, because they may
+ * contain secrets.
+ *
+ * @param file the program. Default: the script that Node.js runs
+ */
+export function describeProgram(file: string = findScript()): string | undefined {
+  return `${basename(file).slice(-100)} on ${nameOfHost().slice(0, 64)} (pid ${process.pid})`
+}
+
+/** With `node --eval`, the first argument is no script. Node.js makes the path of a script absolute. */
+function findScript(): string {
+  const [, script = ''] = process.argv
+  return isAbsolute(script) ? script : 'node'
+}
 
 /** @throws {TypeError} `url` is not a URL, or `cert` and `key` do not belong together */
 export function openTransport(url: string, tls: TransportOptions): Transport {

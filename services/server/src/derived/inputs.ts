@@ -128,6 +128,9 @@ const zodOptions: z.core.ToJSONSchemaParams = {
   },
 }
 
+/** Returns whether a schema is `z.void()`. JSON Schema would describe it as any value. */
+export const isVoid = (schema: Schema): boolean => (schema as Partial<z.ZodType>).def?.type === 'void'
+
 interface DescribedSchema {
   readonly jsonSchema?: { input(options: object): object }
 }

@@ -17,7 +17,7 @@ import { idempotencyHeaders } from '../idempotency.ts'
 import { events, failures, type Routes, stale } from '../schemas.ts'
 import type { ServiceNode } from '../service-node.ts'
 import { HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
-import { chooseCodec, describeInput, readInput } from './inputs.ts'
+import { chooseCodec, describeInput, isVoid, readInput } from './inputs.ts'
 
 /**
  * Returns the names that a parsed input concerns, by their kind, as in `({ pool }) => ({ pools: pool })`. An identity with
@@ -193,7 +193,7 @@ function addRoutes<Target extends Callable>(
     const describe = (): FastifySchema => kind.describe(name, (interfaces[newest] as Interface).machine)
     const swaggerTransform: typeof jsonSchemaTransform = (document) => {
       const described = jsonSchemaTransform(document)
-      const body = schema && { body: describeInput(schema) }
+      const body = schema && !isVoid(schema) && { body: describeInput(schema) }
       return { ...described, schema: { ...described.schema, ...describeRule({ role, prefixes }), ...body } }
     }
     app.route({ ...route, method: 'POST', schema: describe(), config: { role, prefixes, swaggerTransform } })

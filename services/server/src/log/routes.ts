@@ -1,7 +1,7 @@
 // GET /log: the last commands, who submitted them, what they did, and the state after each.
 
 import type { LogRecord, StateChange } from '@quorate/client'
-import { parseJson } from '@quorate/client/base'
+import { isRenewal, parseJson } from '@quorate/client/base'
 import type { History, HistoryEntry } from '@quorate/core'
 import { asJson } from '@quorate/core/tools'
 import { z } from 'zod'
@@ -58,6 +58,7 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
           limit: limit(200, 100),
           service: z.string().optional().describe('Only records of this part of the machine'),
           text: z.string().optional().describe('Only records whose JSON contains this text'),
+          renewals: z.stringbool().default(true).describe('false leaves out the renewals of leases'),
         }),
         response: { 200: logPage, ...failures },
       },
@@ -126,11 +127,16 @@ interface Page {
 
 async function findRecords(
   node: ServiceNode,
-  query: Page & { readonly service?: string | undefined; readonly text?: string | undefined },
+  query: Page & {
+    readonly service?: string | undefined
+    readonly text?: string | undefined
+    readonly renewals: boolean
+  },
 ): Promise<z.input<typeof logPage>> {
   const { history } = node.replica
-  const { service, text = '' } = query
-  const isWanted = (record: LogRecord): boolean => text === '' || JSON.stringify(record).includes(text)
+  const { service, text = '', renewals } = query
+  const isWanted = (record: LogRecord): boolean =>
+    (renewals || !isRenewal(record)) && (text === '' || JSON.stringify(record).includes(text))
   const { first, last } = history
   const records: LogRecord[] = []
   const endMs = performance.now() + searchMs
