@@ -3,6 +3,8 @@
 /** A request that holds a lock or waits for it. */
 export interface RequestInfo {
   readonly session: string
+  /** Program and host that opened the session, as its client has stated them; `null` if it has not. */
+  readonly program: string | null
   readonly id: string
   readonly owner: string
   readonly mode: 'exclusive' | 'shared' | 'permits'
@@ -39,6 +41,8 @@ export interface LockInfo {
 export interface SessionInfo {
   readonly session: string
   readonly client: string
+  /** Program and host that opened the session, as its client has stated them; `null` if it has not. */
+  readonly program: string | null
   readonly ttlMs: number
   readonly expiresAtMs: number
   readonly lockDelayMs: number

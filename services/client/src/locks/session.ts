@@ -1,6 +1,7 @@
 // A session holds locks, and waits for others. The client keeps the session alive until it is closed.
 
 import { RenewableLease } from '@quorate/lease'
+import { describeProgram } from '#transport'
 import { checkDuration } from '../base/encode.ts'
 import { resultOf, ServiceError } from '../base/errors.ts'
 import type { Nodes } from '../base/nodes.ts'
@@ -25,6 +26,11 @@ export interface SessionOptions {
   readonly graceMs?: number | undefined
   /** How long the locks stay blocked if the session expires or an operator ends it, in milliseconds. Default: 0. */
   readonly lockDelayMs?: number
+  /**
+   * Names the holder to people, in at most 200 characters. Default: the script, host and process id, as in
+   * `backup.js on web1 (pid 42)`. In a browser, there is no default.
+   */
+  readonly program?: string | undefined
   /**
    * Ends the attempts to open the session. The call then throws the signal's reason. Has no effect on an open session.
    */
@@ -68,7 +74,7 @@ export class Session implements AsyncDisposable {
     options: SessionOptions,
     warn: (message: string) => void,
   ): Promise<Session> {
-    const { graceMs: _, signal, ...body } = options
+    const { graceMs: _, signal, program = describeProgram(), ...body } = options
     checkDuration('graceMs', options.graceMs ?? 0)
     let id = ''
     let openedAtMs = Number.NEGATIVE_INFINITY
@@ -76,7 +82,7 @@ export class Session implements AsyncDisposable {
       () => {
         const nowMs = performance.now()
         if (nowMs - openedAtMs > sameIdMs(options)) [id, openedAtMs] = [randomId(), nowMs]
-        return { method: 'POST', path: '/sessions', body: { ...body, id } }
+        return { method: 'POST', path: '/sessions', body: { ...body, program, id } }
       },
       { signal },
     )

@@ -9,7 +9,7 @@
 import type { Config } from './config.ts'
 import type { LockContext } from './events.ts'
 import { idLengthMax, reject } from './rejections.ts'
-import type { Client, Request, Work } from './state.ts'
+import type { Client, Request, Session, Work } from './state.ts'
 import type { Draft } from './tables.ts'
 
 /** Measured memory of a table entry: the objects in it, and its share of the tree that stores the table. */
@@ -21,6 +21,11 @@ const textBytes = (...texts: readonly string[]): number =>
 
 /** Returns the bytes of a named entry, such as a session, with its timer and the references to it. */
 export const bytesOfName = (...names: readonly string[]): number => 3 * (entryBytes + textBytes(...names))
+
+export const bytesOfSession = (
+  id: string,
+  { client, program }: Pick<Session, 'client' | 'program'>,
+): number => bytesOfName(id, client) + textBytes(program ?? '')
 
 export const bytesOfValue = (place: string, value: string): number => bytesOfName(place) + textBytes(value)
 

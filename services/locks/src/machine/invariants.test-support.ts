@@ -1,7 +1,7 @@
 // Checks what must be true of the state after every command. The checks count the stored requests again, and compare
 // the results with the counts that the reducers keep.
 
-import { bytesOfCountdown, bytesOfName, bytesOfRequest, bytesOfValue } from './budgets.ts'
+import { bytesOfCountdown, bytesOfName, bytesOfRequest, bytesOfSession, bytesOfValue } from './budgets.ts'
 import { type ReadonlyLockState, type Request, requestKey, separator, tokenKey } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
@@ -84,7 +84,8 @@ function checkBytes(state: Seen, check: Check): void {
   const charged = new Map<string, number>()
   const add = (client: string, bytes: number) => charged.set(client, (charged.get(client) ?? 0) + bytes)
   const clientOf = (session: string): string => sessionOf(state, session)?.client ?? ''
-  for (const [id, { client }] of [...state.sessions, ...state.ended]) add(client, bytesOfName(id, client))
+  for (const [id, session] of [...state.sessions, ...state.ended])
+    add(session.client, bytesOfSession(id, session))
   for (const [, request] of state.requests) add(clientOf(request.session), bytesOfRequest(request as Request))
   for (const [key, { barrier }] of state.arrivals)
     add(clientOf(key.split(separator)[0] as string), bytesOfName(key, barrier))

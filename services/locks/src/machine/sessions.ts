@@ -3,7 +3,7 @@
 
 import { locksOf } from './acquire.ts'
 import { arrivalsOf, removeArrival } from './barriers.ts'
-import { bytesOfName, charge, checkBytes, clientOf, countWork, hasBudget } from './budgets.ts'
+import { bytesOfSession, charge, checkBytes, clientOf, countWork, hasBudget } from './budgets.ts'
 import type { LockContext, SessionEnd } from './events.ts'
 import { drop, grantNext, isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
@@ -14,6 +14,8 @@ export interface OpenSessionInput {
   /** Chosen by the sender, so that a command that is sent again opens the same session. */
   readonly id: string
   readonly client: string
+  /** Names the holder to people. Default: no name. */
+  readonly program?: string | null
   /** `null` stands for the group's default, which each renewal reads again. */
   readonly ttlMs: number | null
   readonly lockDelayMs: number
@@ -25,6 +27,8 @@ export interface SessionLease {
   readonly ttlMs: number
   readonly expiresAtMs: number
 }
+
+export const programLengthMax = 200
 
 /** Highest number of sessions that one command can renew. A replica does nothing else while it applies a command. */
 export const renewalsMax = 500
@@ -51,6 +55,7 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   const { id, client } = input
   checkName('id', id, idLengthMax)
   checkName('client', client, idLengthMax)
+  if (input.program != null) checkName('program', input.program, programLengthMax)
   if (input.isExact) checkDurations(state, input)
   const before = state.sessions.get(id)
   if (state.ended.has(id) || (before !== undefined && isExpired(state, id, ctx.now)))
@@ -61,7 +66,7 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   checkRoom(state, input)
   const session = makeSession(state, input, ctx)
   state.sessions.set(id, session)
-  charge(state, client, bytesOfName(id, client), 1)
+  charge(state, client, bytesOfSession(id, session), 1)
   ctx.schedule(timerOf(id), { afterMs: session.expiresAtMs - ctx.now }, 'checkLease', id)
   return leaseOf(session)
 }
@@ -86,13 +91,17 @@ export function closeSession(state: Draft, id: string, ctx: LockContext): void {
   if (!isExpired(state, id, ctx.now)) terminate(state, ctx, id, 'closed')
 }
 
-/** Called by the timer of a session. Ends the session if its lease has expired, and otherwise sets the timer again. */
-export function checkLease(state: Draft, id: string, ctx: LockContext): void {
+/**
+ * Called by the timer of a session. Ends the session if its lease has expired, and otherwise sets the timer again.
+ * Only an expiry has a result, so that the log does not hide it among the renewals.
+ */
+export function checkLease(state: Draft, id: string, ctx: LockContext): 'expired' | undefined {
   const session = state.sessions.get(id)
-  if (session === undefined) return
+  if (session === undefined) return undefined
   const afterMs = session.expiresAtMs - ctx.now
   if (afterMs > 0) ctx.schedule(timerOf(id), { afterMs }, 'checkLease', id)
   else terminate(state, ctx, id, 'expired')
+  return afterMs > 0 ? undefined : 'expired'
 }
 
 /** Ends a session. Later commands for it have no effect. Its locks go to the next waiters: see `clearSession`. */
@@ -108,7 +117,8 @@ export function terminate(state: Draft, ctx: LockContext, id: string, reason: Se
 
 /** Removes an ended session's requests and arrivals. A timer continues work that is too much for one log entry. */
 export function clearSession(state: Draft, id: string, ctx: LockContext): void {
-  const { client, lockDelayMs } = state.ended.get(id) as Session
+  const session = state.ended.get(id) as Session
+  const { client, lockDelayMs } = session
   for (const request of requestsOf(state, id)) {
     if (!hasBudget(state, ctx, 'served')) {
       clearLater(ctx, id)
@@ -130,7 +140,7 @@ export function clearSession(state: Draft, id: string, ctx: LockContext): void {
     removeArrival(state, id, arrival)
   }
   state.ended.delete(id)
-  charge(state, client, -bytesOfName(id, client))
+  charge(state, client, -bytesOfSession(id, session))
 }
 
 const clearLater = (ctx: LockContext, id: string): void =>
@@ -170,7 +180,7 @@ function checkDurations({ config }: Draft, { ttlMs, lockDelayMs }: OpenSessionIn
 }
 
 function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): Session {
-  const { client, lockDelayMs } = input
+  const { client, program = null, lockDelayMs } = input
   const ttlMs = input.ttlMs === null ? ctx.leaseMs : input.ttlMs
   for (const each of [ttlMs, lockDelayMs])
     if (!Number.isFinite(each) || each < 0)
@@ -178,6 +188,7 @@ function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): S
   const lease = permittedTtlMs(state, ttlMs)
   return {
     client,
+    program,
     ttlMs: lease,
     hasDefaultTtl: input.ttlMs === null,
     expiresAtMs: leaseEnd(ctx, lease),
@@ -187,14 +198,14 @@ function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): S
   }
 }
 
-function checkRoom(state: Draft, { id, client }: OpenSessionInput): void {
+function checkRoom(state: Draft, { id, client, program = null }: OpenSessionInput): void {
   const { sessions, config } = state
   const { sessionsMax, sessionsPerClientMax } = config
   if (sessions.size >= sessionsMax)
     reject('too-many-sessions', `There are already ${sessionsMax} sessions (sessionsMax): try again later`)
   if (clientOf(state, client).sessions >= sessionsPerClientMax)
     reject('too-many-sessions', `'${client}' already has ${sessionsPerClientMax} sessions: close some first`)
-  checkBytes(state, client, bytesOfName(id, client))
+  checkBytes(state, client, bytesOfSession(id, { client, program }))
 }
 
 const leaseOf = ({ ttlMs, expiresAtMs }: Session): SessionLease => ({ ttlMs, expiresAtMs })

@@ -6,6 +6,8 @@ import { type Config, defaultConfig } from './config.ts'
 /** A client's lease on everything that it holds and waits for. */
 export interface Session {
   readonly client: string
+  /** Program and host that opened the session, as its client has stated them; `null` if it has not. */
+  readonly program: string | null
   /** Lifetime that the last grant or renewal named. */
   readonly ttlMs: number
   /** Whether each renewal takes the group's default lifetime, because the client has named none. */

@@ -1,7 +1,7 @@
 // Locks for code that runs in the node itself, such as scheduled jobs. Other programs use the client library.
 
 import { randomUUID } from 'node:crypto'
-import { defaultGraceMs, pause, renewalPart } from '@quorate/client/base'
+import { defaultGraceMs, describeProgram, pause, renewalPart } from '@quorate/client/base'
 import { Rejection } from '@quorate/core'
 import { RenewableLease } from '@quorate/lease'
 import type { HoldLock } from '@quorate/server'
@@ -24,7 +24,13 @@ export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number | null =
     signal.throwIfAborted()
     const session = `${client}:${randomUUID()}`
     const openedAtMs = performance.now()
-    const opened = await replica.submit.openSession({ id: session, client, ttlMs, lockDelayMs: 0 })
+    const opened = await replica.submit.openSession({
+      id: session,
+      client,
+      program: describeProgram('quorate') ?? null,
+      ttlMs,
+      lockDelayMs: 0,
+    })
     const graceMs = defaultGraceMs(opened.ttlMs)
     const reason = (): Error =>
       new Error(`This node was cut off from the group, so others may get the lock '${lock}'`)

@@ -5,6 +5,7 @@ import { type Describes, failure, hold, strict } from '@quorate/server'
 import { z } from 'zod'
 import { config } from '../machine/config.ts'
 import { idLengthMax, nameLengthMax, valueLengthMax } from '../machine/rejections.ts'
+import { programLengthMax } from '../machine/sessions.ts'
 import { separator } from '../machine/state.ts'
 
 const text = (lengthMax: number) =>
@@ -73,6 +74,9 @@ export const sessionBody = z.preprocess(
   (given) => given ?? {},
   strict({
     id: text(60).optional().describe('A repeated id returns the existing session. Default: a random id'),
+    program: text(programLengthMax)
+      .optional()
+      .describe('Names the holder to people, such as `backup.sh on web1`'),
     ttlMs: milliseconds
       .optional()
       .describe(
@@ -162,8 +166,14 @@ export const noneOrFailure = z.union([none, failure])
 
 export const released = z.object({ released: z.boolean() })
 
+const program = z
+  .string()
+  .nullable()
+  .describe('Program and host that opened the session, as its client has stated them')
+
 const sessionInfo = z.object({
   session: z.string(),
+  program,
   client: z.string(),
   ...lease.shape,
   lockDelayMs: z.number(),
@@ -184,6 +194,7 @@ export const sessionDetails = sessionInfo.extend({
 
 const requestInfo = z.object({
   session: z.string(),
+  program,
   id: z.string(),
   owner: z.string(),
   mode: z.enum(['exclusive', 'shared', 'permits']),

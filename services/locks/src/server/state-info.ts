@@ -99,19 +99,22 @@ function valuesOf({ values }: ReadonlyLockState, lock: string): Record<string, s
 }
 
 function* showRequests(
-  { requests }: ReadonlyLockState,
+  { requests, sessions, ended }: ReadonlyLockState,
   keys: ReadonlyLockState['queues'],
   lock: string,
   limit: number,
 ): Iterable<RequestInfo> {
-  for (const [, key] of keys.prefix(lockPrefix(lock), { limit }))
-    yield showRequest(requests.get(key) as Request, lock)
+  for (const [, key] of keys.prefix(lockPrefix(lock), { limit })) {
+    const request = requests.get(key) as Request
+    const { program } = (sessions.get(request.session) ?? ended.get(request.session)) as Session
+    yield { ...showRequest(request, lock), program }
+  }
 }
 
 function showRequest(
   { session, id, owner, value, wants, tokens, sinceMs }: Request,
   lock: string,
-): RequestInfo {
+): Omit<RequestInfo, 'program'> {
   const place = wants.findIndex((want) => want.lock === lock)
   const want = wants[place] as Want
   const count = want.mode === 'permits' ? want.count : 1

@@ -90,7 +90,7 @@ test('others see the host and the name of the program that holds a lock, but not
   const script = `echo > ${file}; sleep 60; : secret`
   const holder = start(['lock', 'run', 'seen', ...lasting, '--', 'sh', '-c', script])
   await until(() => read(file) !== '')
-  const who = `host ${hostname()}, pid ${process.pid}, "sh"`
+  const who = `sh on ${hostname()} (pid ${process.pid})`
   const late = await finish('lock', 'run', 'seen', '--timeout', '0', '--', 'true')
   match(late.problems[0] ?? '', `: held by ${who}`)
   const [line = ''] = (await finish('lock', 'ls', 'seen')).out

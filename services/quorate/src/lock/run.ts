@@ -1,8 +1,9 @@
 // `quorate lock run`: runs a command while this program holds the lock.
 
 import type { ChildProcess } from 'node:child_process'
-import { constants, hostname } from 'node:os'
+import { constants } from 'node:os'
 import { type Lock, LockClient, type LockClientOptions, ServiceError } from '@quorate/client'
+import { describeProgram } from '@quorate/client/base'
 import { ProgramError } from '@quorate/command-line'
 import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/leased-process'
 import { closing, explain, unlessAborted } from '../connection.ts'
@@ -42,7 +43,11 @@ export async function runCommand(
   try {
     const client = new LockClient({ ...connection, deadlineMs, warn: io.problem })
     await using _ = closing(client, io)
-    const acquire = { ...options, value: holderOf(command), patienceMs: () => standstillMsMax(connection) }
+    const acquire = {
+      ...options,
+      program: describeProgram(command[0]),
+      patienceMs: () => standstillMsMax(connection),
+    }
     const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
     // A signal that has arrived by now ends this program. Later ones go to the command.
     signal.throwIfAborted()
@@ -55,10 +60,6 @@ export async function runCommand(
   }
   if (code !== 0) throw new ProgramError(code)
 }
-
-/** Describes the holder to others. The arguments are left out, because they may contain secrets. */
-const holderOf = ([file = '']: readonly string[]): string =>
-  `host ${hostname()}, pid ${process.pid}, ${JSON.stringify(file.slice(-100))}`
 
 async function runUnder(
   lock: Lock,

@@ -12,6 +12,8 @@ export interface AcquireOptions {
   readonly name: string
   readonly want: Want
   readonly value?: string
+  /** See `SessionOptions`. */
+  readonly program?: string | undefined
   /** `undefined` waits without limit. */
   readonly waitMs: number | undefined
   /** `undefined` stands for the default, as in `graceMs`. */
@@ -29,11 +31,20 @@ export interface AcquireOptions {
  */
 export async function waitForLock(
   client: LockClient,
-  { name, value, want, ttlMs, graceMs, patienceMs, waitMs = Number.POSITIVE_INFINITY }: AcquireOptions,
+  {
+    name,
+    value,
+    program,
+    want,
+    ttlMs,
+    graceMs,
+    patienceMs,
+    waitMs = Number.POSITIVE_INFINITY,
+  }: AcquireOptions,
   io: Io,
 ): Promise<{ readonly lock: Lock; readonly session: Session }> {
   const { signal, problem } = io
-  const open = (): Promise<Session> => client.openSession({ ttlMs, graceMs, signal })
+  const open = (): Promise<Session> => client.openSession({ program, ttlMs, graceMs, signal })
   let session = await open().catch(async (error) => {
     const moreMs = error instanceof ServiceError && error.code === 'unavailable' ? await patienceMs?.() : 0
     if (!moreMs) throw error

@@ -94,11 +94,12 @@ const lockCalls: Calls<LockClient> = {
     await using client = new LockClient(connect(tools))
     await client.look('none')
   },
-  async openSession({ locks, number }) {
+  async openSession({ locks, number, text }) {
     await using _ = await locks.openSession({
       ttlMs: number('ttlMs', 60_000),
       graceMs: number('graceMs grace', 1),
       lockDelayMs: number('lockDelayMs', 1),
+      program: text('program'),
     } satisfies All<SessionOptions>)
   },
   validate: ({ locks, text, number }) => locks.validate(text('lock'), number('token', 1)),

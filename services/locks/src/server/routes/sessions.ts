@@ -35,9 +35,9 @@ function changeRoutes(app: Routes, node: LockNode): void {
     },
     async (request, reply) => {
       const { identity, headers, body } = request
-      const { id = makeId(headers['idempotency-key']), ttlMs = null, lockDelayMs } = body
+      const { id = makeId(headers['idempotency-key']), program = null, ttlMs = null, lockDelayMs } = body
       const session = sessionName(identity, id)
-      const input = { id: session, client: identity.name, ttlMs, lockDelayMs, isExact: true }
+      const input = { id: session, client: identity.name, program, ttlMs, lockDelayMs, isExact: true }
       const opened = await node.submitFor(request).openSession(input)
       const { failureDetectionMs, leaseMs: defaultTtlMs } = node.replica.status
       const outage = { failureDetectionMs, defaultTtlMs }
