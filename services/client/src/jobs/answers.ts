@@ -87,6 +87,31 @@ export interface RunInfo {
   readonly output: { readonly start: number; readonly end: number }
 }
 
+/** An attempt of a run that has begun on a node. */
+export interface AttemptInfo
+  extends Pick<RunInfo, 'attempt' | 'node' | 'token' | 'status' | 'message' | 'endedMs' | 'exitCode'> {
+  readonly startedMs: number
+  /** Positions of the attempt's own part in the output of the run, in characters. */
+  readonly output: { readonly start: number; readonly end: number }
+}
+
+/** A run with its attempts. */
+export interface RunDetails extends RunInfo {
+  /** The last attempts that have begun, at most 11, the oldest first. */
+  readonly attempts: AttemptInfo[]
+}
+
+/** Numbers of jobs. A job can count for several states. */
+export interface JobTotals {
+  readonly jobs: number
+  /** Jobs with a run that has not ended. */
+  readonly running: number
+  /** Jobs with a failed run since their last success. */
+  readonly failed: number
+  readonly overdue: number
+  readonly paused: number
+}
+
 /** A job in a list. */
 export interface JobInfo {
   readonly name: string

@@ -13,6 +13,7 @@ import type {
   JobDetails,
   JobInfo,
   JobPage,
+  RunDetails,
   RunInfo,
   RunPage,
   RunStatus,
@@ -138,8 +139,8 @@ export class JobClient implements AsyncDisposable {
     }
   }
 
-  /** Returns a run, or `null` if it does not exist or is no longer kept. */
-  getRun(run: number): Promise<RunInfo | null> {
+  /** Returns a run with its attempts, or `null` if it does not exist or is no longer kept. */
+  getRun(run: number): Promise<RunDetails | null> {
     return orNull(() => this.#get(`/runs/${run}`))
   }
 

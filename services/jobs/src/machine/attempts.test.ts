@@ -3,6 +3,7 @@
 import type { JobSpec } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
+import { listAttempts } from './attempts.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 const test = suite('attempts')
@@ -309,6 +310,42 @@ test('a run whose result is invalid has failed', () => {
   const jobs = started()
   jobs.stage.endEffect(jobs.effect(1), { status: 'done', result: null })
   equal([jobs.get(1).status, jobs.get(1).exitCode], ['failed', null])
+})
+
+test('each attempt keeps its node, its end and its part of the output', () => {
+  const jobs = new Jobs()
+  jobs.put('a', { retries: 1, retryAfter: '1s' })
+  jobs.run('a')
+  const summarize = (): unknown =>
+    listAttempts(jobs.get(1)).map(({ attempt, node, status, exitCode, startedMs, endedMs, output }) => [
+      `${attempt} on ${node}: ${status} ${exitCode}`,
+      endedMs && endedMs - startedMs,
+      jobs.output(1).slice(output.start, output.end),
+    ])
+  equal(summarize(), [])
+  jobs.begin(1, 2)
+  jobs.pass('5s')
+  jobs.end(1, { ok: false, exitCode: 7, output: 'first' })
+  const first = ['1 on 2: failed 7', 5_000, 'first']
+  jobs.pass('1m')
+  equal(summarize(), [first])
+  jobs.begin(1, 3)
+  equal(summarize(), [first, ['2 on 3: running null', null, '']])
+  jobs.end(1, { output: 'second' })
+  equal(summarize(), [first, ['2 on 3: succeeded 0', 0, 'second']])
+})
+
+test('a run keeps only its last attempts', () => {
+  const jobs = new Jobs()
+  jobs.put('a', { retries: 12, retryAfter: '1s' })
+  jobs.run('a')
+  for (let attempt = 1; attempt <= 13; attempt++) {
+    while (jobs.get(1).attempt < attempt) jobs.pass('1m')
+    jobs.begin(1)
+    jobs.end(1, { ok: false, output: 'x' })
+  }
+  const attempts = listAttempts(jobs.get(1))
+  equal([attempts.length, attempts[0]?.attempt, attempts[0]?.output], [11, 3, { start: 2, end: 3 }])
 })
 
 test.run()

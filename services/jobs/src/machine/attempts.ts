@@ -8,7 +8,7 @@
 // If the job's lock is busy, the attempt leaves its node again. The run then waits in the effect `awaitLock`, which takes
 // no place. After that, the same attempt waits for a node again (../runner/locks.ts).
 
-import type { RunStatus } from '@quorate/client'
+import type { AttemptInfo, RunStatus } from '@quorate/client'
 import type { Context, EffectOutcome } from '@quorate/core'
 import { end } from './history.ts'
 import { labelsOf, nodesFor } from './nodes.ts'
@@ -130,7 +130,17 @@ export function noteBegun(state: Draft, { run: id, attempt, token }: Begun, ctx:
   const node = ctx.origin?.nodeid ?? null
   const tried = node === null ? run.tried : [...run.tried.filter((other) => other !== node), node]
   const startedMs = ctx.timeOfDay
-  saveRun(state, { ...run, status: 'running', message: '', node, tried, token, startedMs, giveUpAt: null })
+  saveRun(state, {
+    ...run,
+    status: 'running',
+    message: '',
+    node,
+    tried,
+    token,
+    startedMs,
+    exitCode: null,
+    giveUpAt: null,
+  })
   ctx.cancel(timerOf(run))
   return true
 }
@@ -183,7 +193,28 @@ function retryOrEnd(state: Draft, ctx: Context, before: Run, ending: Ending): vo
   }
   const afterMs = retryAfterMs(policyOf((jobOf(state, run) as Job).spec), run, isLost)
   if (afterMs === null) end(state, ctx, run, ending)
-  else attemptLater(state, ctx, { ...run, ...ending }, afterMs)
+  else attemptLater(state, ctx, { ...run, ...ending, retried: noteRetry(run, ending, ctx) }, afterMs)
+}
+
+/** A run keeps the records of this many attempts before its last one, each with a shortened message. */
+const retriedMax = 10
+const retriedMessageLengthMax = 200
+
+function noteRetry(run: Run, ending: Ending, { timeOfDay }: Context): Run['retried'] {
+  if (run.status !== 'running') return run.retried
+  const message = ending.message.slice(0, retriedMessageLengthMax)
+  // The time of day may have been set back.
+  const endedMs = Math.max(timeOfDay, run.startedMs ?? 0)
+  return listAttempts({ ...run, ...ending, message, endedMs }).slice(-retriedMax)
+}
+
+/** Returns the last attempts of a run that have begun on a node, the oldest first. */
+export function listAttempts(run: Run): AttemptInfo[] {
+  const { retried, attempt, node, token, startedMs, endedMs, status, message, exitCode } = run
+  const before = retried.at(-1)
+  if (startedMs === null || before?.token === token) return [...retried]
+  const output = { start: before?.output.end ?? 0, end: run.output.end }
+  return [...retried, { attempt, node, token, startedMs, endedMs, status, message, exitCode, output }]
 }
 
 /** Results in the log can be forged, so each of their parts may have any type. */

@@ -8,7 +8,7 @@ import { policyOf } from './policy.ts'
 import { charge, roomOf } from './shares.ts'
 import { type Draft, type Ending, isOpen, type Job, jobOf, type Run, runKey, saveRun } from './state.ts'
 
-/** Highest number of ended runs, for all jobs together. Each takes up to 3 KB of memory on every node. */
+/** Highest number of ended runs, for all jobs together. Each takes up to 3 KB on every node, or more with retries. */
 const endedRunsMax = 500_000
 
 /** Why and when a run is due, on which node, and to whose share it counts. */
@@ -28,6 +28,7 @@ export function newRun(state: Draft, { name }: Job, occasion: Occasion): Run {
     node: occasion.target,
     tried: [],
     attempt: 0,
+    retried: [],
     failures: 0,
     losses: 0,
     nextAttemptMs: null,

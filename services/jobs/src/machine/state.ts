@@ -1,6 +1,6 @@
 // The replicated state of the jobs. Fields that end with `Ms` are times in milliseconds since 1970.
 
-import type { Cause, JobSpec, RunStatus } from '@quorate/client'
+import type { AttemptInfo, Cause, JobSpec, RunStatus } from '@quorate/client'
 import { type DraftState, type ReadonlyState, Table } from '@quorate/core'
 
 export interface JobsState {
@@ -93,6 +93,8 @@ export interface Run {
   readonly tried: readonly number[]
   /** Number of the present or last attempt; 0 before the first. */
   readonly attempt: number
+  /** The last attempts after which the run went on, the oldest first. See `listAttempts`. */
+  readonly retried: readonly AttemptInfo[]
   /** Number of attempts that have failed. */
   readonly failures: number
   /** Number of attempts that have begun, and then lost their node, application or lock. `failures` excludes them. */

@@ -1,6 +1,16 @@
 // Schemas of the requests and answers of the job service. All times are milliseconds since 1970.
 
-import type { JobChange, JobDetails, JobPage, JobSpec, RunLease, RunPage, Schedule } from '@quorate/client'
+import type {
+  JobChange,
+  JobDetails,
+  JobPage,
+  JobSpec,
+  JobTotals,
+  RunDetails,
+  RunLease,
+  RunPage,
+  Schedule,
+} from '@quorate/client'
 import { type Describes, stale, strict } from '@quorate/server'
 import { z } from 'zod'
 import { jobEvent, jobName, jobSpec } from '../machine/job-spec.ts'
@@ -61,6 +71,25 @@ export const runInfo = z.object({
     .describe('Positions in the output, in characters. Everything before `start` was dropped'),
 })
 
+const attemptInfo = runInfo
+  .pick({
+    attempt: true,
+    node: true,
+    token: true,
+    status: true,
+    message: true,
+    endedMs: true,
+    exitCode: true,
+  })
+  .extend({
+    startedMs: time,
+    output: runInfo.shape.output.describe("Positions of the attempt's own part in the output of the run"),
+  })
+
+export const runDetails = runInfo.extend({
+  attempts: z.array(attemptInfo).describe('The last attempts that have begun, at most 11, the oldest first'),
+})
+
 export const jobInfo = z.object({
   name: z.string(),
   // This checks only the types of the fields. The further checks of `jobSpec` would take long for many jobs.
@@ -96,6 +125,14 @@ export const jobPage = z.object({
   after: z.string().nullable().describe('Value of `after` for the next page; null if this is the last one'),
 })
 
+export const jobTotals = z.object({
+  jobs: z.number(),
+  running: z.number().describe('Jobs with a run that has not ended'),
+  failed: z.number().describe('Jobs with a failed run since their last success'),
+  overdue: z.number(),
+  paused: z.number(),
+})
+
 export const runPage = z.object({
   runs: z.array(runInfo).describe('The newest first'),
   before: z.number().nullable().describe('Value of `before` for the next page; null if this is the last one'),
@@ -128,6 +165,8 @@ export const schedule = z.object({
 true satisfies Describes<typeof jobSpec, JobSpec>
 true satisfies Describes<typeof jobDetails, JobDetails>
 true satisfies Describes<typeof jobPage, JobPage>
+true satisfies Describes<typeof jobTotals, JobTotals>
+true satisfies Describes<typeof runDetails, RunDetails>
 true satisfies Describes<typeof runPage, RunPage>
 true satisfies Describes<typeof changed, JobChange>
 true satisfies Describes<typeof schedule, Schedule>

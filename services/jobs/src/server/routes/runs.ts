@@ -15,11 +15,12 @@ import {
   stale,
 } from '@quorate/server'
 import { z } from 'zod'
+import { listAttempts } from '../../machine/attempts.ts'
 import { outputOf } from '../../machine/output.ts'
 import { type ReadonlyJobsState, type Run, runKey } from '../../machine/state.ts'
 import { OutputFeed } from '../output-feed.ts'
 import type { JobsNode } from '../routes.ts'
-import { outputQuery, runInfo, runPage, runPath, runsQuery } from '../schemas.ts'
+import { outputQuery, runDetails, runPage, runPath, runsQuery } from '../schemas.ts'
 import { containing } from '../text-search.ts'
 
 export function runRoutes(app: Routes, node: JobsNode): void {
@@ -41,14 +42,18 @@ export function runRoutes(app: Routes, node: JobsNode): void {
     '/runs/:run',
     {
       schema: {
-        summary: 'Returns a run',
+        summary: 'Returns a run with its attempts',
         params: runPath,
         querystring: stale,
-        response: { 200: runInfo, ...failures },
+        response: { 200: runDetails, ...failures },
       },
       ...allow('reader', 'scoped'),
     },
-    ({ params, query, identity }) => node.look(query.stale, (state) => runOf(state, params.run, identity)),
+    ({ params, query, identity }) =>
+      node.look(query.stale, (state) => {
+        const run = runOf(state, params.run, identity)
+        return { ...run, attempts: listAttempts(run) }
+      }),
   )
 
   app.get(

@@ -1,12 +1,13 @@
 // Past and future runs of all jobs, and events that report changes.
 
-import { allow, events, failures, type Routes, Scope } from '@quorate/server'
+import { allow, events, failures, type Routes, Scope, stale } from '@quorate/server'
 import { isPresent, label } from '../../machine/nodes.ts'
 import type { Run } from '../../machine/state.ts'
 import { ChangeFeeds } from '../change-feeds.ts'
+import { isIn } from '../job-info.ts'
 import { nextTimes } from '../next-times.ts'
 import type { JobsNode } from '../routes.ts'
-import { schedule, scheduleQuery } from '../schemas.ts'
+import { jobState, jobTotals, schedule, scheduleQuery } from '../schemas.ts'
 import { containing } from '../text-search.ts'
 
 const hourMs = 3_600_000
@@ -57,6 +58,27 @@ export function scheduleRoutes(app: Routes, node: JobsNode): void {
             labels: each.labels.filter(isShown),
           })),
         }
+      }),
+  )
+
+  app.get(
+    '/schedule/totals',
+    {
+      schema: {
+        summary: 'Counts the jobs in each state. A job can be in several',
+        querystring: stale,
+        response: { 200: jobTotals, ...failures },
+      },
+      ...allow('reader', 'scoped'),
+    },
+    async ({ query, identity }) =>
+      node.look(query.stale, async ({ jobs }) => {
+        const totals = { jobs: 0, running: 0, failed: 0, overdue: 0, paused: 0 }
+        for await (const [, job] of node.givingWay(new Scope(identity, 'jobs').list(jobs))) {
+          totals.jobs += 1
+          for (const state of jobState.options) if (isIn(state, job, node)) totals[state] += 1
+        }
+        return totals
       }),
   )
 
