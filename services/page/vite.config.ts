@@ -17,18 +17,22 @@ const types: Readonly<Record<string, string>> = {
 const writeModule: Plugin = {
   name: 'write-module',
   enforce: 'post',
-  generateBundle(_, bundle) {
-    const files = Object.entries(bundle).map(([name, file]) => {
-      const type =
-        types[extname(name)] ?? this.error(`${name} is not of a known type of text. Add it to types`)
-      return [name, { type, text: Buffer.from(file.type === 'chunk' ? file.code : file.source).toString() }]
-    })
-    const folder = fileURLToPath(new URL('dist/', import.meta.url))
-    const path = join(folder, 'files.js')
-    mkdirSync(folder, { recursive: true })
-    // Replace the module in one step, because a node of another test may be loading it.
-    writeFileSync(`${path}.${process.pid}`, `export const files = new Map(${JSON.stringify(files)})\n`)
-    renameSync(`${path}.${process.pid}`, path)
+  generateBundle: {
+    // Vite completes dynamic imports in a hook of its own, which must run first.
+    order: 'post',
+    handler(_, bundle) {
+      const files = Object.entries(bundle).map(([name, file]) => {
+        const type =
+          types[extname(name)] ?? this.error(`${name} is not of a known type of text. Add it to types`)
+        return [name, { type, text: Buffer.from(file.type === 'chunk' ? file.code : file.source).toString() }]
+      })
+      const folder = fileURLToPath(new URL('dist/', import.meta.url))
+      const path = join(folder, 'files.js')
+      mkdirSync(folder, { recursive: true })
+      // Replace the module in one step, because a node of another test may be loading it.
+      writeFileSync(`${path}.${process.pid}`, `export const files = new Map(${JSON.stringify(files)})\n`)
+      renameSync(`${path}.${process.pid}`, path)
+    },
   },
 }
 
@@ -45,7 +49,8 @@ export default defineConfig({
   },
   server: {
     proxy: {
-      '^/(status|identity|log|locks|sessions|events|keys|watch|jobs|runs|schedule|operator)\\b': target,
+      '^/(status|identity|log|locks|sessions|events|keys|watch|jobs|runs|schedule|operator|machine|commands|openapi)\\b':
+        target,
     },
   },
 })

@@ -7,6 +7,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
 import { dayAndTime, duration, exactTime, full, number } from './format.ts'
 import { type CommandOptions, now, refusalOf, useAnswer, useCommand } from './group.ts'
+import { untag } from './plain-values.ts'
 
 /** Shows how long ago something happened, or how soon it will happen. The exact time appears on hover. */
 export function Moment({ ms }: { readonly ms: number }): JSX.Element {
@@ -72,6 +73,24 @@ export const ListChoice = ({
       </a>
     ))}
   </nav>
+)
+
+/** Says that a view has nothing to show yet, and what to do first. */
+export const Empty = ({
+  title,
+  command,
+  children,
+}: {
+  readonly title: string
+  /** A shell command to try. */
+  readonly command?: string
+  readonly children: ComponentChildren
+}): JSX.Element => (
+  <div class="first-step">
+    <h2>{title}</h2>
+    <p>{children}</p>
+    {command !== undefined && <pre>{command}</pre>}
+  </div>
 )
 
 export function Problem({ error }: { readonly error: ServiceError | undefined }): JSX.Element | null {
@@ -315,7 +334,7 @@ export function Changes({
         {data.changes.map((change) => (
           <li key={change.index}>
             <ChangeTitle change={change} path={path} />
-            <Difference before={change.before} after={change.after} />
+            <Difference before={untag(change.before)} after={untag(change.after)} />
           </li>
         ))}
       </ol>

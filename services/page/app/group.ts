@@ -292,3 +292,8 @@ export function useNews(path: string | null, pauseMs = 500): number {
   })
   return news + commandsDone.value
 }
+
+/** Like `useNews`, for data whose changes no stream reports. The number grows every two seconds. */
+export const usePulse = (): number => useNews(null) + pulse.value
+
+const pulse = computed(() => Math.floor(now.value / 2_000))

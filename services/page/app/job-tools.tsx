@@ -26,7 +26,7 @@ export function JobTools({
   readonly search: string
   readonly text: string
   onSearch(text: string): void
-  readonly children: ComponentChildren
+  readonly children?: ComponentChildren
 }): JSX.Element {
   return (
     <div class="tools">

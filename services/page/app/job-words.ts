@@ -1,9 +1,22 @@
 // The spec of a job in plain words, and the times at which it is due.
 
-import type { JobSpec } from '@quorate/client'
+import type { JobSpec, RunStatus } from '@quorate/client'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import cronstrue from 'cronstrue'
 import { duration, millisecondsOf } from './format.ts'
+
+/** The status of a run in words. */
+export const words: Readonly<Record<RunStatus, string>> = {
+  waiting: 'waiting',
+  running: 'running',
+  succeeded: 'succeeded',
+  failed: 'failed',
+  'timed-out': 'timed out',
+  lost: 'lost with its node',
+  stopped: 'stopped',
+  skipped: 'skipped',
+  missed: 'missed',
+}
 
 /** Events of a job that can start other jobs. A spec names them in `on`. */
 export const events = {

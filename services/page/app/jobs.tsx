@@ -1,17 +1,17 @@
 // The scheduled jobs: a list of them, a timeline, and each job with its history.
 
-import type { JobDetails, JobInfo, RunInfo } from '@quorate/client'
+import type { JobDetails, JobInfo, JobTotals, RunInfo } from '@quorate/client'
 import type { FunctionComponent, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { linkBeside, linkTo, linkToSubject, route, show } from './address.ts'
-import { Confirm, Moment, Problem, RoleButton, Split } from './components.tsx'
-import { dayAndTime, full, timeTaken } from './format.ts'
+import { Confirm, Empty, Moment, Problem, RoleButton, Split } from './components.tsx'
+import { dayAndTime, full, number, timeTaken } from './format.ts'
 import { isRestricted, mayUse, now, useAnswer, useCommand, useNews } from './group.ts'
 import { EditJob, NewJob } from './job-form.tsx'
-import { JobTools, pathOf, Select, Times, viewOf } from './job-tools.tsx'
-import { rulesOf, whenOf, whereOf } from './job-words.ts'
+import { JobTools, pathOf, Times, viewOf } from './job-tools.tsx'
+import { rulesOf, whenOf, whereOf, words } from './job-words.ts'
 import { PagedRows } from './paged-rows.tsx'
-import { durationOf, Mark, RunList, RunRow, RunView, StartButton, words } from './runs.tsx'
+import { durationOf, Mark, RunList, RunRow, RunView, StartButton } from './runs.tsx'
 import { Timeline } from './timeline.tsx'
 
 interface ViewProps {
@@ -42,13 +42,10 @@ export function Jobs(): JSX.Element {
   )
 }
 
-const states = {
-  '': 'All jobs',
-  running: 'Running now',
-  failed: 'Last run failed',
-  overdue: 'Overdue',
-  paused: 'Paused',
-} as const
+/** The states by which the list can be filtered. */
+const states = ['running', 'failed', 'overdue', 'paused'] as const
+
+type Filter = (typeof states)[number] | ''
 
 const marksMeaning = `The newest run is on the right.
 Green: succeeded. Red and taller: failed.
@@ -56,12 +53,11 @@ Blue: running or waiting. Grey: skipped, missed or stopped.`
 
 function JobList({ news }: ViewProps): JSX.Element {
   const [text, setText] = useState('')
-  const [state, setState] = useState<keyof typeof states>('')
+  const [state, setState] = useState<Filter>('')
   return (
     <>
-      <JobTools search="Jobs whose name, description or command contains" text={text} onSearch={setText}>
-        <Select label="State" titles={states} value={state} onChange={setState} />
-      </JobTools>
+      <JobTools search="Jobs whose name, description or command contains" text={text} onSearch={setText} />
+      <Totals news={news} filter={state} onChoose={setState} />
       <PagedRows
         label="Jobs"
         list="jobs"
@@ -70,9 +66,9 @@ function JobList({ news }: ViewProps): JSX.Element {
         columns={['Job', 'When', 'Next', <span title={marksMeaning}>Last runs</span>]}
         empty={
           text === '' && state === '' ? (
-            <>
-              There are no jobs yet. <a href="#/new-job">Create the first job</a>
-            </>
+            <Empty title="There are no jobs yet" command="quorate job add hello --every 1m -- echo Hello">
+              <a href="#/new-job">Create the first job</a> here, or in a shell:
+            </Empty>
           ) : (
             'No job matches.'
           )
@@ -108,12 +104,56 @@ function JobRow({ job }: { readonly job: JobInfo }): JSX.Element {
   )
 }
 
-const StateTags = ({ job: { isPaused, isOverdue } }: { readonly job: JobInfo }): JSX.Element => (
-  <>
-    {isOverdue && <span class="tag failed">overdue</span>}
-    {isPaused && <span class="tag">paused</span>}
-  </>
-)
+/** A job can be in several states. `ok` means that it has succeeded, and is in none of the others. */
+function StateTags({ job }: { readonly job: JobInfo }): JSX.Element {
+  const { isBroken, isOverdue, isPaused, running, last, lastSuccessMs, nodes } = job
+  const tags = [
+    isBroken && ['failed', 'failed'],
+    isOverdue && ['overdue', 'failed'],
+    nodes.length === 0 && ['no node', 'warn'],
+    running > 0 && [last?.status === 'waiting' ? 'waiting' : 'running', 'running'],
+    isPaused && ['paused', ''],
+  ].filter((tag) => tag !== false)
+  if (tags.length === 0)
+    tags.push(lastSuccessMs === null ? [last === null ? 'new' : words[last.status], ''] : ['ok', 'succeeded'])
+  return (
+    <>
+      {tags.map(([text, kind]) => (
+        <span key={text} class={`tag ${kind}`}>
+          {text}
+        </span>
+      ))}
+    </>
+  )
+}
+
+/** The numbers of jobs in each state. Each is a button that filters the list. */
+function Totals({
+  news,
+  filter,
+  onChoose,
+}: ViewProps & { readonly filter: Filter; onChoose(filter: Filter): void }): JSX.Element {
+  const { data, error } = useAnswer<JobTotals>('schedule/totals', news)
+  if (data === undefined || (data.jobs === 0 && filter === '')) return <Problem error={error} />
+  return (
+    <div class="totals">
+      {(['', ...states] as const).map((state) => {
+        const count = data[state || 'jobs']
+        return (
+          <button
+            key={state}
+            type="button"
+            class={count > 0 ? state : ''}
+            aria-pressed={state === filter}
+            onClick={() => onChoose(state === filter ? '' : state)}
+          >
+            <b>{number(count)}</b> {state || 'in all'}
+          </button>
+        )
+      })}
+    </div>
+  )
+}
 
 function JobView({
   name,

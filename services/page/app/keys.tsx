@@ -7,6 +7,7 @@ import { linkToSubject, route, show, subject } from './address.ts'
 import {
   Conflict,
   EditorForm,
+  Empty,
   Moment,
   Problem,
   RoleButton,
@@ -30,8 +31,8 @@ import {
 } from './group.ts'
 import { countBytes, History } from './key-history.tsx'
 import { foldersOf, type KeyRow, rowsOf } from './key-tree.ts'
-import { applyEdit, withLineFeeds } from './line-ends.ts'
 import { Rows } from './rows.tsx'
+import { ValueField } from './value-field.tsx'
 
 export function Keys(): JSX.Element {
   const name = subject.value
@@ -163,9 +164,16 @@ function KeyTree({
         <Rows
           label="Keys"
           empty={
-            text === ''
-              ? `${isRestricted.value ? 'No key has one of your prefixes' : 'The store is empty'}. Create the first key.`
-              : `No key ${isLarge ? 'begins with' : 'contains'} “${text}”.`
+            text === '' ? (
+              <Empty
+                title={isRestricted.value ? 'No key has one of your prefixes' : 'The store is empty'}
+                command={`quorate kv put ${prefixesOf('keys')[0] || 'app/'}size 10`}
+              >
+                <a href="#/new-key">Create the first key</a> here, or in a shell:
+              </Empty>
+            ) : (
+              `No key ${isLarge ? 'begins with' : 'contains'} “${text}”.`
+            )
           }
           items={rows}
           keyOf={idOf}
@@ -284,7 +292,13 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
   }
   return (
     <EditorForm onSave={save}>
-      <ValueField value={text} readOnly={refusalOf('client') !== null} onInput={setDraft} />
+      <ValueField
+        label="Value"
+        isJson={looksLikeJson(key, text)}
+        value={text}
+        readOnly={refusalOf('client') !== null}
+        onInput={setDraft}
+      />
       <p class="hint">
         Version {entry.version}, {bytes(new Blob([text]).size)}
         {expiresMs !== null && (
@@ -324,27 +338,9 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
   )
 }
 
-function ValueField({
-  value,
-  readOnly = false,
-  onInput,
-}: {
-  readonly value: string
-  readonly readOnly?: boolean
-  onInput(value: string): void
-}): JSX.Element {
-  return (
-    <textarea
-      aria-label="Value"
-      placeholder="Value"
-      spellcheck={false}
-      rows={Math.min(20, Math.max(3, value.split('\n').length + 1))}
-      value={withLineFeeds(value)}
-      readOnly={readOnly}
-      onInput={({ currentTarget }) => onInput(applyEdit(value, currentTarget.value))}
-    />
-  )
-}
+/** A value can be any text. So invalid JSON causes a warning, but can be saved. `[section]` does not count as JSON. */
+const looksLikeJson = (key: string, value: string): boolean =>
+  key.endsWith('.json') || /^\s*(\{\s*["}]|\[\s*[[{"\]])/.test(value)
 
 /** Returns the query parameter that lets a key expire. If `seconds` is empty, the key never expires. */
 const leaseOf = (seconds: string): string =>
@@ -404,7 +400,7 @@ function NewKey({ folder }: { readonly folder: string }): JSX.Element {
           onInput={({ currentTarget }) => setName(currentTarget.value)}
         />
       </label>
-      <ValueField value={value} onInput={setValue} />
+      <ValueField label="Value" isJson={looksLikeJson(name, value)} value={value} onInput={setValue} />
       {error?.code === 'version-mismatch' ? (
         <p class="problem" role="alert">
           The key {sent} exists already. <a href={linkToSubject('keys', sent)}>Edit {sent}</a>

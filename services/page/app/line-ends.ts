@@ -1,4 +1,4 @@
-// A <textarea> turns every line end into a line feed. These functions keep the carriage returns of its text.
+// A <textarea> or CodeMirror turns every line end into a line feed. These functions keep the carriage returns.
 
 /** Returns a text as a <textarea> has it. */
 export const withLineFeeds = (text: string): string => text.replaceAll(/\r\n?/g, '\n')

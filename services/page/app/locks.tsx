@@ -4,7 +4,17 @@ import type { LockInfo, RequestInfo, SessionDetails, SessionInfo } from '@quorat
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
-import { Confirm, ListChoice, Moment, Problem, RoleButton, Search, Since, Split } from './components.tsx'
+import {
+  Confirm,
+  Empty,
+  ListChoice,
+  Moment,
+  Problem,
+  RoleButton,
+  Search,
+  Since,
+  Split,
+} from './components.tsx'
 import { number } from './format.ts'
 import { isRestricted, leaseNews, maySee, refusalOf, timeOfDay, useAnswer, useNews } from './group.ts'
 import { PagedRows } from './paged-rows.tsx'
@@ -65,7 +75,15 @@ const LockList = ({ prefix, news }: ListProps): JSX.Element => (
     query={{ prefix }}
     news={news}
     columns={['Lock', 'Held by', 'For', 'Waiting']}
-    empty={prefix === '' ? 'Nobody holds or waits for a lock.' : `No lock in use begins with “${prefix}”.`}
+    empty={
+      prefix === '' ? (
+        <Empty title="Nobody holds or waits for a lock" command="quorate lock run backup -- sleep 60">
+          A lock appears here while it is in use. To hold one for a minute, run:
+        </Empty>
+      ) : (
+        `No lock in use begins with “${prefix}”.`
+      )
+    }
     keyOf={({ lock }: LockInfo) => lock}
     selected={subject.value}
     onSelect={({ lock }, byKey) => show(linkToSubject('locks', lock), byKey)}
@@ -81,7 +99,7 @@ function LockRow({ lock }: { readonly lock: LockInfo }): JSX.Element {
       <span class="name" title={lock.lock}>
         {lock.lock}
       </span>
-      <span class="name" title={holder?.session}>
+      <span class="name" title={holder && nameHolder(holder)}>
         {holderText(lock)}
       </span>
       <span>{holder && <Since ms={timeOfDay(holder.sinceMs)} />}</span>
@@ -95,9 +113,12 @@ function holderText({ holders, permits, used, sharers, delayedUntilMs }: LockInf
   if (sharers > 1) return `${number(sharers)} sharers`
   const [holder] = holders
   if (holder === undefined) return delayedUntilMs > 0 ? 'blocked' : 'nobody'
-  // The value usually names the holder, but a client can write anything there. The details also show the session.
-  return holder.value || holder.session
+  return nameHolder(holder)
 }
+
+/** A client can state anything as its program and value. So the details also show the session, which the nodes name. */
+const nameHolder = ({ program, value, session }: RequestInfo): string =>
+  [program, value].filter(Boolean).join(': ') || session
 
 function LockDetails({ name, news }: { readonly name: string; readonly news: number }): JSX.Element {
   const { data: lock, error } = useAnswer<LockInfo>(`locks/${encodeURIComponent(name)}`, news)
@@ -158,9 +179,9 @@ function Requests({
         {requests.map((request) => (
           <li key={`${request.session} ${request.id}`}>
             {maySee(request.session) ? (
-              <a href={linkToSubject('sessions', request.session)}>{request.session}</a>
+              <a href={linkToSubject('sessions', request.session)}>{request.program ?? request.session}</a>
             ) : (
-              <span>{request.session}</span>
+              <span>{request.program ?? request.session}</span>
             )}
             {request.mode === 'permits' && (
               <span class="tag">{request.count === 1 ? '1 permit' : `${request.count} permits`}</span>
@@ -171,7 +192,7 @@ function Requests({
             </span>
             {request.value !== null && <span class="says">{request.value}</span>}
             <small>
-              request {request.id}
+              {request.program !== null && `session ${request.session}, `}request {request.id}
               {request.owner !== '' && `, task ${request.owner}`}
               {request.token !== null && `, token ${request.token}`}
             </small>
@@ -196,8 +217,9 @@ function Values({ values }: Pick<LockInfo, 'values'>): JSX.Element | null {
 
 function Release({ lock, onClose }: { readonly lock: LockInfo; onClose(): void }): JSX.Element {
   const { lock: name, holders, waiters } = lock
-  const next = waiters[0]?.session
-  const lose = holders.length === 1 ? `${holders[0]?.session} loses` : 'All holders lose'
+  const [first] = holders
+  const next = waiters[0] && (waiters[0].program ?? waiters[0].session)
+  const lose = holders.length === 1 ? `${first?.program ?? first?.session} loses` : 'All holders lose'
   return (
     <Confirm
       title={`Release “${name}”?`}
@@ -224,15 +246,24 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
       list="sessions"
       query={{ prefix }}
       news={news}
-      columns={['Session', 'Locks, barriers', 'Expires']}
-      empty={prefix === '' ? 'There are no sessions.' : `No session begins with “${prefix}”.`}
+      columns={['Session', 'Program', 'Locks, barriers', 'Expires']}
+      empty={
+        prefix === '' ? (
+          <Empty title="There are no sessions" command="quorate lock run backup -- sleep 60">
+            A program opens a session before it takes a lock. To see one, run:
+          </Empty>
+        ) : (
+          `No session begins with “${prefix}”.`
+        )
+      }
       keyOf={({ session }: SessionInfo) => session}
       selected={subject.value}
       onSelect={({ session }, byKey) => show(linkToSubject('sessions', session), byKey)}
     >
-      {({ session, requests, expiresAtMs }) => (
+      {({ session, program, requests, expiresAtMs }) => (
         <span class="sessions-row">
           <span class="name">{session}</span>
+          <span class="name">{program}</span>
           <span>{number(requests)}</span>
           <Moment ms={timeOfDay(expiresAtMs)} />
         </span>
@@ -262,6 +293,7 @@ function SessionView({ name, news }: { readonly name: string; readonly news: num
       <Problem error={error} />
       {data && (
         <>
+          {data.program !== null && <p>Opened by {data.program}.</p>}
           <p>
             Expires <Moment ms={timeOfDay(data.expiresAtMs)} /> unless its client ({data.client}) renews it.
           </p>

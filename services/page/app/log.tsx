@@ -1,12 +1,14 @@
 // The log as it grows, and the state after any of its entries.
 
 import type { LogPage, LogRecord, ServiceError } from '@quorate/client'
+import { isRenewal } from '@quorate/client/base'
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'
-import { Problem, Search, Split } from './components.tsx'
+import { Empty, Problem, Search, Split } from './components.tsx'
 import { brief, clock, exactTime, full, number } from './format.ts'
 import { nodes, refusalOf, status, useAnswer, useEvents } from './group.ts'
+import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
 import { forgetStates, StateAt } from './state-tree.tsx'
 
@@ -24,10 +26,11 @@ const pageSize = 200
 interface Filter {
   readonly text: string
   readonly service: string
+  readonly renewals: boolean
 }
 
 function Records(): JSX.Element {
-  const [filter, setFilter] = useState<Filter>({ text: '', service: '' })
+  const [filter, setFilter] = useState<Filter>({ text: '', service: '', renewals: false })
   const [isPaused, setIsPaused] = useState(false)
   const [chosen, setChosen] = useState<LogRecord>()
   const { records, missed, error, more } = useRecords(filter, isPaused)
@@ -53,6 +56,14 @@ function Records(): JSX.Element {
             ))}
           </select>
         )}
+        <label class="check" title="Commands and timers that only keep a session or lease alive">
+          <input
+            type="checkbox"
+            checked={filter.renewals}
+            onChange={({ currentTarget }) => setFilter({ ...filter, renewals: currentTarget.checked })}
+          />
+          Renewals
+        </label>
         <button type="button" data-key="p" aria-pressed={isPaused} onClick={() => setIsPaused(!isPaused)}>
           {isPaused ? 'Resume' : 'Pause'}
         </button>
@@ -76,9 +87,13 @@ function Records(): JSX.Element {
             </span>
           }
           empty={
-            filter.text === '' && filter.service === ''
-              ? 'The log is empty.'
-              : 'No entry in the log matches the filter.'
+            filter.text === '' && filter.service === '' ? (
+              <Empty title="The log is empty">
+                Each command appears here as soon as the group applies it. Submit one in another tab.
+              </Empty>
+            ) : (
+              'No entry in the log matches the filter.'
+            )
           }
           items={records}
           keyOf={keyOf}
@@ -121,7 +136,7 @@ function RecordRow({ record }: { readonly record: LogRecord }): JSX.Element {
         {node ?? '–'}
       </span>
       <span class="name">
-        <b>{name}</b> {brief(input)}
+        <b>{name}</b> {brief(untag(input))}
       </span>
       <span class="service">{outcome === 'done' ? service : outcome}</span>
     </span>
@@ -138,12 +153,14 @@ interface Records {
   more(): void
 }
 
-const queryOf = ({ text, service }: Filter, rest: Record<string, string> = {}): string =>
-  `log?${new URLSearchParams({ limit: `${pageSize}`, ...(text && { text }), ...(service && { service }), ...rest })}`
+const queryOf = ({ text, service, renewals }: Filter, rest: Record<string, string> = {}): string =>
+  `log?${new URLSearchParams({ limit: `${pageSize}`, renewals: `${renewals}`, ...(text && { text }), ...(service && { service }), ...rest })}`
 
-function matches({ text, service }: Filter, record: LogRecord): boolean {
+function matches({ text, service, renewals }: Filter, record: LogRecord): boolean {
   return (
-    (service === '' || record.service === service) && (text === '' || JSON.stringify(record).includes(text))
+    (renewals || !isRenewal(record)) &&
+    (service === '' || record.service === service) &&
+    (text === '' || JSON.stringify(record).includes(text))
   )
 }
 
@@ -256,7 +273,7 @@ function RecordDetails({ record }: { readonly record: LogRecord }): JSX.Element 
   return (
     <details class="record">
       <summary>
-        <b>{name}</b> {brief(input)} <span class={`tag ${outcome}`}>{outcome}</span>
+        <b>{name}</b> {brief(untag(input))} <span class={`tag ${outcome}`}>{outcome}</span>
       </summary>
       <p class="hint">
         {exactTime(timeMs)}, {kind}
@@ -264,9 +281,9 @@ function RecordDetails({ record }: { readonly record: LogRecord }): JSX.Element 
         {node !== null && `, submitted at node ${node}`}
       </p>
       <h4>Input</h4>
-      <pre>{full(input)}</pre>
+      <pre>{full(untag(input))}</pre>
       <h4>{outcome === 'done' ? 'Result' : 'Reason'}</h4>
-      <pre>{full(detail)}</pre>
+      <pre>{full(untag(detail))}</pre>
     </details>
   )
 }

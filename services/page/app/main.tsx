@@ -22,6 +22,7 @@ import { Jobs } from './jobs.tsx'
 import { Keys } from './keys.tsx'
 import { Locks } from './locks.tsx'
 import { Log } from './log.tsx'
+import { listUserServices, Machine } from './machine.tsx'
 import { Overview } from './overview.tsx'
 import { scheme, switchScheme } from './theme.ts'
 
@@ -55,18 +56,24 @@ const allTabs: readonly Tab[] = [
     service: 'jobs',
     isPermitted: hasAny('jobs'),
   },
+  {
+    names: ['state', 'command'],
+    title: 'State',
+    View: Machine,
+    isPermitted: () => listUserServices().length > 0,
+  },
   { names: ['log'], title: 'Log', View: Log, isPermitted: () => !isRestricted.value },
 ]
 
 const shortcuts = [
-  ['1 … 5', 'Show a tab'],
+  ['1 … 9', 'Show a tab'],
   ['/', 'Search'],
   ['↑ ↓', 'Select in a list'],
   ['← →', 'Close and open a branch of a tree'],
   ['Esc', 'Back to the list'],
   ['n', 'New job'],
   ['p', 'Pause the log, and resume it'],
-  ['Ctrl+S', 'Save a key or a job'],
+  ['Ctrl+S', 'Save a key or a job, or submit a command'],
   ['?', 'Show this help'],
 ] as const
 
@@ -90,6 +97,7 @@ function Page(): JSX.Element {
       </button>
       <header>
         <div class="bar">
+          <span class="logo" role="img" aria-label="Quorate" />
           <h1>{status.value?.group ?? 'Quorate'}</h1>
           <nav aria-label="Tabs">
             {tabs.map((each) => (
@@ -251,8 +259,9 @@ function Help({ onClose }: { onClose(): void }): JSX.Element {
 
 function pressed(event: KeyboardEvent, tabs: readonly Tab[], help: () => void): void {
   const { key, ctrlKey, metaKey, altKey } = event
-  const target = event.target as HTMLElement
-  const isTyping = target.matches('input:not([type=range]), textarea, select')
+  // `event.target` would be the element around the editor's shadow root.
+  const target = event.composedPath()[0] as HTMLElement
+  const isTyping = target.matches('input:not([type=range]), textarea, select, [contenteditable]')
   if (ctrlKey || metaKey || altKey || document.querySelector('dialog[open]') !== null) return
   if (key === 'Escape') {
     if (isTyping) target.blur()

@@ -7,6 +7,7 @@ import { number } from './format.ts'
 import { status } from './group.ts'
 import { NodeGraph } from './node-graph.tsx'
 import { NodeList } from './node-list.tsx'
+import { ServiceTiles } from './service-tiles.tsx'
 
 export function Overview(): JSX.Element | null {
   const report = status.value
@@ -20,6 +21,7 @@ export function Overview(): JSX.Element | null {
         <NodeList status={report} />
         <Facts status={report} />
       </section>
+      <ServiceTiles />
       <Charts />
     </div>
   )

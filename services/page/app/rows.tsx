@@ -41,7 +41,7 @@ const rowHeight = matchMedia('(pointer: coarse)').matches ? 40 : 28
 const margin = 10
 
 export function Rows<Item>(props: RowsProps<Item>): JSX.Element {
-  if (props.items.length === 0) return <p class="empty">{props.empty}</p>
+  if (props.items.length === 0) return <div class="empty">{props.empty}</div>
   return (
     <>
       {props.head && (

@@ -1,27 +1,16 @@
 // Runs of jobs, and their output as it is written.
 
-import type { RunInfo, RunStatus } from '@quorate/client'
+import type { RunDetails, RunInfo, RunStatus } from '@quorate/client'
 import type { JSX } from 'preact'
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { linkBeside, linkTo, route, show } from './address.ts'
-import { At, Moment, Problem, RoleButton, Search, SureButton } from './components.tsx'
+import { Attempts } from './attempts.tsx'
+import { At, Empty, Moment, Problem, RoleButton, SureButton } from './components.tsx'
 import { number, timeTaken } from './format.ts'
-import { now, useAnswer, useCommand, useEvents } from './group.ts'
+import { now, useAnswer, useCommand } from './group.ts'
 import { JobTools, pathOf, Select } from './job-tools.tsx'
-import { events } from './job-words.ts'
+import { events, words } from './job-words.ts'
 import { PagedRows } from './paged-rows.tsx'
-
-export const words: Readonly<Record<RunStatus, string>> = {
-  waiting: 'waiting',
-  running: 'running',
-  succeeded: 'succeeded',
-  failed: 'failed',
-  'timed-out': 'timed out',
-  lost: 'lost with its node',
-  stopped: 'stopped',
-  skipped: 'skipped',
-  missed: 'missed',
-}
 
 /** Duration of the present or last attempt; `null` before the first attempt and between two attempts. */
 export const durationOf = ({ status, startedMs, endedMs }: RunInfo, nowMs: number): number | null =>
@@ -68,7 +57,15 @@ export function RunList({ news }: { readonly news: number }): JSX.Element {
         // A search through all outputs costs the node too much to repeat it with each change.
         news={text === '' ? news : 0}
         columns={['', 'Job', 'Due', 'Took', 'Node', '']}
-        empty={text === '' && status === '' ? 'No job has run yet.' : 'No run matches.'}
+        empty={
+          text === '' && status === '' ? (
+            <Empty title="No job has run yet">
+              Choose one of the <a href="#/jobs">jobs</a> and press “Run now”, or wait until it is due.
+            </Empty>
+          ) : (
+            'No run matches.'
+          )
+        }
         keyOf={({ id }: RunInfo) => `${id}`}
         selected={route.value[2] ?? ''}
         onSelect={({ job, id }, byKey) => show(linkTo('runs', job, id), byKey)}
@@ -103,7 +100,7 @@ export function StartButton({
 }
 
 export function RunView({ id, news }: { readonly id: number; readonly news: number }): JSX.Element {
-  const { data: run, error } = useAnswer<RunInfo>(`runs/${id}`, news)
+  const { data: run, error } = useAnswer<RunDetails>(`runs/${id}`, news)
   const command = useCommand()
   if (error?.code === 'not-found') return <p class="empty">This run is no longer kept.</p>
   if (run === undefined) return <Problem error={error} />
@@ -127,16 +124,17 @@ export function RunView({ id, news }: { readonly id: number; readonly news: numb
         )}
       </header>
       <Problem error={command.error} />
-      {run.message !== '' && <p class={`says ${run.status}`}>{run.message}</p>}
+      {run.message !== '' && run.message !== run.attempts.at(-1)?.message && (
+        <p class={`says ${run.status}`}>{run.message}</p>
+      )}
       <RunFacts run={run} />
-      {run.attempt > 0 && <Output id={id} />}
+      {run.attempts.length > 0 && <Attempts run={run} />}
     </>
   )
 }
 
-function RunFacts({ run }: { readonly run: RunInfo }): JSX.Element {
-  const { dueMs, untilMs, node, attempt, nextAttemptMs, exitCode, token } = run
-  const length = durationOf(run, now.value)
+function RunFacts({ run }: { readonly run: RunDetails }): JSX.Element {
+  const { dueMs, untilMs, node, attempts, nextAttemptMs, exitCode } = run
   const facts: readonly (readonly [string, JSX.Element | string | false])[] = [
     ['Started by', <CauseText run={run} />],
     [
@@ -151,12 +149,9 @@ function RunFacts({ run }: { readonly run: RunInfo }): JSX.Element {
         )}
       </>,
     ],
-    ['Took', length !== null && timeTaken(length)],
-    ['Node', node !== null && `${node}`],
-    ['Attempt', attempt > 0 && `${attempt}`],
+    ['Node', attempts.length === 0 && node !== null && `${node}`],
     ['Next attempt', nextAttemptMs !== null && <Moment ms={nextAttemptMs} />],
     ['Exit code', exitCode !== null && `${exitCode}`],
-    ['Fencing token', token > 0 && `${token}`],
   ]
   return (
     <dl class="summary">
@@ -179,87 +174,6 @@ function CauseText({ run: { cause } }: { readonly run: RunInfo }): JSX.Element {
   return (
     <>
       <a href={run === null ? linkBeside(job) : linkBeside(job, run)}>{job}</a>, which {events[on]}
-    </>
-  )
-}
-
-/** Highest number of characters to show. The nodes do not keep more either. */
-const outputMax = 64 * 1024
-
-/** The output so far. It grows while the run writes, and the end stays in sight unless the user scrolls up. */
-function Output({ id }: { readonly id: number }): JSX.Element {
-  const [{ text, end }, setOutput] = useState({ text: '', end: 0 })
-  const [isOver, setIsOver] = useState(false)
-  const [search, setSearch] = useState('')
-  const box = useRef<HTMLPreElement>(null)
-  const isAtEnd = useRef(true)
-  useEvents(isOver ? null : `runs/${id}/output/events`, {
-    open() {
-      setOutput({ text: '', end: 0 })
-    },
-    event(name, data: { readonly text: string; readonly end: number }) {
-      if (name === 'output')
-        setOutput((before) => ({ text: (before.text + data.text).slice(-outputMax), end: data.end }))
-      if (name === 'end') setIsOver(true)
-    },
-  })
-  useLayoutEffect(() => {
-    if (isAtEnd.current && search === '') box.current?.scrollTo({ top: box.current.scrollHeight })
-  }, [text, search])
-  const parts = search === '' ? [text] : splitAt(text, search)
-  const found = (parts.length - 1) / 2
-  return (
-    <section class="output">
-      <header class="search">
-        <h3>Output</h3>
-        <Search label="Search in the output" hint="Search in the output" text={search} onInput={setSearch} />
-        {search !== '' && <span class="hint">{found === 0 ? 'not found' : `${number(found)} found`}</span>}
-      </header>
-      {end > text.length && (
-        <p class="hint">The first {number(end - text.length)} characters were dropped.</p>
-      )}
-      <pre
-        ref={box}
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard can scroll it
-        tabIndex={0}
-        onScroll={({ currentTarget: { scrollTop, clientHeight, scrollHeight } }) => {
-          isAtEnd.current = scrollTop + clientHeight > scrollHeight - 20
-        }}
-      >
-        {end === 0 ? (
-          isOver ? (
-            'The run has written nothing.'
-          ) : (
-            'The run has written nothing yet.'
-          )
-        ) : (
-          <Marked parts={parts} />
-        )}
-      </pre>
-    </section>
-  )
-}
-
-/** Splits a text before and after each match of `search`. Every second part is a match. */
-function splitAt(text: string, search: string): string[] {
-  const pattern = search.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
-  return text.split(new RegExp(`(${pattern})`, 'i'))
-}
-
-function Marked({ parts }: { readonly parts: readonly string[] }): JSX.Element {
-  const first = useRef<HTMLElement>(null)
-  useEffect(() => first.current?.scrollIntoView({ block: 'nearest' }), [parts[1]])
-  return (
-    <>
-      {parts.map((part, place) =>
-        place % 2 === 0 ? (
-          part
-        ) : (
-          <mark key={place} ref={place === 1 ? first : null}>
-            {part}
-          </mark>
-        ),
-      )}
     </>
   )
 }

@@ -5,8 +5,9 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { linkTo, show } from './address.ts'
 import { Changes, Problem } from './components.tsx'
-import { full, number } from './format.ts'
+import { brief, full, number } from './format.ts'
 import { nodes, status, useAnswer } from './group.ts'
+import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
 
 /** A part of the state after an entry of the log. An empty path means the whole state. */
@@ -179,13 +180,19 @@ function StateTree({ index, path }: Place): JSX.Element {
           {(row) => (
             <span class={shown.changed.has(idOf(row.path)) ? 'state-row changed' : 'state-row'}>
               <span class="name">{row.key}</span>
-              <span class="value">{row.isOpen ? number(row.size ?? 0) : row.preview}</span>
+              <span class="value">{describeRow(row)}</span>
             </span>
           )}
         </Rows>
       )}
     </>
   )
+}
+
+function describeRow({ kind, size, preview, isOpen }: StateRow): string {
+  if (kind === 'table') return size === 1 ? '1 row' : `${number(size ?? 0)} rows`
+  if (isOpen) return number(size ?? 0)
+  return kind === 'none' ? '' : brief(untag(JSON.parse(preview)))
 }
 
 /** One part of the state, and the entries that changed it. */
@@ -196,7 +203,7 @@ function Part({ index, path }: Place): JSX.Element {
     <section class="part">
       <h3>{path.at(-1)}</h3>
       <Problem error={error} />
-      {data?.kind === 'value' && <pre>{full(data.value)}</pre>}
+      {data?.kind === 'value' && <pre>{full(untag(data.value))}</pre>}
       <h4>Changed by</h4>
       <Changes path={path} before={index + 1} revision={index} />
     </section>

@@ -4,7 +4,7 @@ import type { RunInfo, Schedule } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'
-import { Problem } from './components.tsx'
+import { Empty, Problem } from './components.tsx'
 import { clock, dayAndTime, timeTaken } from './format.ts'
 import { now, useLastAnswer } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
@@ -89,7 +89,11 @@ export function Timeline({ news }: { readonly news: number }): JSX.Element {
               </span>
             </span>
           }
-          empty="No job runs in this time."
+          empty={
+            <Empty title="No job runs in this time">
+              Choose a longer time, or <a href="#/new-job">create a job</a> with a schedule.
+            </Empty>
+          }
           items={lanes}
           keyOf={({ job }) => job}
           selected={route.value[1] ?? ''}

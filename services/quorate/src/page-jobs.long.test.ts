@@ -97,6 +97,28 @@ test('the output of a run continues on the page after the node of the page has d
   rmSync(folder, { recursive: true })
 })
 
+test('each attempt of a run has its own end and output, in colour', async (context) => {
+  const command = 'printf "\\033[32m<b>try $QUORATE_ATTEMPT\\033[0m"; [ $QUORATE_ATTEMPT = 2 ] || exit 7'
+  await put(context, 'retried', { command, retries: 1, retryAfter: '1s' })
+  const page = await context.show('jobs/retried')
+  await page.getByRole('button', { name: 'Run now' }).click()
+  await page.getByText(/Run \d+ succeeded/).waitFor()
+  await page.getByText('try 2').waitFor()
+  equal(await page.locator('.attempt .coloured').allTextContents(), ['<b>try 2', '<b>try 1'])
+  match((await page.locator('.attempt summary').last().textContent()) ?? '', /Attempt 1failednode \d.* s.*7/)
+})
+
+test('the list shows the state of each job, and the totals filter it', async (context) => {
+  await put(context, 'broken', { command: 'false' })
+  await put(context, 'unused', { command: 'true' })
+  await context.group.node(2).replica.part('jobs').submit.run({ name: 'broken', by: 'ann' })
+  const page = await context.show('jobs')
+  await page.getByRole('option', { name: /^unused ?new/ }).waitFor()
+  await page.getByRole('button', { name: '1 failed' }).click()
+  await page.getByRole('option', { name: 'unused' }).waitFor({ state: 'detached' })
+  await page.getByRole('option', { name: /^broken ?failed/ }).waitFor()
+})
+
 test('a new job is in the list at once, before the node reports a change', async (context) => {
   await put(context, 'older', { command: 'true' })
   const page = await context.show('overview')

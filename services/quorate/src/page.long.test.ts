@@ -1,7 +1,8 @@
 // The web page in a real browser, on three nodes of this process.
 
+import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { decodeValue, type Status, StoreClient } from '@quorate/client'
+import { decodeValue, LockClient, type Status, StoreClient } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
 import type { Route } from 'playwright-core'
 import { equal, is, match } from 'uvu/assert'
@@ -104,6 +105,66 @@ test('the editor keeps the carriage returns of a value, and the dots and slashes
   is(await get(context, key), 'xy\r\nza\r\nb\r\n')
 })
 
+test('the editor checks JSON, keeps its keys from the shortcuts, and obeys the security policy', async (context) => {
+  await put(context, 'limits', '{"size": 1}')
+  const page = await context.show('overview')
+  const violations: string[] = []
+  page.on(
+    'console',
+    (message) => message.text().includes('Content Security') && violations.push(message.text()),
+  )
+  await page.goto(`${context.group.url(1)}/#/keys/limits`)
+  const field = page.getByLabel('Value', { exact: true })
+  await field.press('End')
+  await field.press('1')
+  await page.getByText('This is not valid JSON').waitFor()
+  await field.fill('{"size": 2}')
+  await page.getByText('This is not valid JSON').waitFor({ state: 'detached' })
+  await field.press('Control+Enter')
+  await page.getByText('Saved limits.').waitFor()
+  is(await get(context, 'limits'), '{"size": 2}')
+  equal(violations, [])
+})
+
+test('a value can be edited even if the editor cannot be loaded', async (context) => {
+  await put(context, 'plain', 'old')
+  const page = await context.show('overview')
+  await page.route('**/assets/code-editor*', (route) => route.abort())
+  await page.goto(`${context.group.url(1)}/#/keys/plain`)
+  await page.getByLabel('Value', { exact: true }).fill('new')
+  await page.getByRole('button', { name: 'Save' }).click()
+  await waitUntil(async () => (await get(context, 'plain')) === 'new')
+})
+
+test('a holder is named by its program and host, and the tile of the locks counts it', async ({
+  group,
+  show,
+}) => {
+  await using client = new LockClient({ urls: [group.url(1)], ...patience })
+  await using session = await client.openSession({ ttlMs: 300_000 })
+  await session.acquire('named')
+  const page = await show('overview')
+  await page.getByLabel('The service locks').getByText('held1', { exact: true }).waitFor()
+  await page.getByRole('link', { name: 'Show locks' }).click()
+  await page.getByRole('option', { name: `on ${hostname()} (pid ${process.pid})` }).waitFor()
+})
+
+test('the log hides renewals unless asked, but shows that a session has expired', async (context) => {
+  const { submit } = context.group.node(1).replica.part('locks')
+  const session = await hold(context, 'renewed', 'renewed')
+  await submit.keepAlive([session])
+  const page = await context.show('log')
+  await page.getByRole('option', { name: 'anybody:renewed' }).first().waitFor()
+  await submit.keepAlive([session])
+  await submit.openSession({ id: 'anybody:brief', client: 'anybody', ttlMs: 1, lockDelayMs: 0 })
+  await page.getByRole('option', { name: 'checkLease anybody:brief' }).waitFor()
+  const renewals = page.getByRole('option', { name: /keepAlive.*renewed/ })
+  is(await renewals.count(), 0)
+  await page.getByLabel('Renewals').check()
+  await renewals.nth(1).waitFor()
+  await submit.closeSession(session)
+})
+
 test('a lock named .. can be seen, although browsers remove these dots from a path', async (context) => {
   const session = await hold(context, 'dots', '..')
   const page = await context.show('locks/..')
@@ -122,11 +183,11 @@ test('the editor keeps text that the user types while a key is saved or its leas
   })
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText('Saved typed.').waitFor()
-  is(await field.inputValue(), '123')
+  is(await field.textContent(), '123')
   await page.getByLabel('expires after').fill('4000')
   await page.getByRole('button', { name: 'Renew' }).click()
   await page.getByText('Renewed typed.').waitFor()
-  is(await field.inputValue(), '123')
+  is(await field.textContent(), '123')
   // The user's own change is no conflict.
   await page.getByRole('button', { name: 'Save' }).click()
   await waitUntil(async () => (await get(context, 'typed')) === '123')

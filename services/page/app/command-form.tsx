@@ -1,0 +1,160 @@
+// A form for each command that a service exposes. The OpenAPI document has their roles and schemas.
+
+import type { JSX } from 'preact'
+import { useId, useState } from 'preact/hooks'
+import {
+  buildInput,
+  type InputField,
+  type JsonSchema,
+  listFields,
+  nameField,
+  type Texts,
+} from './command-input.ts'
+import { EditorForm, Problem } from './components.tsx'
+import { brief, full, number } from './format.ts'
+import { type Answer, refusalOf, status, useAnswer, useCommand } from './group.ts'
+import { findJsonProblem, ValueField } from './value-field.tsx'
+
+export interface ExposedCommand {
+  readonly name: string
+  readonly role: Parameters<typeof refusalOf>[0]
+  /** `undefined` if the command takes no input. */
+  readonly schema: JsonSchema | undefined
+}
+
+interface Operation {
+  readonly 'x-role': ExposedCommand['role']
+  readonly requestBody?: { readonly content: Readonly<Record<string, { readonly schema: JsonSchema }>> }
+}
+
+interface OpenApi {
+  readonly paths: Readonly<Record<string, { readonly post?: Operation }>>
+}
+
+export function useCommands(): Answer<readonly ExposedCommand[]> {
+  // During an upgrade, another node may have other commands.
+  const { data, error } = useAnswer<OpenApi>('openapi.json', status.value?.node)
+  const commands = Object.entries(data?.paths ?? {}).flatMap(([path, { post }]) => {
+    const [, name] = /^\/commands\/([\w/-]+)$/.exec(path) ?? []
+    if (name === undefined || post === undefined) return []
+    return [{ name, role: post['x-role'], schema: post.requestBody?.content['application/json']?.schema }]
+  })
+  return { data: data && commands, error }
+}
+
+export function CommandForm({
+  command: { name, role, schema },
+}: {
+  readonly command: ExposedCommand
+}): JSX.Element {
+  const [texts, setTexts] = useState<Texts>(new Map())
+  const [answer, setAnswer] = useState<{ readonly result?: unknown }>()
+  const { run, error, isRunning } = useCommand()
+  const fields = schema === undefined ? [] : listFields(schema)
+  const read = ({ path }: InputField): string => texts.get(nameField(path)) ?? ''
+  const isValid = fields.every((field) => field.kind !== 'json' || findJsonProblem(read(field)) === null)
+  const refusal = refusalOf(role)
+  const submit = (): void => {
+    const input = schema && buildInput(schema, texts)
+    const body = input !== undefined && {
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(input),
+    }
+    setAnswer(undefined)
+    void run(`commands/${name}`, { method: 'POST', ...body }, (given: object) => {
+      setAnswer(given)
+      return `Applied ${name}.`
+    })
+  }
+  return (
+    <EditorForm kind="panel command" onSave={submit}>
+      <h2>
+        {name} <span class="tag">role {role}</span>
+      </h2>
+      {fields.length === 0 && <p class="hint">This command takes no input.</p>}
+      {fields.map((field) => (
+        <Field
+          key={nameField(field.path)}
+          field={field}
+          text={read(field)}
+          onInput={(text) => setTexts((before) => new Map(before).set(nameField(field.path), text))}
+        />
+      ))}
+      <Problem error={error} />
+      <footer>
+        <button type="submit" class="primary" disabled={isRunning || !isValid || refusal !== null}>
+          Submit
+        </button>
+        {refusal !== null && <span class="hint">{refusal}</span>}
+      </footer>
+      {answer !== undefined && (
+        <section aria-label="Result">
+          <h3>Result</h3>
+          {answer.result === undefined ? (
+            <p class="hint">The command was applied, and has no result.</p>
+          ) : (
+            <pre>{full(answer.result)}</pre>
+          )}
+        </section>
+      )}
+    </EditorForm>
+  )
+}
+
+interface FieldProps {
+  readonly field: InputField
+  readonly text: string
+  onInput(text: string): void
+}
+
+function Field({ field, text, onInput }: FieldProps): JSX.Element {
+  const id = useId()
+  const { path, kind, choices, isRequired, schema } = field
+  const label = path.join('.') || 'Input'
+  const common = {
+    id,
+    value: text,
+    required: isRequired && kind !== 'text',
+    onInput: ({ currentTarget }: { readonly currentTarget: { readonly value: string } }) =>
+      onInput(currentTarget.value),
+  }
+  const placeholder = schema.default === undefined ? '' : brief(schema.default)
+  return (
+    <div class="field">
+      <span>
+        <label for={id}>{label}</label> <small>{describeField(field)}</small>
+      </span>
+      {kind === 'json' && <ValueField label={label} value={text} isJson onInput={onInput} />}
+      {kind === 'text' && (
+        <input {...common} placeholder={placeholder} spellcheck={false} autocomplete="off" />
+      )}
+      {kind === 'number' && <input {...common} placeholder={placeholder} type="number" step="any" />}
+      {kind === 'choice' && (
+        <select {...common}>
+          <option value="">{placeholder && `default: ${placeholder}`}</option>
+          {choices.map((choice) => (
+            <option key={JSON.stringify(choice)} value={JSON.stringify(choice)}>
+              {brief(choice)}
+            </option>
+          ))}
+        </select>
+      )}
+      {schema.description !== undefined && <small>{schema.description}</small>}
+    </div>
+  )
+}
+
+/** Example: `integer, 1 to 254, optional`. */
+function describeField({ kind, isRequired, schema }: InputField): string {
+  const { type, format, minimum = Number.NEGATIVE_INFINITY, maximum = Number.POSITIVE_INFINITY } = schema
+  // zod states the limits of all safe integers, too.
+  const [hasLow, hasHigh] = [minimum > Number.MIN_SAFE_INTEGER, maximum < Number.MAX_SAFE_INTEGER]
+  return [
+    kind === 'json' ? `${typeof type === 'string' ? `${type} as ` : ''}JSON` : (format ?? type),
+    hasLow && (hasHigh ? `${number(minimum)} to ${number(maximum)}` : `at least ${number(minimum)}`),
+    !hasLow && hasHigh && `at most ${number(maximum)}`,
+    !isRequired && 'optional',
+  ]
+    .filter(Boolean)
+    .join(', ')
+}

@@ -1,0 +1,86 @@
+// A tile for each service on the overview, with its main numbers. It leads to the tab of the service.
+
+import type { JobTotals, MachineShape, MachineShapes } from '@quorate/client'
+import type { JSX } from 'preact'
+import { Problem } from './components.tsx'
+import { number } from './format.ts'
+import { isRestricted, prefixesOf, status, useAnswer, usePulse } from './group.ts'
+
+interface Figure {
+  readonly label: string
+  readonly count: number
+  /** Whether a count above 0 needs attention. */
+  readonly isBad?: boolean
+}
+
+/** For the services with a tab of their own: the tab, and the tables whose sizes the tile shows. */
+const builtIn = new Map([
+  [
+    'locks',
+    { title: 'Locks', tab: 'locks', tables: { holders: 'held', queues: 'waiting', sessions: 'sessions' } },
+  ],
+  ['store', { title: 'Keys', tab: 'keys', tables: { keys: 'keys', leases: 'leases' } }],
+  ['jobs', { title: 'Jobs', tab: 'jobs', tables: {} }],
+])
+
+export function ServiceTiles(): JSX.Element | null {
+  const news = usePulse()
+  const services = status.value?.services ?? []
+  const hasJobs = services.includes('jobs') && prefixesOf('jobs').length > 0
+  // The sizes of tables count the names of other identities, too.
+  const shapes = useAnswer<MachineShapes>(isRestricted.value ? null : 'machine', news)
+  const totals = useAnswer<JobTotals>(hasJobs ? 'schedule/totals' : null, news)
+  const shown = services.filter((service) => (service === 'jobs' ? hasJobs : !isRestricted.value))
+  if (shown.length === 0) return null
+  return (
+    <nav class="tiles" aria-label="Services">
+      {shown.map((service) => {
+        const { title = service, tab = 'state' } = builtIn.get(service) ?? {}
+        const { data, error } = service === 'jobs' ? totals : shapes
+        const shape = shapes.data?.services.find((each) => each.service === service)
+        const figures = service === 'jobs' ? countJobs(totals.data) : countRows(shape)
+        return (
+          <section key={service} class="panel tile" aria-label={`The service ${service}`}>
+            <h2>
+              <a href={`#/${tab}`} aria-label={`Show ${service}`}>
+                {title}
+              </a>
+              {tab === 'state' && shape && <span class="tag">version {shape.version}</span>}
+            </h2>
+            {data === undefined && <Problem error={error} />}
+            <dl>
+              {figures.map(({ label, count, isBad }) => (
+                <div key={label} class={isBad && count > 0 ? 'bad' : ''}>
+                  <dt>{label}</dt>
+                  <dd>{number(count)}</dd>
+                </div>
+              ))}
+            </dl>
+          </section>
+        )
+      })}
+    </nav>
+  )
+}
+
+function countJobs(totals: JobTotals | undefined): Figure[] {
+  if (totals === undefined) return []
+  return [
+    { label: 'jobs', count: totals.jobs },
+    { label: 'running', count: totals.running },
+    { label: 'failed', count: totals.failed, isBad: true },
+    { label: 'overdue', count: totals.overdue, isBad: true },
+  ]
+}
+
+const figuresMax = 6
+
+function countRows(shape: MachineShape | undefined): Figure[] {
+  if (shape === undefined) return []
+  const sizes = new Map(shape.fields.flatMap(({ name, rows }) => (rows === null ? [] : [[name, rows]])))
+  const tables = builtIn.get(shape.service)?.tables
+  const labels = tables === undefined ? [...sizes.keys()].map((name) => [name, name]) : Object.entries(tables)
+  return labels
+    .slice(0, figuresMax)
+    .map(([name = '', label = '']) => ({ label, count: sizes.get(name) ?? 0 }))
+}

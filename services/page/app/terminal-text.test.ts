@@ -1,0 +1,24 @@
+import { test } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { splitOutput } from './terminal-text.ts'
+
+test('colours become styles, and a search finds text across them', () => {
+  const pieces = splitOutput('a \x1b[1;32mgo\x1b[0mod good', 'GOOD')
+  equal(
+    pieces.map(({ text, colour, match }) => [text, colour, match]),
+    [
+      ['a ', null, null],
+      ['go', 'rgb(0, 187, 0)', 0],
+      ['od', null, 0],
+      [' ', null, null],
+      ['good', null, 1],
+    ],
+  )
+})
+
+test('other sequences are left out, and a progress bar shows its last state', () => {
+  const pieces = splitOutput('\x1b]0;title\x0710%\r\x1b[K99%\r\n\x1b(B\x1b[mdone\r', '')
+  is(pieces.map(({ text }) => text).join(''), '99%\r\ndone\r')
+})
+
+test.run()
