@@ -223,12 +223,15 @@ export const TimerList = (view: ViewProps): JSX.Element => (
   />
 )
 
-function showProgress({ node, dueMs }: EffectInfo): ComponentChild {
+/** The list can be this old. An effect that was due within this time may have begun since. */
+const listAgeMs = 4_000
+
+function showProgress({ node, dueMs, attempt }: EffectInfo): ComponentChild {
   if (node !== null) return `runs on node ${node}`
-  if (dueMs === null || dueMs <= now.value) return 'waits for a node'
+  if (attempt === 0 || dueMs === null || dueMs < now.value - listAgeMs) return 'waits for a node'
   return (
     <>
-      retries <Moment ms={dueMs} />
+      retries <Moment ms={Math.max(dueMs, now.value)} />
     </>
   )
 }

@@ -27,9 +27,10 @@ export function ServiceTiles(): JSX.Element | null {
   const news = usePulse()
   const services = status.value?.services ?? []
   const hasJobs = services.includes('jobs') && prefixesOf('jobs').length > 0
-  // The sizes of tables count the names of other identities, too.
-  const shapes = useAnswer<MachineShapes>(isRestricted.value ? null : 'machine', news)
-  const totals = useAnswer<JobTotals>(hasJobs ? 'schedule/totals' : null, news)
+  // Like the rest of the overview, the tiles show what the node in use knows, even without a majority.
+  // An identity with prefixes gets no sizes of tables, because these count the names of others, too.
+  const shapes = useAnswer<MachineShapes>(isRestricted.value ? null : 'machine?stale=true', news)
+  const totals = useAnswer<JobTotals>(hasJobs ? 'schedule/totals?stale=true' : null, news)
   const shown = services.filter((service) => (service === 'jobs' ? hasJobs : !isRestricted.value))
   if (shown.length === 0) return null
   return (

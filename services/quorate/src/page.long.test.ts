@@ -302,7 +302,7 @@ test('an empty log is not blamed on a filter that was cleared', async ({ show })
   await filter.fill('x')
   await page.getByText('No entry in the log matches the filter.').waitFor()
   await filter.fill('')
-  await page.getByText('The log is empty.').waitFor()
+  await page.getByText('The log is empty').waitFor()
 })
 
 test('an operator can take a lock from its holder, after a warning', async (context) => {

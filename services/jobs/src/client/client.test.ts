@@ -165,7 +165,8 @@ test('a run is started by hand, followed live, and found by its output', async (
   equal(output.join(''), 'Hello\nGood bye\n')
   const last = received.at(-1)
   ok(last?.type === 'end' && last.run.status === 'succeeded' && last.run.exitCode === 0)
-  equal(await client.getRun(run), (last as { run: RunInfo }).run)
+  const { attempts, ...info } = (await client.getRun(run)) ?? {}
+  equal([info, attempts?.length], [(last as { run: RunInfo }).run, 1])
   is(await client.output(run), 'Hello\nGood bye\n')
   const found = async (text: string) => (await all(client.runs({ text }))).map(({ id }) => id)
   equal([await found('good BYE'), await found('not printed')], [[run], []])

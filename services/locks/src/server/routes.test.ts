@@ -78,7 +78,12 @@ test('an unknown key is refused, and the answer lists the known ones', async ({ 
   const session = pathOf(await nodes.openSession())
   const wants = [{ mode: 'exclusive', lock: 'x', count: 2 }]
   for (const [method, url, body, message] of [
-    ['POST', '/sessions', { ttl: 3000 }, /unknown parameter ttl; known parameters: id, ttlMs, lockDelayMs$/],
+    [
+      'POST',
+      '/sessions',
+      { ttl: 3000 },
+      /unknown parameter ttl; known parameters: id, program, ttlMs, lockDelayMs$/,
+    ],
     [
       'GET',
       '/locks?prefx=a',

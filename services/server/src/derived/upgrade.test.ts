@@ -79,7 +79,7 @@ async function status(
 test('the routes that every service has work meanwhile', async ({ group }) => {
   const { app, replica } = group.node(2)
   const paths = Object.entries(app.swagger().paths ?? {}).filter(
-    ([path, { get }]) => get && !path.startsWith('/queries/') && path !== '/tls/ca',
+    ([path, { get }]) => get && !path.startsWith('/queries/') && !['/tls/ca', '/machine/rows'].includes(path),
   )
   ok(paths.length > 10)
   for (const [path] of paths) {

@@ -62,6 +62,7 @@ test('a session shows the locks that it holds and waits for', async ({ nodes }) 
   equal(rest, {
     session: a,
     client: 'anybody',
+    program: null,
     ttlMs: 60_000,
     lockDelayMs: 0,
     requests: 1,

@@ -8,7 +8,9 @@ import { changeText, showLock } from '../state-info.ts'
 const test = nodesSuite('locks')
 
 test('a lock is shown with its holders and waiters, and an unused lock has neither', async ({ nodes }) => {
-  const [a, b] = [await nodes.openSession(), await nodes.openSession()]
+  const program = 'backup.sh on web1'
+  const a = (await nodes.ask('POST', '/sessions', { program, ttlMs: 300_000 })).body.session
+  const b = await nodes.openSession()
   const { body: granted } = await nodes.acquire(a, 'x', { value: 'hello', owner: 'o' })
   await nodes.acquire(b, 'x', { wants: [{ mode: 'shared', lock: 'x' }] })
   const { body } = await nodes.ask('GET', '/locks/x', undefined, { node: 2 })
@@ -27,6 +29,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
     holders: [
       {
         session: a,
+        program,
         id: 'x',
         owner: 'o',
         mode: 'exclusive',
@@ -37,7 +40,17 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
       },
     ],
     waiters: [
-      { session: b, id: 'x', owner: '', mode: 'shared', count: 1, value: null, token: null, sinceMs: asked },
+      {
+        session: b,
+        program: null,
+        id: 'x',
+        owner: '',
+        mode: 'shared',
+        count: 1,
+        value: null,
+        token: null,
+        sinceMs: asked,
+      },
     ],
   })
   const unused = await nodes.ask('GET', '/locks/unused')
