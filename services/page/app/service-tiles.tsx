@@ -43,9 +43,7 @@ export function ServiceTiles(): JSX.Element | null {
         return (
           <section key={service} class="panel tile" aria-label={`The service ${service}`}>
             <h2>
-              <a href={`#/${tab}`} aria-label={`Show ${service}`}>
-                {title}
-              </a>
+              <a href={`#/${tab}`}>{title}</a>
               {tab === 'state' && shape && <span class="tag">version {shape.version}</span>}
             </h2>
             {data === undefined && <Problem error={error} />}

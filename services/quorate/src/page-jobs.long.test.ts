@@ -24,7 +24,7 @@ test('a newcomer can create and run a job once the page has the token that --dev
 
   await page.goto(`${context.group.url(1)}/#token=secret`)
   await page.waitForURL((url) => !url.hash.includes('secret'))
-  await page.getByRole('link', { name: 'Jobs' }).click()
+  await page.getByLabel('Tabs').getByRole('link', { name: 'Jobs' }).click()
   await page.getByRole('button', { name: 'New job' }).click()
   await page.getByRole('textbox', { name: 'Name', exact: true }).fill('hello')
   await page.getByRole('textbox', { name: 'Command' }).fill('echo "Hello, $QUORATE_JOB"; echo Good bye')
@@ -196,7 +196,7 @@ test('readers see why they cannot start or change a job', async (context) => {
   await context.group.createToken('eve', { role: 'reader', token: 'eve' })
   const page = await context.show('')
   await page.goto(`${context.group.url(1)}/#token=eve`)
-  await page.getByRole('link', { name: 'Jobs' }).click()
+  await page.getByLabel('Tabs').getByRole('link', { name: 'Jobs' }).click()
   await page.getByRole('option', { name: 'seen' }).click()
   for (const [name, role] of [
     ['Run now', 'client'],

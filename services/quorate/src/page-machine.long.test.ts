@@ -72,7 +72,7 @@ test('during an upgrade, a new node shows the state of the version that the grou
   await group.restart(1, v2)
   const page = await show(context, `${group.url(1)}/#/overview`)
   await page.getByText('version 1').waitFor()
-  await page.getByRole('link', { name: 'Show ipam' }).click()
+  await page.getByLabel('The service ipam').getByRole('link').click()
   await page.getByRole('option', { name: /lab.*10\.0\.0/ }).waitFor()
 })
 

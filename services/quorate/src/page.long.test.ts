@@ -145,7 +145,7 @@ test('a holder is named by its program and host, and the tile of the locks count
   await session.acquire('named')
   const page = await show('overview')
   await page.getByLabel('The service locks').getByText('held1', { exact: true }).waitFor()
-  await page.getByRole('link', { name: 'Show locks' }).click()
+  await page.getByLabel('The service locks').getByRole('link').click()
   await page.getByRole('option', { name: `on ${hostname()} (pid ${process.pid})` }).waitFor()
 })
 
@@ -342,7 +342,7 @@ test('the list of sessions shows how many locks and barriers each session has', 
   await submit.arrive({ session, id: '2', barrier: 'gate', parties: 2 })
   const page = await context.show('sessions')
   const row = page.getByRole('option', { name: session })
-  is(await row.locator('.sessions-row > :nth-child(2)').textContent(), '3')
+  is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '3')
   is(await page.locator('.head .sessions-row > :nth-child(2)').textContent(), 'Locks, barriers')
   await row.click()
   await page.getByRole('heading', { name: 'Requests for locks 1' }).waitFor()
@@ -429,7 +429,7 @@ test('the End key leads to older entries, even after thousands of new ones', asy
 test('no tab is wider than a phone', async ({ show }) => {
   const page = await show('overview', { viewport: { width: 360, height: 740 }, isMobile: true })
   for (const tab of ['Overview', 'Locks', 'Keys', 'Jobs', 'Log']) {
-    await page.getByRole('link', { name: tab }).click()
+    await page.getByLabel('Tabs').getByRole('link', { name: tab }).click()
     await page.locator('main .panel').first().waitFor()
     is(await page.evaluate('document.documentElement.scrollWidth'), 360, tab)
   }
@@ -472,7 +472,7 @@ test('the page asks for a token, and says what the role of this token does not p
   await page.getByLabel('Token').fill('ann')
   await page.keyboard.press('Enter')
   await page.getByText('needs the role operator').waitFor()
-  await page.getByRole('link', { name: 'Keys' }).click()
+  await page.getByLabel('Tabs').getByRole('link', { name: 'Keys' }).click()
   is(await page.getByRole('button', { name: 'New key' }).isDisabled(), true)
 })
 
