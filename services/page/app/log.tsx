@@ -154,7 +154,7 @@ interface Records {
 }
 
 const queryOf = ({ text, service, renewals }: Filter, rest: Record<string, string> = {}): string =>
-  `log?${new URLSearchParams({ limit: `${pageSize}`, renewals: `${renewals}`, ...(text && { text }), ...(service && { service }), ...rest })}`
+  `log?${new URLSearchParams({ limit: `${pageSize}`, renewals: renewals ? 'shown' : 'hidden', ...(text && { text }), ...(service && { service }), ...rest })}`
 
 function matches({ text, service, renewals }: Filter, record: LogRecord): boolean {
   return (

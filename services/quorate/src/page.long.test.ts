@@ -343,7 +343,7 @@ test('the list of sessions shows how many locks and barriers each session has', 
   const page = await context.show('sessions')
   const row = page.getByRole('option', { name: session })
   is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '3')
-  is(await page.locator('.head .sessions-row > :nth-child(2)').textContent(), 'Locks, barriers')
+  is(await page.locator('.head .sessions-row > :nth-child(3)').textContent(), 'Locks, barriers')
   await row.click()
   await page.getByRole('heading', { name: 'Requests for locks 1' }).waitFor()
 })

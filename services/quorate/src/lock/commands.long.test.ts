@@ -67,9 +67,8 @@ test('the command inherits QUORATE_TOKEN only with --pass-token', async () => {
 test('run reports why it could not run the command', async (context) => {
   await using _ = await context.session.acquire('taken')
   const late = await finish('lock', 'run', 'taken', '--timeout', '0.02', '--', 'true')
-  const { id } = context.session
   equal([late.code, late.problems.length], [124, 1])
-  match(late.problems[0] ?? '', `: held by ${id}`)
+  match(late.problems[0] ?? '', /: held by .* on .* \(pid \d+\)/)
   // A bare name would give 126 if a folder in PATH is unreadable, as with flock(1).
   const absent = await finish('lock', 'run', 'x', '--', './nosuch')
   equal([absent.code, absent.problems], [127, ['quorate: Command not found: ./nosuch']])

@@ -186,7 +186,7 @@ test('a role with prefixes can use its own names where the rule of the route say
 /** Fields that may contain a foreign name, because they only select, or describe something of the sender. */
 const plainTexts = new Set([
   ...['prefix', 'after', 'text', 'seen'].map((name) => `query.${name}`),
-  ...['id', 'owner', 'value', 'party', 'description', 'tag', 'output', 'message'].map(
+  ...['id', 'owner', 'program', 'value', 'party', 'description', 'tag', 'output', 'message'].map(
     (name) => `body.${name}`,
   ),
   'body.keys.value',

@@ -58,7 +58,10 @@ export function logRoutes(app: Routes, node: ServiceNode): void {
           limit: limit(200, 100),
           service: z.string().optional().describe('Only records of this part of the machine'),
           text: z.string().optional().describe('Only records whose JSON contains this text'),
-          renewals: z.stringbool().default(true).describe('false leaves out the renewals of leases'),
+          renewals: z
+            .enum(['shown', 'hidden'])
+            .default('shown')
+            .describe('Records that only keep a lease alive'),
         }),
         response: { 200: logPage, ...failures },
       },
@@ -130,13 +133,13 @@ async function findRecords(
   query: Page & {
     readonly service?: string | undefined
     readonly text?: string | undefined
-    readonly renewals: boolean
+    readonly renewals: 'shown' | 'hidden'
   },
 ): Promise<z.input<typeof logPage>> {
   const { history } = node.replica
   const { service, text = '', renewals } = query
   const isWanted = (record: LogRecord): boolean =>
-    (renewals || !isRenewal(record)) && (text === '' || JSON.stringify(record).includes(text))
+    (renewals === 'shown' || !isRenewal(record)) && (text === '' || JSON.stringify(record).includes(text))
   const { first, last } = history
   const records: LogRecord[] = []
   const endMs = performance.now() + searchMs
