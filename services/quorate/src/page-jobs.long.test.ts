@@ -203,7 +203,7 @@ test('readers see why they cannot start or change a job', async (context) => {
     ['Pause', 'operator'],
     ['Edit', 'operator'],
   ] as const) {
-    const button = page.getByRole('button', { name })
+    const button = page.getByRole('button', { name, exact: true })
     is(await button.isDisabled(), true)
     match((await button.getAttribute('title')) ?? '', `needs the role ${role}`)
   }

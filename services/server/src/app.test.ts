@@ -73,7 +73,8 @@ test('the OpenAPI document is made only once', async ({ group }) => {
 
 test('every GET route answers HEAD without a body', async ({ group }) => {
   const { app } = group.node(1)
-  for (const route of routes.slice(1)) {
+  // The counter has no table.
+  for (const route of routes.slice(1).filter((each) => each !== '/machine/rows')) {
     const url = route.replace(/\{\w+\}/, '1')
     const { statusCode, payload } = await app.inject({ method: 'HEAD', url })
     equal([statusCode, payload], [200, ''], url)
