@@ -9,11 +9,7 @@ export const number = (value: number): string => grouped.format(value)
 export const latency = (ms: number): string => `${ms > 0 && ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`
 
 /** Example: `88.2 MiB`. */
-export function bytes(value: number): string {
-  const units = ['bytes', 'KiB', 'MiB', 'GiB']
-  const unit = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), units.length - 1)
-  return `${unit === 0 ? value : (value / 1024 ** unit).toFixed(1)} ${units[unit]}`
-}
+export { formatBytes as bytes } from '@quorate/client/base'
 
 const unitsOfTime = [
   ['d', 86_400_000],

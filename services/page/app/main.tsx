@@ -6,6 +6,7 @@ import { render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { route } from './address.ts'
 import { Dialog } from './components.tsx'
+import { Events } from './events.tsx'
 import {
   enterToken,
   followGroup,
@@ -62,6 +63,7 @@ const allTabs: readonly Tab[] = [
     View: Machine,
     isPermitted: () => listUserServices().length > 0,
   },
+  { names: ['events'], title: 'Events', View: Events, isPermitted: () => !isRestricted.value },
   { names: ['log'], title: 'Log', View: Log, isPermitted: () => !isRestricted.value },
 ]
 
@@ -156,7 +158,7 @@ function Standing({ showsOk }: { readonly showsOk: boolean }): JSX.Element | nul
       </p>
     )
   if (standing === undefined || (standing.ok && !showsOk)) return null
-  const level = standing.ok ? 'good' : status.value?.quorum ? 'warn' : 'bad'
+  const level = status.value?.problems.length === 0 ? 'good' : status.value?.quorum ? 'warn' : 'bad'
   return (
     <p class={`standing ${level}`} role={standing.ok ? undefined : 'alert'}>
       {standing.message}

@@ -7,6 +7,7 @@ import { number } from './format.ts'
 import { status } from './group.ts'
 import { NodeGraph } from './node-graph.tsx'
 import { NodeList } from './node-list.tsx'
+import { Problems } from './problems.tsx'
 import { ServiceTiles } from './service-tiles.tsx'
 
 export function Overview(): JSX.Element | null {
@@ -14,6 +15,7 @@ export function Overview(): JSX.Element | null {
   if (report === null) return null
   return (
     <div class="overview">
+      <Problems status={report} />
       <section class="panel" aria-label="Connections between the nodes">
         <NodeGraph status={report} />
       </section>

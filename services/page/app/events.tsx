@@ -1,0 +1,81 @@
+// The tab Events: what has happened in the group, as the node that answers has seen it.
+
+import type { GroupEvent, ServiceError } from '@quorate/client'
+import type { JSX } from 'preact'
+import { useRef, useState } from 'preact/hooks'
+import { Problem, Search } from './components.tsx'
+import { clock, exactTime, timeTaken } from './format.ts'
+import { status, useEvents } from './group.ts'
+
+/** Events that the tab keeps. */
+const keptMax = 1_000
+
+/** A longer pause between two events separates them, in milliseconds. */
+const gapMs = 10_000
+
+export function Events(): JSX.Element {
+  const [events, setEvents] = useState<readonly GroupEvent[] | null>(null)
+  const [error, setError] = useState<ServiceError>()
+  const [search, setSearch] = useState('')
+  const [isWarningsOnly, setIsWarningsOnly] = useState(false)
+  // Each stream begins with all events that its node has kept.
+  const isFirst = useRef(true)
+  useEvents('timeline/events', {
+    open: () => {
+      isFirst.current = true
+    },
+    event: (_, added: GroupEvent[]) => {
+      const startsOver = isFirst.current
+      isFirst.current = false
+      setEvents((old) => [...added.toReversed(), ...(startsOver ? [] : (old ?? []))].slice(0, keptMax))
+    },
+    refused: setError,
+  })
+  const shown = (events ?? []).filter(
+    ({ kind, level, message }) =>
+      `${kind} ${message}`.toLowerCase().includes(search.trim().toLowerCase()) &&
+      (!isWarningsOnly || level === 'warn'),
+  )
+  return (
+    <div class="events">
+      <div class="tools">
+        <Search label="Search in kinds and messages" text={search} onInput={setSearch} />
+        <label>
+          <input
+            type="checkbox"
+            checked={isWarningsOnly}
+            onChange={() => setIsWarningsOnly(!isWarningsOnly)}
+          />{' '}
+          Warnings only
+        </label>
+      </div>
+      <Problem error={error} />
+      <section class="panel">
+        <h2>{`Since node ${status.value?.node} started, newest first`}</h2>
+        {events !== null && shown.length === 0 && <p class="empty">No event matches.</p>}
+        <ol>
+          {shown.map((event, place) => (
+            <Item key={event.id} event={event} pauseMs={event.timeMs - (shown[place + 1] ?? event).timeMs} />
+          ))}
+        </ol>
+      </section>
+    </div>
+  )
+}
+
+/** @param pauseMs time since the previous event */
+function Item({ event, pauseMs }: { readonly event: GroupEvent; readonly pauseMs: number }): JSX.Element {
+  const { timeMs, kind, level, message } = event
+  return (
+    <li class={level}>
+      <time dateTime={new Date(timeMs).toISOString()} title={exactTime(timeMs)}>
+        {clock(timeMs)}
+      </time>
+      <div>
+        <span class={level === 'warn' ? 'tag warn' : 'tag'}>{kind}</span>
+        <span>{message}</span>
+        {pauseMs > gapMs && <p class="hint">{`${timeTaken(pauseMs)} earlier:`}</p>}
+      </div>
+    </li>
+  )
+}
