@@ -63,6 +63,8 @@ export interface NodeOptions extends AccessOptions {
    * them. Default: errors and warnings go to stdout as JSON.
    */
   readonly log?: FastifyBaseLogger | null | undefined
+  /** True: of the events, only warnings are logged. Default: false. */
+  readonly isQuiet?: boolean | undefined
   /** Cancels the opening of the replica, which otherwise waits as long as another process holds this node's vote. */
   readonly signal?: AbortSignal | undefined
 }
@@ -146,7 +148,7 @@ async function open<M extends Machine>(
   const replica = keep(
     await openReplica({ machine, group, transport, voters, votersMax, policy, storage, history, signal }),
   )
-  const timeline = keep(new Timeline(log))
+  const timeline = keep(new Timeline(log && options.isQuiet ? log.child({}, { level: 'warn' }) : log))
   const listNodes = () => listed?.value.nodes ?? []
   const status = keep(new GroupStatus(replica, machine, version ?? null, listNodes, timeline))
   const endReport = recordReplica(replica, timeline, status)

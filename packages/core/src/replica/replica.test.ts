@@ -293,7 +293,7 @@ const refusals: readonly [what: string, call: Call, message: RegExp][] = [
     /replica.perform: options must be an object \(got null\)/,
   ],
   ["on('vieww', f)", (r) => r.on('vieww', () => {}), /there is no event vieww. Did you mean view/],
-  ["on('x', f)", (r) => r.on('x', () => {}), /there is no event x. Valid names: view, primary, no-quorum/],
+  ["on('x', f)", (r) => r.on('x', () => {}), /there is no event x. Valid names: view, epoch, primary/],
   ["on('view')", (r) => r.on('view'), /replica.on: listener must be a function, .* \(got undefined\)/],
   ["once('curent')", (r) => r.once('curent'), /there is no event curent. Did you mean current/],
   [

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, InvalidArgumentError, plain, UsageError } from '@quorate/command-line'
+import { type Command, InvalidArgumentError, ProgramError, plain, UsageError } from '@quorate/command-line'
 import { addConnectionOptions, defaultPort, forShell, unlessAborted, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeTolerance } from '../members.ts'
@@ -144,11 +144,17 @@ function readAuthority(path: string): string {
   }
 }
 
+const notManaged =
+  '"quorate cluster" does not manage the corosync.conf of this node. Run "quorate members remove", and then delete the host from the node list yourself'
+
 /** Removes a node, and waits until the present nodes no longer list it. The group completes this by itself. */
 async function remove(client: GroupClient, nodeid: number, io: Io): Promise<Removal> {
   const isOwn = (await client.status()).node === nodeid
   const request = { method: 'DELETE', path: `/cluster/nodes/${nodeid}`, answerMs } as const
-  const removal = await repeatWhileWaiting<Removal>(client.nodes, request, io)
+  const removal = await repeatWhileWaiting<Removal>(client.nodes, request, io).catch((error) => {
+    if (!(error instanceof ServiceError && error.code === 'no-such-route')) throw error
+    throw new ProgramError(1, notManaged)
+  })
   const say = sayWaiting(io)
   for (;;) {
     const status = await client.status().catch((error) => {

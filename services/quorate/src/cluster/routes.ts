@@ -75,17 +75,11 @@ const startMs = 60_000
 export const derivePeerToken = (key: string): string =>
   createHmac('sha256', key).update('roster').digest('hex')
 
-/** @param clusterId `null` if `quorate cluster` does not manage this host's corosync.conf */
-export function clusterRoutes(
-  app: Routes,
-  node: ServiceNode,
-  clusterId: string | null,
-  paths: HostPaths,
-): void {
+export function clusterRoutes(app: Routes, node: ServiceNode, clusterId: string, paths: HostPaths): void {
   /** @throws {RequestError} `unknown-token` */
   const checkToken = ({ proof, secret }: z.infer<typeof credentials>) => {
-    const invitation = clusterId && readInvitation(locateInvitation(paths.invitations, clusterId, proof))
-    if (!invitation) throw new RequestError(401, 'unknown-token', unknownToken)
+    const invitation = readInvitation(locateInvitation(paths.invitations, clusterId, proof))
+    if (invitation === null) throw new RequestError(401, 'unknown-token', unknownToken)
     const { sealed, expiresAtMs } = invitation
     return { sealed, claim: { token: sha256(proof), host: sha256(secret), expiresAtMs } }
   }
@@ -159,7 +153,7 @@ export function clusterRoutes(
     ({ headers: { authorization = '' } }) => {
       const key = findAuthority(node.replica)?.key
       // Comparing hashes takes a time that says nothing about the token.
-      if (clusterId === null || !key || sha256(authorization) !== sha256(`Bearer ${derivePeerToken(key)}`))
+      if (!key || sha256(authorization) !== sha256(`Bearer ${derivePeerToken(key)}`))
         throw new RequestError(
           401,
           'unauthorized',
@@ -181,7 +175,6 @@ export function clusterRoutes(
       ...allow('operator', 'unrestricted'),
     },
     async ({ params: { nodeid } }, reply) => {
-      if (clusterId === null) throw new RequestError(409, 'not-managed', notManaged)
       await node.barrier()
       const roster = readRoster(node)
       const listed = applyChanges(listEntries(node), roster).map((each) => each.nodeid)
@@ -230,6 +223,3 @@ function findObstacle(roster: Roster, { nodes }: Status, own: number | undefined
 
 const unknownToken =
   'This join token is wrong or has expired, or another host has created it. Get a new one with "quorate cluster token" on a host of the cluster'
-
-const notManaged =
-  '"quorate cluster" does not manage the corosync.conf of this node. Run "quorate members remove", and then delete the host from the node list yourself'

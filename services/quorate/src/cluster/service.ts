@@ -5,7 +5,11 @@ import { findClusterId, type HostPaths, hostPaths, readIfExists } from './conf.t
 import { followRoster } from './follower.ts'
 import { clusterRoutes } from './routes.ts'
 
-/** @param port port at which the other nodes answer */
+/**
+ * Does nothing unless `quorate cluster` manages this host's corosync.conf.
+ *
+ * @param port port at which the other nodes answer
+ */
 export function serveCluster(
   app: Routes,
   node: ServiceNode,
@@ -13,8 +17,8 @@ export function serveCluster(
   paths: HostPaths = hostPaths,
 ): void {
   const clusterId = node.nodeList.length === 0 ? null : readClusterId(paths.conf)
-  clusterRoutes(app, node, clusterId, paths)
   if (clusterId === null) return
+  clusterRoutes(app, node, clusterId, paths)
   const stop = new AbortController()
   app.addHook('preClose', async () => stop.abort())
   void followRoster(node, { paths, port, log: app.log }, stop.signal)
