@@ -83,7 +83,8 @@ export function findGroupProblems(
     ...(isBlocked ? own.problems : []),
     ...(isStalled ? [describeStall(quietMs, failureDetectionMs)] : []),
     ...silent.map((each) => describeSilence(each, ring?.nodeids ?? [])),
-    ...listReported(heard.filter((each) => each.state !== 'ready' && each !== own)),
+    // Other nodes without a majority would only repeat what this one says.
+    ...listReported(heard.filter(({ state }) => state !== 'ready' && state !== own?.state)),
     ...listReported(ready),
     ...ready.filter(({ applied }) => applied < appliedBefore).map(describeLag),
     ...findDifferentLists(heard),
