@@ -137,9 +137,6 @@ importers:
 
   packages/cmap-config:
     dependencies:
-      '@quorate/command-line':
-        specifier: workspace:*
-        version: link:../command-line
       '@quorate/corosync-ffi':
         specifier: workspace:*
         version: link:../corosync-ffi
@@ -442,6 +439,9 @@ importers:
       fastify-type-provider-zod:
         specifier: 7.0.0
         version: 7.0.0(@fastify/swagger@9.9.3(supports-color@7.2.0))(fastify@5.12.8)(openapi-types@12.1.3)(zod@4.6.7)
+      leven:
+        specifier: 4.1.0
+        version: 4.1.0
       pino:
         specifier: 10.4.0
         version: 10.4.0

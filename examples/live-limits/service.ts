@@ -1,49 +1,37 @@
-// One node of the service. The limits of its replica come from this node's configuration, and the shared settings from
-// the leader's.
+// A service that sells a limited number of tickets. The limit is a setting of the group, and part of the replicated
+// state. A reducer must not read settings from anywhere else, because only the state is the same on every replica.
 
-import {
-  type ConfigMap,
-  liveConfig,
-  type ReplicatedConfigWarning,
-  replicatedConfig,
-  tuneReplica,
-} from '@quorate/cmap-config'
-import { openReplica, type Replica, type Transport } from '@quorate/core'
-import { settings, tickets } from './machine.ts'
+import { defineMachine } from '@quorate/core'
+import { defineService } from '@quorate/server'
+import { z } from 'zod'
 
-export interface ServiceOptions {
-  /** Configuration of this node: a `Cmap` or a `FileMap`. */
-  readonly map: Pick<ConfigMap, 'track'>
-  readonly transport: Transport
-  /** Default: the nodes of corosync.conf. */
-  readonly voters?: readonly number[]
-  /** See the options of `replicatedConfig`. */
-  readonly pauseMs?: number
-  warning?(warning: ReplicatedConfigWarning): void
-}
+const settings = z.object({ ticketsMax: z.int().min(0).default(3).describe('Number of tickets for sale') })
 
-export interface Service {
-  readonly replica: Replica<typeof tickets>
-  /** Closes the service, but not the map. */
-  close(): Promise<void>
-}
+const machine = defineMachine({
+  name: 'tickets',
+  version: 1,
+  initial: () => ({ config: settings.parse({}), sold: [] as string[] }),
+  rejections: ['sold-out'],
+  inputs: { buy: z.string() },
+  reducers: {
+    configure(state, changes: Partial<z.infer<typeof settings>>) {
+      state.config = settings.parse({ ...state.config, ...changes })
+    },
+    buy(state, who: string, ctx) {
+      const { ticketsMax } = state.config
+      if (state.sold.length >= ticketsMax) throw ctx.rejection('sold-out', `Sold out (limit: ${ticketsMax})`)
+      return state.sold.push(who)
+    },
+  },
+})
 
-export async function openService({ map, transport, voters, ...options }: ServiceOptions): Promise<Service> {
-  // tickets.*: the leader's values apply to the whole group.
-  const config = await liveConfig({ map, prefix: 'tickets', schema: settings })
-  const replica = await openReplica({ machine: tickets, group: 'tickets', transport, voters })
-  // quorate.tickets.limits.* and quorate.tickets.timeouts.*: apply to this node only.
-  const tuning = await tuneReplica(replica, map)
-  const replicated = replicatedConfig({
-    replica,
-    config,
-    select: (state) => state.config,
-    submit: (value) => replica.submit.configure(value),
-    ...options,
-  })
-  const close = async (): Promise<void> => {
-    replicated.close()
-    await Promise.all([config.close(), tuning.close(), replica.close()])
-  }
-  return { replica, close }
-}
+export const service = defineService({
+  machine,
+  commands: { buy: 'client' },
+  routes: (_, node) =>
+    node.shareConfig({
+      schema: settings,
+      select: (state) => state.config,
+      submit: (changes) => node.submit.configure(changes),
+    }),
+})

@@ -122,9 +122,8 @@ test('if a service is killed, its sessions survive, and clients of other nodes s
   ok((await waits).body.tokens.x > granted.body.tokens.x)
 })
 
-test('the limits of all nodes follow the configuration of the leader', async () => {
-  for (const nodeid of [2, 3])
-    await cluster.node(nodeid).exec('corosync-cmapctl', ['-s', 'quorate.locks.ttlMinMs', 'u32', '9000'])
+test('the limits of all nodes follow a change in the map of one node', async () => {
+  await cluster.node(3).exec('corosync-cmapctl', ['-s', 'quorate.locks.ttlMinMs', 'u32', '9000'])
   const configured = async (): Promise<unknown> =>
     (await ask(2, 'GET', '/operator/config')).body.config.ttlMinMs
   while ((await configured()) !== 9000) await sleep(50)

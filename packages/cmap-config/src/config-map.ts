@@ -1,4 +1,4 @@
-import type { CmapType, CmapValue, CmapValues } from './cmap/values.ts'
+import type { CmapInput, CmapType, CmapValue, CmapValues } from './cmap/values.ts'
 
 export type CmapEntry = CmapValue & { readonly key: string }
 
@@ -62,6 +62,13 @@ export interface ConfigMap extends AsyncDisposable {
   changes(keys: CmapKeys, options?: ChangesOptions): AsyncIterableIterator<CmapChanges>
   /** Ends all trackings and iterations. A second call waits for the first one. */
   close(): Promise<void>
+}
+
+/** A map that programs can change: `Cmap` or `MemoryMap`. It reports all earlier changes before it answers a call. */
+export interface WritableMap extends Pick<ConfigMap, 'entries' | 'track'> {
+  set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): Promise<void>
+  /** @throws {CorosyncError} `CS_ERR_NOT_EXIST` */
+  delete(key: string): Promise<void>
 }
 
 /** A value as a `ConfigSource` has it. */

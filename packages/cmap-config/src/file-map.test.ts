@@ -12,7 +12,7 @@ import type { CmapChanges, CmapEntry } from './config-map.ts'
 import { configMapContract, type OpenedMap } from './contracts.ts'
 import { type ConfigFileError, readConf, readJson } from './file-entries.ts'
 import { FileMap, type FileMapOptions } from './file-map.ts'
-import { until } from './memory-map.test-support.ts'
+import { until } from './until.test-support.ts'
 
 const lookIntervalMs = 10
 

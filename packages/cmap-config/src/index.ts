@@ -31,6 +31,7 @@ export type {
   SourceChanges,
   SourceValue,
   Tracking,
+  WritableMap,
 } from './config-map.ts'
 export {
   type ConfComment,
@@ -51,15 +52,9 @@ export {
   type LiveConfigOptions,
   liveConfig,
 } from './live-config/live-config.ts'
-export { ConfigError, type ConfigProblem, describeProblems } from './live-config/problems.ts'
-export {
-  type ConfiguredReplica,
-  type ReplicatedConfig,
-  type ReplicatedConfigOptions,
-  type ReplicatedConfigWarning,
-  type ReplicatedDifference,
-  replicatedConfig,
-} from './replicated-config.ts'
+export { ConfigError, type ConfigProblem, describeProblems, spellChecker } from './live-config/problems.ts'
+export { otherReadings } from './live-config/schema.ts'
+export { MemoryMap } from './memory-map.ts'
 export {
   type ConfiguredNode,
   type ConfiguredTotem,

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { ConfigProblem } from './live-config/problems.ts'
-import { MemoryMap } from './memory-map.test-support.ts'
+import { MemoryMap } from './memory-map.ts'
 import { type TuneReplicaOptions, tuneReplica } from './tune-replica.ts'
 
 type Bounds = Record<string, number>

@@ -24,6 +24,8 @@ export interface TuneReplicaOptions {
 
 /** See {@link tuneReplica}. */
 export interface ReplicaTuning extends AsyncDisposable {
+  /** Keys whose values are not used now, with the reasons. */
+  readonly problems: readonly ConfigProblem[]
   /** Stops following the map. Limits and timeouts stay as they are. */
   close(): Promise<void>
 }
@@ -68,7 +70,14 @@ export async function tuneReplica(
   }
   config.on('change', follow)
   follow()
-  return config
+  const close = (): Promise<void> => config.close()
+  return {
+    get problems() {
+      return [...config.problems, ...refused]
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  }
 }
 
 function warn(problems: readonly ConfigProblem[]): void {

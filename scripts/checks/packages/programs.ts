@@ -12,20 +12,12 @@ const counter = defineMachine({ name: 'counter', version: 1, initial: () => ({ v
 export default (seeds) => simulate(counter, { ...seeds, nodes: 3, steps: 100, client: ({ submit }) => submit('add') })
 `
 
-/** Outcomes of `quorate-cmap list`: the map, or the error if the daemon, its library or the permission is missing. */
-const map =
-  /^0: (.*\n)*totem\.version = |^1: .*(CS_ERR_LIBRARY\. Is corosync running|install libcmap4|CS_ERR_ACCESS)/
-
 /** Runs all programs that are installed in `folder`, and describes what is wrong. */
 export async function programProblems(folder: string): Promise<string[]> {
-  const [mapFile, simulationFile] = [join(folder, 'map.json'), join(folder, 'simulation.mjs')]
-  writeFileSync(mapFile, '{ "service": { "limit": 5 } }')
+  const simulationFile = join(folder, 'simulation.mjs')
   writeFileSync(simulationFile, simulation)
   /** Each command, with a pattern for its exit code and output. */
   const expected: readonly (readonly [command: readonly string[], outcome: RegExp])[] = [
-    [['quorate-cmap', '--help'], /^0: Usage: quorate-cmap /],
-    [['quorate-cmap', 'list', '--file', mapFile], /^0: service\.limit = uint32 5\n$/],
-    [['quorate-cmap', 'list'], map],
     [['quorate', '--help'], /^0: Usage: quorate /],
     [['quorate', 'inspect', folder], /^1: .*holds no storage; give the directory/],
     [

@@ -25,6 +25,7 @@ import { Locks } from './locks.tsx'
 import { Log } from './log.tsx'
 import { listUserServices, Machine } from './machine.tsx'
 import { Overview } from './overview.tsx'
+import { Settings } from './settings.tsx'
 import { scheme, switchScheme } from './theme.ts'
 
 interface Tab {
@@ -65,6 +66,7 @@ const allTabs: readonly Tab[] = [
   },
   { names: ['events'], title: 'Events', View: Events, isPermitted: () => !isRestricted.value },
   { names: ['log'], title: 'Log', View: Log, isPermitted: () => !isRestricted.value },
+  { names: ['settings'], title: 'Settings', View: Settings, isPermitted: () => !isRestricted.value },
 ]
 
 const shortcuts = [

@@ -1,4 +1,4 @@
-// `quorate token`, `page` and `tls`. Every service has these commands, so `@quorate/server` defines them.
+// `quorate config`, `token`, `page` and `tls`. Every service has these commands, so `@quorate/server` defines them.
 
 import type { Command } from '@quorate/command-line'
 import { accessCommands } from '@quorate/server/commands'

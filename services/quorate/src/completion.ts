@@ -1,4 +1,4 @@
-// `quorate completion`: lets a shell complete commands, options, and the names of locks, keys and jobs.
+// `quorate completion`: lets a shell complete commands, options, and the names of locks, keys, jobs and settings.
 //
 // The scripts are our own, because those of libraries such as @bomb.sh/tab have two faults. They keep the shell from
 // completing file names. And they evaluate the names of locks, keys and jobs as shell code, although other users choose
@@ -15,8 +15,10 @@ import {
   ProgramError,
 } from '@quorate/command-line'
 import { readNodeOptions } from '@quorate/command-line/nodes'
+import { listSettings } from '@quorate/server/commands'
 import { addConnectionOptions, collect } from './connection.ts'
 import type { Io } from './io.ts'
+import { GroupClient } from './status.ts'
 
 /**
  * Each script passes the words up to the cursor to `quorate complete`. Without candidates, the shell offers files.
@@ -114,7 +116,7 @@ const expand = (word: string): string =>
 /** The store may have a million keys. */
 const keysMax = 5_000
 
-/** Returns the locks, keys or jobs that begin with `prefix`, or nothing for commands that need no such names. */
+/** Returns the locks, keys, jobs or settings that begin with `prefix`, or nothing for commands that need no such names. */
 async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: string): Promise<string[]> {
   const names: string[] = []
   // The shell waits for this answer after each press of Tab.
@@ -130,6 +132,11 @@ async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: 
   if (parent?.name() === 'job') {
     await using client = new JobClient(hasty)
     for await (const { name } of client.list(prefix)) names.push(name)
+  }
+  if (parent?.name() === 'config') {
+    const client = new GroupClient(hasty)
+    const settings = await listSettings(client.nodes, true).finally(() => client.close())
+    names.push(...settings.map(({ name }) => name.replace(/\*$/, '')))
   }
   // Leave out names such as `$(reboot)`, which a shell would execute.
   return names.filter((name) => /^[\w./:@%+,-]+$/.test(name))

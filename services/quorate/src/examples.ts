@@ -32,6 +32,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate node': ['quorate node drain 2', 'quorate node resume 2'],
   'quorate node drain': ['quorate node drain', 'quorate node drain 2 --timeout 3600'],
   'quorate node resume': ['quorate node resume', 'quorate node resume 2'],
+  'quorate config': ['quorate config ls', 'quorate config set store.bytesMax 2147483648'],
+  'quorate config ls': ['quorate config ls locks.', 'quorate config ls --changed --json'],
+  'quorate config get': ['quorate config get jobs.jobsMax', 'quorate config get jobs.jobsMax --json'],
+  'quorate config set': ['quorate config set locks.ttlMaxMs 600000', 'quorate config set jobs.tags.disk ssd'],
+  'quorate config unset': ['quorate config unset locks.ttlMaxMs'],
   'quorate token': ['quorate token create shop --role client --keys shop/', 'quorate token ls'],
   'quorate token create': [
     'quorate token create shop --role client --keys shop/ --locks shop/ --jobs shop/ --expires 90d',

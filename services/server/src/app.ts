@@ -40,6 +40,7 @@ import { namesParameter, readRequests } from './read-requests.ts'
 import { GrpcServer } from './rpc/grpc.ts'
 import type { Routes } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
+import { settingRoutes } from './settings/routes.ts'
 import type { GroupStatus } from './status/group-status.ts'
 import { statusRoutes } from './status/routes.ts'
 import type { Timeline } from './status/timeline.ts'
@@ -153,6 +154,7 @@ export async function openApp<M extends Machine>(
   timeRoute(app, node)
   drainRoutes(app, node)
   votersRoute(app, node)
+  settingRoutes(app, node)
   fencingRoute(app, node)
   logRoutes(app, node)
   machineRoutes(app, node, options.machine)

@@ -3,12 +3,15 @@
 
 import type { Command } from '@quorate/command-line'
 import { type Shell, tokenCommands } from './access/commands.ts'
+import { configCommands } from './settings/commands.ts'
 import { tlsCommands } from './tls/commands.ts'
 
+export { listSettings } from './settings/commands.ts'
 export type { Shell }
 
-/** Adds the commands `token`, `page` and `tls` to a program. */
+/** Adds the commands `config`, `token`, `page` and `tls` to a program. */
 export function accessCommands(program: Command, shell: Shell): void {
+  configCommands(program, shell)
   tokenCommands(program, shell)
   tlsCommands(program, shell)
 }

@@ -23,8 +23,8 @@ export const counter = defineMachine({
       state.value += by
       return state.value
     },
-    configure(state, given: z.infer<typeof settings>) {
-      state.settings = { ...given }
+    configure(state, changes: Partial<z.infer<typeof settings>>) {
+      state.settings = settings.parse({ ...state.settings, ...changes })
     },
   },
 })
@@ -74,10 +74,10 @@ export async function counterRoutes(app: Routes, node: CounterNode): Promise<voi
   app.get('/broken', { ...allow('operator') }, () => {
     throw new Error('secret')
   })
-  await node.shareConfig({
+  node.shareConfig({
     schema: settings,
     select: (state) => state.settings,
-    submit: (given) => node.replica.submit.configure(given),
+    submit: (changes) => node.submit.configure(changes),
   })
 }
 

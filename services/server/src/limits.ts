@@ -13,15 +13,23 @@ export const holdMsMax = 50_000
 /** After this many milliseconds, a search returns what it has found. The client can continue it with another request. */
 export const searchMs = 1_000
 
-const count = (value: number) => z.number().int().min(1).default(value)
+const count = (value: number, description: string) => z.int().min(1).default(value).describe(description)
 
 export const httpLimits = z.object({
-  /** How long a command or read may take, in milliseconds. */
-  deadlineMs: z.number().int().min(50).max(86_400_000).default(2_000),
-  /** Requests of one client that may wait for delayed answers (`holdMs`) at the same time. */
-  pollsPerClientMax: count(10_000),
-  /** Event streams that one client may read at the same time. A client of the lock service needs one per session. */
-  streamsPerClientMax: count(1_000),
+  deadlineMs: z
+    .int()
+    .min(50)
+    .max(86_400_000)
+    .default(2_000)
+    .describe('How long a command or a read may take'),
+  pollsPerClientMax: count(
+    10_000,
+    'Requests of one client that may wait for delayed answers at the same time',
+  ),
+  streamsPerClientMax: count(
+    1_000,
+    'Event streams that one client may read at the same time. Each session needs one',
+  ),
 })
 
 export type HttpLimits = Readonly<z.infer<typeof httpLimits>>

@@ -1,6 +1,6 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
-import { type ConfigMap, liveConfig, nodeList, tuneReplica } from '@quorate/cmap-config'
+import { liveConfig, MemoryMap, nodeList } from '@quorate/cmap-config'
 import {
   type Machine,
   openReplica,
@@ -17,11 +17,14 @@ import { Identities } from './access/identities.ts'
 import { type AccessOptions, openApp, type ServiceRoutes } from './app.ts'
 import { Turns } from './bounds/turns.ts'
 import { EventStreams } from './event-streams.ts'
-import { defaultHttpLimits, type HttpLimits, httpLimits } from './limits.ts'
+import { type HttpLimits, httpLimits } from './limits.ts'
 import { nameNodes } from './operator-messages.ts'
 import { Polls } from './polls.ts'
 import { Calls } from './rpc/calls.ts'
 import { type Closable, Majority, ServiceNode } from './service-node.ts'
+import { readValue } from './settings/fields.ts'
+import { LocalMap, type NodeMap } from './settings/local-map.ts'
+import { Settings } from './settings/settings.ts'
 import { GroupStatus } from './status/group-status.ts'
 import { recordReplica } from './status/replica-events.ts'
 import { Timeline } from './status/timeline.ts'
@@ -50,13 +53,13 @@ export interface NodeOptions extends AccessOptions {
   /** Limits of the entries and past states that /log shows. Default: `defaultHistoryLimits`. */
   readonly history?: ReplicaOptions['history']
   /**
-   * Configuration of this node: Corosync's map, or a file. It stays open when the node closes. Default: all settings
-   * have their default values.
+   * Configuration of this node: Corosync's map, or a file. It stays open when the node closes. Default: an empty map in
+   * memory.
    */
-  readonly map?: Pick<ConfigMap, 'track'>
+  readonly map?: NodeMap
   /** Prefix of the service's keys in the map. Default: `quorate.GROUP.` */
   readonly prefix?: string
-  /** HTTP limits. Ignored if there is a `map`, which then sets them. */
+  /** First values of the settings `http.*`. Ignored if there is a `map`, which then sets them. */
   readonly limits?: Partial<HttpLimits>
   /**
    * Receives errors, the audit, and a line for each event of the timeline. `null` discards
@@ -130,21 +133,17 @@ async function open<M extends Machine>(
     policy,
     storage,
     history = {},
-    map = null,
+    map,
     log = pino({ level: 'warn' }),
     signal,
   } = options
-  const { prefix = `quorate.${group}.` } = options
   const keep = <T extends Closable>(each: T): T => {
     opened.push(each)
     return each
   }
-  const http = map && keep(await liveConfig({ map, prefix: `${prefix}http.`, schema: httpLimits }))
-  const limits = (): HttpLimits => http?.value ?? { ...defaultHttpLimits, ...options.limits }
+  const local = keep(await openMap(options))
   const listed = map && voters === undefined ? keep(await liveConfig({ map, ...nodeList })) : null
-  const voting =
-    map && listed && keep(await liveConfig({ map, prefix: `${prefix}voters.`, schema: voterSettings }))
-  const votersMax = voting?.value.max
+  const votersMax = listed === null ? undefined : readVotersMax(local)
   const replica = keep(
     await openReplica({ machine, group, transport, voters, votersMax, policy, storage, history, signal }),
   )
@@ -152,7 +151,19 @@ async function open<M extends Machine>(
   const listNodes = () => listed?.value.nodes ?? []
   const status = keep(new GroupStatus(replica, machine, version ?? null, listNodes, timeline))
   const endReport = recordReplica(replica, timeline, status)
-  if (map !== null) keep(await tuneReplica(replica, map, { prefix }))
+  const settings: Settings = keep(
+    new Settings({
+      replica,
+      map: local,
+      log,
+      deadlineMs: () => limits().deadlineMs,
+      record: (level, message, facts) => timeline.record({ kind: 'settings', level, message, facts }),
+    }),
+  )
+  const http = await settings.addForNode('http.', httpLimits)
+  const limits = (): HttpLimits => http.value
+  await settings.addForReplica()
+  status.problems.add(() => settings.findProblems(), { scope: 'node' })
   const polls = new Polls(limits, () => replica.status.primary)
   const calls = new Calls(limits)
   const majority = keep(
@@ -169,7 +180,8 @@ async function open<M extends Machine>(
   const streams = new EventStreams(replica, limits, turns)
   await status.open(transport)
   const nodes = () => status.show({ prefixes: {} }).nodes
-  if (voting !== null) keep(new Autopilot({ replica, nodes, settings: () => voting.value, log }))
+  if (listed !== null)
+    keep(new Autopilot({ replica, nodes, settings: settings.addForServer('voters.', voterSettings), log }))
   listed?.on('change', ({ value }) => {
     const nodeids = value.nodes.map(({ nodeid }) => nodeid)
     const message = `corosync.conf now lists ${nameNodes(nodeids)}`
@@ -192,11 +204,10 @@ async function open<M extends Machine>(
     status: () => status.show({ prefixes: {} }),
     streams,
     metrics: new Registry(),
-    map,
+    settings,
     turns,
-    keep,
   }
-  const service = new ServiceNode(replica, host, prefix)
+  const service = new ServiceNode(replica, host, '')
   const served = await openApp(service, {
     ...options,
     machine,
@@ -211,7 +222,21 @@ async function open<M extends Machine>(
   const app = keep(served.app)
   endpoint = served.endpoint
   watchCredentials(service, served.endpoint)
+  settings.start()
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
   keep({ close: endReport })
   return { replica, service, app, listen: (port, host) => served.endpoint.listen(port, host) }
+}
+
+function openMap({ map, group, prefix = `quorate.${group}.`, limits = {} }: NodeOptions): Promise<LocalMap> {
+  if (map !== undefined) return LocalMap.open(map, prefix)
+  // This prefix does not contain the group's name, which may have characters that a key cannot have.
+  const entries = Object.entries(limits).map(([name, value]) => [`quorate.http.${name}`, value])
+  return LocalMap.open(new MemoryMap(Object.fromEntries(entries)), 'quorate.')
+}
+
+/** A new group chooses its voters before it has settings. `Settings` reports a value that is not valid. */
+function readVotersMax(map: LocalMap): number {
+  const { value } = readValue(voterSettings.shape.max, map.get(`${map.prefix}voters.max`) ?? '')
+  return voterSettings.shape.max.parse(value)
 }

@@ -1,13 +1,7 @@
 // A node as the routes of its service see it.
 
 import type { Status } from '@quorate/client'
-import {
-  type ConfigMap,
-  type ConfiguredNode,
-  type LiveConfig,
-  liveConfig,
-  replicatedConfig,
-} from '@quorate/cmap-config'
+import type { ConfiguredNode, LiveConfig } from '@quorate/cmap-config'
 import {
   type Commands,
   type Idempotency,
@@ -21,7 +15,6 @@ import {
 import type { FastifyBaseLogger, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { z } from 'zod'
-import { writeAudit } from './access/audit.ts'
 import type { Identities } from './access/identities.ts'
 import { nobody, type Turns } from './bounds/turns.ts'
 import type { EventStreams } from './event-streams.ts'
@@ -30,6 +23,8 @@ import type { HttpLimits } from './limits.ts'
 import { describeObstacle } from './operator-messages.ts'
 import type { Polls } from './polls.ts'
 import type { Calls } from './rpc/calls.ts'
+import type { Values } from './settings/fields.ts'
+import type { Settings } from './settings/settings.ts'
 import type { Load } from './status/load.ts'
 import type { FindProblems, ProblemOptions, Problems } from './status/problems.ts'
 import type { NewEvent, Timeline } from './status/timeline.ts'
@@ -52,11 +47,8 @@ export interface NodeHost {
   readonly status: () => Status
   readonly streams: EventStreams
   readonly metrics: Registry
-  /** Configuration of this node; `null` if all settings have their default values. */
-  readonly map: Pick<ConfigMap, 'track'> | null
+  readonly settings: Settings
   readonly turns: Turns
-  /** Returns `each`, and closes it when the node closes. */
-  keep<T extends Closable>(each: T): T
 }
 
 export interface Closable {
@@ -64,13 +56,13 @@ export interface Closable {
 }
 
 /** Settings that all nodes share, as a part of the replicated state. */
-export interface SharedConfig<State, Schema extends z.ZodType> {
-  /** Schema of the settings. Each needs a default. */
+export interface SharedConfig<State, Schema extends z.ZodObject> {
+  /** Schema of the settings. Each is a number, a boolean or a string, with a default. `describe` gives its meaning. */
   readonly schema: Schema
-  /** Returns the settings in the state; `null` if there are none yet. */
-  select(state: State): z.output<Schema> | null | undefined
-  /** Submits the command that replaces the settings in the state. */
-  submit(settings: z.output<Schema>): Promise<unknown>
+  /** Returns the settings in the state. In the initial state, they have their defaults. */
+  select(state: State): z.output<Schema>
+  /** Submits the command that changes these settings in the state. Its reducer must keep the other settings. */
+  submit(changes: Partial<z.output<Schema>>): Promise<unknown>
 }
 
 type PreviousNode<Previous> = Previous extends Machine ? ServiceNode<Previous> : undefined
@@ -89,7 +81,7 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Metrics of this node: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry
   readonly #host: NodeHost
-  /** Prefix of the service's keys in the configuration. It ends with a dot. */
+  /** Begins the names of the service's settings. It is empty, or the name of a part with a dot. */
   readonly #prefix: string
 
   constructor(replica: Replica<M>, host: NodeHost, prefix: string) {
@@ -118,6 +110,11 @@ export class ServiceNode<M extends Machine = Machine> {
   /** The nodes in this host's corosync.conf, as of the last reload. Empty if the node does not follow a node list. */
   get nodeList(): readonly ConfiguredNode[] {
     return this.#host.listNodes()
+  }
+
+  /** The settings of all services on this node, by their full names. */
+  get settings(): Pick<Settings, 'list' | 'get' | 'change'> {
+    return this.#host.settings
   }
 
   /** Limits of this node's HTTP interface at present. */
@@ -239,35 +236,36 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Returns settings of this node alone, which follow Corosync's map until the node closes; `null` if it has no map. The
-   * keys are those of `shareConfig`. Reducers must not read these settings.
+   * Declares settings of this node alone, and returns their values, which follow the node's map. Reducers must not read
+   * them. Their names and keys are as in `shareConfig`.
    *
-   * @param schema each setting needs a default
+   * @param schema as in `SharedConfig`. A setting can also be a record of such values
+   * @throws {TypeError} the schema cannot describe settings, or a name is in use
    */
-  async trackConfig<Value>(schema: z.ZodType<Value>): Promise<LiveConfig<Value> | null> {
-    const { map, keep } = this.#host
-    return map && keep(await liveConfig({ map, prefix: this.#prefix, schema }))
+  trackConfig<Schema extends z.ZodObject>(schema: Schema): Promise<LiveConfig<z.output<Schema>>> {
+    return this.#host.settings.addForNode(this.#prefix, schema)
   }
 
   /**
-   * Keeps settings in the state equal to the configuration of the leader. By default, their keys in Corosync's map are
-   * `quorate.GROUP.NAME`, or `quorate.GROUP.PART.NAME` for a part. A leader without a map does not change the settings.
+   * Declares settings of the group, which reducers may read. A change on any node becomes the group's. A setting is
+   * called `NAME`, or `PART.NAME` in a part. By default, its key in Corosync's map begins with `quorate.GROUP.` Call this
+   * while the routes are added.
+   *
+   * @throws {TypeError} the schema cannot describe settings, or a name is in use
    */
-  async shareConfig<Schema extends z.ZodType>({
+  shareConfig<Schema extends z.ZodObject>({
     schema,
     select,
     submit,
-  }: SharedConfig<StateOf<M>, Schema>): Promise<void> {
-    const { log, keep } = this.#host
-    const config = await this.trackConfig(schema as z.ZodType<z.output<Schema>>)
-    if (config === null) return
-    const submitAudited = async (settings: z.output<Schema>): Promise<void> => {
-      const before = select(this.state)
-      await submit(settings)
-      const text = `has changed the settings ${this.#prefix}*`
-      if (log !== null) writeAudit(log, `corosync on node ${this.nodeid}`, text, { before, after: settings })
-    }
-    keep(replicatedConfig({ replica: this.replica, config, select, submit: submitAudited }))
+  }: SharedConfig<StateOf<M>, Schema>): void {
+    const { replica } = this
+    const selectValues = select as (state: StateOf<M>) => Values
+    this.#host.settings.addForGroup(this.#prefix, schema, {
+      peek: () => selectValues(replica.state),
+      read: (call) => replica.read(selectValues, call),
+      submit: (changes) => submit(changes as Partial<z.output<Schema>>),
+      subscribe: (listener) => replica.subscribe(selectValues, listener),
+    })
   }
 }
 

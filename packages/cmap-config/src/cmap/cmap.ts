@@ -1,6 +1,14 @@
 import { callHandler, Reconnector } from '@quorate/corosync-ffi'
 import { iterateChanges } from '../changes.ts'
-import type { ChangesOptions, CmapChanges, CmapEntry, CmapKeys, ConfigMap, Tracking } from '../config-map.ts'
+import type {
+  ChangesOptions,
+  CmapChanges,
+  CmapEntry,
+  CmapKeys,
+  ConfigMap,
+  Tracking,
+  WritableMap,
+} from '../config-map.ts'
 import type { CmapMap } from './handle.ts'
 import { CmapSession, endedError } from './session.ts'
 import { Tracked } from './tracked.ts'
@@ -38,7 +46,7 @@ export interface CmapOptions {
  * await cmap.set('service.limit', 'uint64', 5n)
  * await cmap.track({ prefix: 'service.' }, ({ cause, differences }) => console.log(cause, differences))
  */
-export class Cmap implements ConfigMap {
+export class Cmap implements ConfigMap, WritableMap {
   readonly #reconnector: Reconnector<CmapSession>
   readonly #tracked = new Set<Tracked>()
   readonly #closing = new AbortController()

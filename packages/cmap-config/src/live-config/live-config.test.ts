@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { z } from 'zod'
-import { MemoryMap } from '../memory-map.test-support.ts'
+import { MemoryMap } from '../memory-map.ts'
 import { liveConfig } from './live-config.ts'
 import { ConfigError, type ConfigProblem } from './problems.ts'
 

@@ -282,7 +282,7 @@ function deepFreeze(value: unknown, seen: Set<unknown> = new Set()): void {
 }
 
 /** Returns whether `value` is an array or a plain object, also one of another realm. */
-export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
+function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false
   const prototype = Object.getPrototypeOf(value)
   return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null

@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { liveConfig } from '../live-config/live-config.ts'
 import type { ConfigError, ConfigProblem } from '../live-config/problems.ts'
-import { MemoryMap } from '../memory-map.test-support.ts'
+import { MemoryMap } from '../memory-map.ts'
 import { configuredTotem, nodeList, quorum, runtimeMembers, totem } from './corosync.ts'
 
 const corosync = (): MemoryMap =>

@@ -8,9 +8,6 @@ import { policyOf } from './policy.ts'
 import { charge, roomOf } from './shares.ts'
 import { type Draft, type Ending, isOpen, type Job, jobOf, type Run, runKey, saveRun } from './state.ts'
 
-/** Highest number of ended runs, for all jobs together. Each takes up to 3 KB on every node, or more with retries. */
-const endedRunsMax = 500_000
-
 /** Why and when a run is due, on which node, and to whose share it counts. */
 export type Occasion = Pick<Run, 'dueMs' | 'untilMs' | 'cause' | 'target' | 'account'>
 
@@ -135,11 +132,11 @@ function forgetOld(state: Draft, { id, job, target, endedMs, account }: Run, kee
     forget(state, run)
   // A client that exceeds its share loses its own oldest runs, and not those of others.
   if (account !== null)
-    for (const [, run] of state.runs.where('endedFor', account)) {
+    for (const [, run] of state.runs.where('endedFor', account, { limit: 10 })) {
       if (roomOf(state, account, 'endedRuns') >= 0) break
       if (run.id !== id) forget(state, run)
     }
-  forgetExcess(state, endedRunsMax)
+  forgetExcess(state, state.config.endedRunsMax)
 }
 
 /** Deletes a few of the oldest runs if there are more than `max`. */

@@ -10,14 +10,11 @@ import { checkLabels, labelsOf } from './nodes.ts'
 import { policyOf, whenDue } from './policy.ts'
 import { reject } from './rejections.ts'
 import { isFull, startJob, startNext } from './runs.ts'
-import { charge, roomOf, share } from './shares.ts'
+import { charge, roomOf } from './shares.ts'
 import { changeJob, type Draft, isOpen, type Job, saveRun } from './state.ts'
 
-export const jobsMax = 20_000
 /** If the last due time is further in the future than this, a changed cron schedule does not wait for it. */
 const clockErrorMs = 3 * 3_600_000
-const specSizeMax = 100_000
-const totalSizeMax = 64 * 1024 * 1024
 
 export interface PutInput extends StartInput {
   readonly spec: JobSpec
@@ -46,14 +43,21 @@ export function put(state: Draft, input: PutInput, ctx: Context) {
   policyOf(spec)
   checkLabels(labelsOf(spec))
   checkAfter(state, name, spec)
-  if (json.length > specSizeMax)
+  const { jobsMax, jobSizeMax, specSizeMax } = state.config
+  if (json.length > jobSizeMax)
     reject(
       'full',
-      `The specification of '${name}' has ${json.length} characters, but at most ${specSizeMax} are allowed: move long values into a file that the job reads`,
+      `The specification of '${name}' has ${json.length} characters, but at most ${jobSizeMax} are allowed: move long values into a file that the job reads`,
     )
   const totalSize = state.specSize + json.length - beforeJson.length
-  if (totalSize > totalSizeMax || (before === undefined && state.jobs.size >= jobsMax))
-    reject('full', `There is no room for '${name}': delete jobs that you do not need`)
+  if (
+    totalSize > Math.max(specSizeMax, state.specSize) ||
+    (before === undefined && state.jobs.size >= jobsMax)
+  )
+    reject(
+      'full',
+      `There is no room for '${name}': delete jobs that you do not need, or raise the settings jobsMax and specSizeMax`,
+    )
   state.specSize = totalSize
   state.revision += 1
   const isRescheduled = before === undefined || scheduleOf(before.spec) !== scheduleOf(spec)
@@ -93,7 +97,7 @@ function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
   if (sign === 1 && Math.min(roomOf(state, account, 'jobs'), roomOf(state, account, 'specSize')) < 0)
     reject(
       'full',
-      `'${account}' may have at most ${share.jobs} jobs, with ${share.specSize} characters in total: delete some of its jobs first`,
+      `'${account}' may have at most ${state.config.jobsPerClientMax} jobs, with ${state.config.specSizePerClientMax} characters in total: delete some of its jobs first`,
     )
 }
 

@@ -9,8 +9,9 @@ import {
   type Replica,
 } from '@quorate/core'
 import { attemptEnded, type Begun, beginAttempt, giveUp, lockAwaited, noteBegun, stop } from './attempts.ts'
+import { type Config, config, timersMax } from './config.ts'
 import { overdue } from './dependents.ts'
-import { clientName, due, jobsMax, put, remove, run, setPaused, startAfter } from './jobs.ts'
+import { clientName, due, put, remove, run, setPaused, startAfter } from './jobs.ts'
 import { announce, labelsOf, noteMembers } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { reject, rejections } from './rejections.ts'
@@ -64,8 +65,7 @@ export const jobs = defineMachine({
   version: 1,
   initial: initialState,
   rejections,
-  // Each job has up to four timers, and each run one.
-  limits: { timersMax: 4 * jobsMax + 100_000, timersPerEntryMax },
+  limits: { timersMax, timersPerEntryMax },
   timers: { due, startAfter, startNext, startNextFor, beginAttempt, giveUp, overdue },
   effects: {
     attempt: {
@@ -90,6 +90,11 @@ export const jobs = defineMachine({
     setPaused,
     run,
     announce,
+
+    /** Changes settings. A lower limit ends no run and deletes no job. Old runs and output go when new ones come. */
+    configure(state, changes: Partial<Config>) {
+      state.config = config.parse({ ...state.config, ...changes })
+    },
 
     stopRun(state, { run: id, by, prefixes = [''] }: StopInput, ctx) {
       const run = state.runs.get(runKey(id))

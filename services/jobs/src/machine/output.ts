@@ -8,8 +8,6 @@ import { type Draft, outputKey, type ReadonlyJobsState, type Run, runKey } from 
 const pieceSize = 4_096
 /** Highest number of characters of a run's output. The beginning of a longer one is dropped. */
 export const outputSizeMax = 64 * 1024
-/** Highest total size of all outputs, in characters. Beyond it, the output of the oldest runs is dropped. */
-const totalSizeMax = 64 * 1024 * 1024
 
 /** Returns the output of a run from a position on. Everything before `run.output.start` was dropped. */
 export function outputOf(
@@ -50,7 +48,7 @@ export function addOutput(state: Draft, { id, output, account }: Run, text: stri
       dropOutput(state, run)
     }
   for (const [key] of state.outputs) {
-    if (state.outputSize <= totalSizeMax) break
+    if (state.outputSize <= state.config.outputSizeMax) break
     dropPiece(state, key)
   }
 }

@@ -18,9 +18,6 @@ import {
   shareNode,
 } from './state.ts'
 
-/** Highest number of runs that have not ended, for one job and for all jobs together. */
-const openRunsPerJobMax = 1_000
-const openRunsMax = 50_000
 /** Highest total size of a job's open runs, in characters of JSON. Each of them has a copy of the spec in memory. */
 const openSizePerJobMax = 1_000_000
 /** A job can have this many open runs even if its spec is large. */
@@ -32,12 +29,14 @@ const openRunsPerJobMin = 10
  * @param part the part of the job's limit that may be used
  */
 export function isFull(state: Draft, { name, spec }: Job, part: number = 1): boolean {
+  const { openRunsMax, openRunsPerJobMax } = state.config
+  if (state.openRuns >= openRunsMax) return true
   const fitting = Math.ceil(openSizePerJobMax / JSON.stringify(spec).length)
   // This share leaves room for other jobs. Without it, 50 jobs with `missed: all` could reach `openRunsMax` after an
   // outage.
   const share = Math.ceil((openRunsMax - state.openRuns) / 40)
   const limit = Math.ceil(part * Math.min(openRunsPerJobMax, Math.max(openRunsPerJobMin, fitting), share))
-  return state.openRuns >= openRunsMax || [...state.runs.where('open', name, { limit })].length === limit
+  return [...state.runs.where('open', name, { limit })].length === limit
 }
 
 /** Starts a job: once, or on each node that can run it. Returns the ids of the runs. */

@@ -3,24 +3,26 @@
 import type { JobSpec } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
+import { defaultConfig } from './config.ts'
 import { outputSizeMax } from './output.ts'
-import { launchedShare, share } from './shares.ts'
 import { codeOf, Jobs } from './stage.test-support.ts'
 
 // It would take minutes to use up the real shares.
-Object.assign(share, {
-  jobs: 20,
-  specSize: 500_000,
-  openRuns: 200,
-  endedRuns: 60,
-  outputSize: 3 * outputSizeMax,
-})
+const share = { jobs: 20, specSize: 500_000, openRuns: 200, endedRuns: 60, outputSize: 3 * outputSizeMax }
+const launchedShare = defaultConfig.launchedRunsPerClientMax
+
+function openJobs(...options: ConstructorParameters<typeof Jobs>): Jobs {
+  const jobs = new Jobs(...options)
+  const limits = Object.entries(share).map(([field, limit]) => [`${field}PerClientMax`, limit])
+  jobs.stage.submit.configure(Object.fromEntries(limits))
+  return jobs
+}
 
 const put = ({ stage }: Jobs, name: string, spec: JobSpec = {}, by = 'greedy') =>
   stage.submit.put({ name, spec: { command: 'true', ...spec }, condition: 'any', by, hasShare: true })
 
 test('a client can store only its share of jobs and of their size', () => {
-  const jobs = new Jobs()
+  const jobs = openJobs()
   for (let count = 0; count < share.jobs; count++) put(jobs, `job${count}`)
   is(
     codeOf(() => put(jobs, 'more')),
@@ -36,7 +38,7 @@ test('a client can store only its share of jobs and of their size', () => {
 })
 
 test("runs beyond a client's places wait for its other runs, and the runs of others begin", () => {
-  const jobs = new Jobs()
+  const jobs = openJobs()
   for (const name of ['a', 'b']) put(jobs, name, { overlap: 'allow' })
   put(jobs, 'other', {}, 'modest')
   const [first = 0] = Array.from({ length: launchedShare }, () => jobs.run('a')).flat()
@@ -48,7 +50,7 @@ test("runs beyond a client's places wait for its other runs, and the runs of oth
 })
 
 test('a client can have only its share of open runs, even with the jobs of others', () => {
-  const jobs = new Jobs()
+  const jobs = openJobs()
   const start = (name: string, by = 'greedy') => jobs.stage.submit.run({ name, by, hasShare: true })
   for (let job = 0; job < share.openRuns / 50; job++) {
     jobs.put(`job${job}`, { overlap: 'allow' })
@@ -58,7 +60,7 @@ test('a client can have only its share of open runs, even with the jobs of other
 })
 
 test('a client with too much output loses its own oldest output, and its account ends with its jobs', () => {
-  const jobs = new Jobs()
+  const jobs = openJobs()
   const finish = (name: string, output: string): number => {
     const [run = 0] = jobs.run(name)
     jobs.end(run, { output })
@@ -82,7 +84,7 @@ test('a client with too much output loses its own oldest output, and its account
 })
 
 test('a client with too many ended runs loses its own oldest ones', () => {
-  const jobs = new Jobs()
+  const jobs = openJobs()
   jobs.put('other', {})
   jobs.stop(jobs.run('other')[0] as number)
   for (let count = 0; count <= share.endedRuns; count++) {
@@ -94,6 +96,16 @@ test('a client with too many ended runs loses its own oldest ones', () => {
     [1, 2, 3].map((run) => jobs.get(run)?.job),
     ['other', undefined, 'job0'],
   )
+})
+
+test('limits that are lowered below what is in use refuse new jobs and runs, and keep the old ones', () => {
+  const jobs = openJobs()
+  for (const name of ['a', 'b', 'c']) put(jobs, name)
+  for (const name of ['a', 'b']) jobs.run(name)
+  jobs.stage.submit.configure({ jobsMax: 1, openRunsMax: 1, specSizeMax: 1 })
+  equal([codeOf(() => put(jobs, 'd')), codeOf(() => jobs.run('c'))], ['full', 'full'])
+  is(put(jobs, 'a', { command: 'ls' }).changed, true)
+  equal([jobs.stage.state.jobs.size, jobs.stage.state.openRuns], [3, 2])
 })
 
 test.run()

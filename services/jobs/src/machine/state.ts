@@ -2,8 +2,10 @@
 
 import type { AttemptInfo, Cause, JobSpec, RunStatus } from '@quorate/client'
 import { type DraftState, type ReadonlyState, Table } from '@quorate/core'
+import { type Config, defaultConfig } from './config.ts'
 
 export interface JobsState {
+  readonly config: Config
   /** Jobs by name. The index `after` finds the jobs that run after another one. */
   readonly jobs: Table<Job, { after: string }>
   /**
@@ -208,6 +210,7 @@ const byAccount =
     run.account !== null && isIndexed(run) ? run.account : undefined
 
 export const initialState = (): JobsState => ({
+  config: defaultConfig,
   jobs: new Table<Job>().indexedBy({ after: ({ spec }) => spec.after }),
   runs: new Table<Run>().indexedBy({
     job: ({ job }) => job,

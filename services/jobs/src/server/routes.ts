@@ -1,6 +1,7 @@
 // The HTTP interface of the job service, on one node.
 
 import { answerRejections, type Routes, type ServiceNode } from '@quorate/server'
+import { config } from '../machine/config.ts'
 import type { jobs } from '../machine/machine.ts'
 import type { RejectionCode } from '../machine/rejections.ts'
 import { type RunnerOptions, runJobs } from '../runner/runner.ts'
@@ -36,6 +37,11 @@ export const jobRoutes =
     jobListRoutes(app, node)
     runRoutes(app, node)
     scheduleRoutes(app, node)
+    node.shareConfig({
+      schema: config,
+      select: (state) => state.config,
+      submit: (changes) => node.submit.configure(changes),
+    })
     const warn = (message: string): void => app.log.warn(message)
     const liveTags = await trackTags(node)
     workRoutes(app, node, runJobs(node.replica, { pageUrl: () => node.pageUrl, warn, liveTags, ...options }))

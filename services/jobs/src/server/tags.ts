@@ -6,12 +6,15 @@ import { word } from '../machine/job-spec.ts'
 import type { LiveTags } from '../runner/runner.ts'
 
 /** Each writer has a key `tags.NAME` of its own, so that none overwrites the tag of another. The value is the tag. */
-const schema = z.object({ tags: z.record(z.string(), word).default({}) })
+const schema = z.object({
+  tags: z
+    .record(z.string(), word)
+    .default({})
+    .describe('A tag that jobs can require of this node. Choose any name instead of the *'),
+})
 
-/** Returns `undefined` if the node has no map. */
-export async function trackTags(node: Pick<ServiceNode, 'trackConfig'>): Promise<LiveTags | undefined> {
+export async function trackTags(node: Pick<ServiceNode, 'trackConfig'>): Promise<LiveTags> {
   const config = await node.trackConfig(schema)
-  if (config === null) return undefined
   return (use) => {
     const report = (): void => use([...new Set(Object.values(config.value.tags))])
     config.on('change', report)

@@ -2,9 +2,10 @@
 
 import { z } from 'zod'
 
-const count = (value: number, most: number = Number.MAX_SAFE_INTEGER) =>
-  z.number().int().min(1).max(most).default(value)
-const milliseconds = (value: number) => z.number().int().min(100).default(value)
+const count = (value: number, description: string, most: number = Number.MAX_SAFE_INTEGER) =>
+  z.int().min(1).max(most).default(value).describe(description)
+const milliseconds = (value: number, description: string) =>
+  z.int().min(100).default(value).describe(description)
 
 /**
  * Highest values allowed for `sessionsMax`, `waitersMax` and `locksMax`. Each session, waiting request and blocked lock
@@ -22,30 +23,31 @@ export const timersPerEntryMax = 1_000
 
 export const config = z
   .object({
-    /**
-     * Limits of a session's `ttlMs`, whether its client chooses it or takes the default. A client that dies keeps its
-     * locks until `ttlMs` has passed.
-     */
-    ttlMinMs: milliseconds(2_000),
-    ttlMaxMs: milliseconds(300_000),
-    /** Longest time for which a lock stays blocked after its session has expired. */
-    lockDelayMaxMs: milliseconds(60_000),
-    sessionsMax: count(50_000, timersOf.sessions),
-    sessionsPerClientMax: count(1_000),
-    /**
-     * Locks that a session may hold or wait for, plus its arrivals at barriers. A request for three locks counts as 3.
-     */
-    requestsPerSessionMax: count(1_000),
-    waitersPerLockMax: count(1_000),
-    /** Requests that may wait at the same time, for all locks together. */
-    waitersMax: count(100_000, timersOf.waiters),
-    /** Locks that are in use. The number of barriers and the number of countdowns have the same limit. */
-    locksMax: count(1_000_000, timersOf.locks),
-    /** Estimated bytes of everything that all clients have stored. See "Memory" in operations.md. */
-    bytesMax: count(256 * 1024 * 1024),
-    bytesPerClientMax: count(64 * 1024 * 1024),
-    /** Number of audit records that are kept. */
-    auditMax: count(10_000),
+    ttlMinMs: milliseconds(2_000, 'Shortest lifetime that a session may have without a renewal'),
+    ttlMaxMs: milliseconds(
+      300_000,
+      'Longest lifetime of a session. A client that dies keeps its locks for this long',
+    ),
+    lockDelayMaxMs: milliseconds(
+      60_000,
+      'Longest time for which a lock stays blocked after its session has expired',
+    ),
+    sessionsMax: count(50_000, 'Number of sessions', timersOf.sessions),
+    sessionsPerClientMax: count(1_000, 'Sessions of one client'),
+    requestsPerSessionMax: count(
+      1_000,
+      'Locks that a session may hold or wait for, plus its arrivals at barriers',
+    ),
+    waitersPerLockMax: count(1_000, 'Requests that may wait for one lock'),
+    waitersMax: count(100_000, 'Requests that may wait, for all locks together', timersOf.waiters),
+    locksMax: count(
+      1_000_000,
+      'Locks that are in use. Barriers and countdowns each have the same limit',
+      timersOf.locks,
+    ),
+    bytesMax: count(256 * 1024 * 1024, 'Estimated bytes of everything that all clients have stored'),
+    bytesPerClientMax: count(64 * 1024 * 1024, 'Estimated bytes of everything that one client has stored'),
+    auditMax: count(10_000, 'Audit records that are kept'),
   })
   .refine(({ ttlMinMs, ttlMaxMs }) => ttlMinMs <= ttlMaxMs, {
     message: 'ttlMinMs must be at most ttlMaxMs',

@@ -2,7 +2,7 @@
 
 import { locksOf } from './acquire.ts'
 import { countWork, hasBudget } from './budgets.ts'
-import type { Config } from './config.ts'
+import { type Config, config } from './config.ts'
 import type { LockContext } from './events.ts'
 import { grantNext, isExpired } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
@@ -96,8 +96,8 @@ export function grantWaiting(state: Draft, from: string, ctx: LockContext): void
   }
 }
 
-export function configure(state: Draft, config: Config): void {
-  state.config = config
+export function configure(state: Draft, changes: Partial<Config>): void {
+  state.config = config.parse({ ...state.config, ...changes })
 }
 
 /** Yields the name of each lock that has waiters, in order. */

@@ -46,9 +46,9 @@ export async function lockRoutes(app: Routes, node: LockNode): Promise<void> {
   eventRoutes(app, node, waits)
   operatorRoutes(app, node)
   measure(node, waits)
-  await node.shareConfig({
+  node.shareConfig({
     schema: config,
     select: (state) => state.config,
-    submit: (value) => node.replica.submit.configure(value),
+    submit: (changes) => node.submit.configure(changes),
   })
 }

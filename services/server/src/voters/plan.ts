@@ -3,12 +3,20 @@
 import { z } from 'zod'
 
 export const voterSettings = z.object({
-  /** Whether listed nodes become voters, and voters lose their vote when they are no longer listed. */
-  followNodeList: z.boolean().default(true),
-  /** A new group begins with at most this many voters, and no automatic change adds more. */
-  max: z.int().min(1).default(5),
-  /** A standby replaces a voter that has been away for this long, in milliseconds. 0: never. */
-  replaceAfterMs: z.int().min(0).default(300_000),
+  followNodeList: z
+    .boolean()
+    .default(true)
+    .describe('Whether listed nodes become voters, and voters that leave the node list lose their vote'),
+  max: z
+    .int()
+    .min(1)
+    .default(5)
+    .describe('A new group begins with at most this many voters, and no automatic change adds more'),
+  replaceAfterMs: z
+    .int()
+    .min(0)
+    .default(300_000)
+    .describe('A standby replaces a voter that has been away for this long. 0: never'),
 })
 
 export type VoterSettings = Readonly<z.infer<typeof voterSettings>>

@@ -2,8 +2,8 @@
 
 import { z } from 'zod'
 
-const count = (value: number, most: number = Number.MAX_SAFE_INTEGER) =>
-  z.number().int().min(1).max(most).default(value)
+const count = (value: number, description: string, most: number = Number.MAX_SAFE_INTEGER) =>
+  z.int().min(1).max(most).default(value).describe(description)
 
 const mebibyte = 1024 * 1024
 
@@ -14,24 +14,32 @@ export const requestBytesLimit = 8 * mebibyte
 export const keyBytesMax = 1_000
 
 export const config = z.object({
-  /** Quota for keys, values, their history and leases. Once it is reached, the store refuses all that adds to them. */
-  bytesMax: count(1_024 * mebibyte),
-  /** The same for each identity that has a share. */
-  bytesPerClientMax: count(256 * mebibyte),
-  /** Size of one request, and so of one value. */
-  requestBytesMax: count(1.5 * mebibyte, requestBytesLimit),
-  /** Size of the keys and values in one answer of etcd's interfaces, with 500 bytes for each key. */
-  answerBytesMax: count(64 * mebibyte, 256 * mebibyte),
-  /** Comparisons of a transaction, and operations in each of its branches. */
-  operationsMax: count(128, 4_096),
-  /** Keys that one request may change or compare, and that one lease may have. All replicas wait for this work. */
-  keysPerRequestMax: count(10_000, 100_000),
-  /** Age after which a revision is compacted, in milliseconds. Default: a week. */
+  bytesMax: count(
+    1_024 * mebibyte,
+    'Quota for keys, values, their history and leases. A full store refuses to grow',
+  ),
+  bytesPerClientMax: count(
+    256 * mebibyte,
+    'Quota of each identity, except for operators without restrictions',
+  ),
+  requestBytesMax: count(1.5 * mebibyte, 'Size of one request, and so of one value', requestBytesLimit),
+  answerBytesMax: count(
+    64 * mebibyte,
+    "Size of one answer of etcd's interfaces, with 500 bytes for each key",
+    256 * mebibyte,
+  ),
+  operationsMax: count(128, 'Comparisons of a transaction, and operations in each of its branches', 4_096),
+  // All replicas wait for the work of one request.
+  keysPerRequestMax: count(
+    10_000,
+    'Keys that one request may change or compare, and that one lease may have',
+    100_000,
+  ),
   keepHistoryMs: z
-    .number()
     .int()
     .min(1_000)
-    .default(7 * 86_400_000),
+    .default(7 * 86_400_000)
+    .describe('Age after which a revision is compacted'),
 })
 
 export type Config = Readonly<z.infer<typeof config>>

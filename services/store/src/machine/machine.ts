@@ -39,8 +39,8 @@ export const store = defineMachine({
     setAlarm(state, isRaised: boolean) {
       state.isAlarmRaised = isRaised === true
     },
-    configure(state, given: Config, ctx) {
-      state.config = config.parse(given)
+    configure(state, changes: Partial<Config>, ctx) {
+      state.config = config.parse({ ...state.config, ...changes })
       if (state.isAging) scheduleAging(state, ctx)
     },
   },

@@ -71,10 +71,10 @@ export async function storeRoutes(app: Routes, node: StoreNode): Promise<void> {
   })
   await serveEtcd(app, store)
   monitorStore(node)
-  await node.shareConfig({
+  node.shareConfig({
     schema: config,
     select: (state) => state.config,
-    submit: (settings) => node.replica.submit.configure(settings),
+    submit: (changes) => node.submit.configure(changes),
   })
 }
 

@@ -1,0 +1,38 @@
+// The settings of the job service. They are part of the replicated state, so that all nodes apply the same limits.
+
+import { z } from 'zod'
+
+const count = (value: number, description: string, most: number = Number.MAX_SAFE_INTEGER) =>
+  z.int().min(1).max(most).default(value).describe(description)
+
+const mebi = 1024 * 1024
+
+/** Highest values allowed for `jobsMax` and `openRunsMax`. */
+const highest = { jobs: 100_000, openRuns: 250_000 }
+
+/** Limit of the machine's timers. Each job has up to four timers. Each open run has one, and so may its account. */
+export const timersMax = 4 * highest.jobs + 2 * highest.openRuns
+
+/** Sizes are in UTF-16 code units. The limits for each client leave room for others: see shares.ts. */
+export const config = z.object({
+  jobsMax: count(20_000, 'Number of jobs', highest.jobs),
+  jobSizeMax: count(100_000, "Characters of one job's specification, as JSON", 1_000_000),
+  specSizeMax: count(64 * mebi, 'Characters of the specifications of all jobs together'),
+  openRunsMax: count(50_000, 'Runs that have not ended', highest.openRuns),
+  openRunsPerJobMax: count(1_000, 'Runs of one job that have not ended', 10_000),
+  endedRunsMax: count(500_000, 'Ended runs that are kept. Each takes 3 KB on every node, or more with retries'),
+  outputSizeMax: count(
+    64 * mebi,
+    'Characters of the output of all runs together. The oldest output is dropped',
+  ),
+  jobsPerClientMax: count(5_000, 'Jobs of one client'),
+  specSizePerClientMax: count(16 * mebi, "Characters of the specifications of one client's jobs"),
+  openRunsPerClientMax: count(5_000, 'Runs of one client that have not ended'),
+  launchedRunsPerClientMax: count(100, 'Runs of one client that are attempted at the same time', 10_000),
+  endedRunsPerClientMax: count(100_000, 'Ended runs of one client that are kept'),
+  outputSizePerClientMax: count(16 * mebi, "Characters of the output of one client's runs"),
+})
+
+export type Config = Readonly<z.infer<typeof config>>
+
+export const defaultConfig: Config = config.parse({})

@@ -1,0 +1,184 @@
+// The tab Settings: the settings of the group, and those of the node that answers.
+
+import { describeSource, type Setting } from '@quorate/client'
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from './components.tsx'
+import { bytes, duration, number } from './format.ts'
+import { nodes, now, useCommand, useLastAnswer } from './group.ts'
+import './settings.css'
+
+/** Settings have no stream of events. The tab asks again after this time, in milliseconds. */
+const refreshMs = 2_000
+
+export function Settings(): JSX.Element {
+  const [search, setSearch] = useState('')
+  const [isChangedOnly, setIsChangedOnly] = useState(false)
+  const [edited, setEdited] = useState<Setting | null>(null)
+  const [saves, setSaves] = useState(0)
+  const revision = `${nodes.url.value} ${saves} ${Math.floor(now.value / refreshMs)}`
+  const { data, error } = useLastAnswer<Setting[]>('settings', revision)
+  const shown = (data ?? []).filter(
+    ({ name, description, source, refusal }) =>
+      `${name} ${description}`.toLowerCase().includes(search.trim().toLowerCase()) &&
+      (!isChangedOnly || source !== 'default' || refusal !== null),
+  )
+  return (
+    <div class="settings">
+      <div class="tools">
+        <Search label="Search in names and meanings" text={search} onInput={setSearch} />
+        <label>
+          <input type="checkbox" checked={isChangedOnly} onChange={() => setIsChangedOnly(!isChangedOnly)} />{' '}
+          Changed only
+        </label>
+      </div>
+      <Problem error={error} />
+      {data !== undefined && shown.length === 0 && (
+        <p class="empty">
+          {search === '' ? 'All settings have their defaults.' : 'No setting matches the search.'}
+        </p>
+      )}
+      {(['group', 'node'] as const).map((scope) => (
+        <Scope key={scope} settings={shown.filter((each) => each.scope === scope)} onEdit={setEdited} />
+      ))}
+      {edited !== null && (
+        <Editor
+          setting={edited}
+          onClose={() => {
+            setEdited(null)
+            setSaves(saves + 1)
+          }}
+        />
+      )}
+    </div>
+  )
+}
+
+const describeScope = ({ node }: Setting): string =>
+  node === null
+    ? 'A change applies to all nodes at once, and outlasts restarts.'
+    : `A change applies to node ${node} only, until its Corosync restarts. To keep it, put it into corosync.conf.`
+
+function Scope({
+  settings,
+  onEdit,
+}: {
+  readonly settings: readonly Setting[]
+  onEdit(setting: Setting): void
+}): JSX.Element | null {
+  const [first] = settings
+  if (first === undefined) return null
+  return (
+    <section class="panel">
+      <h2>{first.node === null ? 'Settings of the group' : `Settings of node ${first.node}`}</h2>
+      <p class="hint">{describeScope(first)}</p>
+      <ul>
+        {settings.map((setting) => (
+          <li key={setting.name} class={setting.source === 'default' ? undefined : 'is-set'}>
+            <div class="meaning">
+              <code>{setting.name}</code>
+              <span class="hint">{setting.description}</span>
+            </div>
+            <div class="in-force">
+              <span title={`${setting.value ?? ''}`}>{formatValue(setting, setting.value)}</span>
+              <Source setting={setting} />
+            </div>
+            <RoleButton
+              needs="operator"
+              aria-label={`Change ${setting.name}`}
+              onClick={() => onEdit(setting)}
+            >
+              {isPattern(setting) ? 'Add' : 'Change'}
+            </RoleButton>
+            {setting.refusal !== null && (
+              <p class="problem">This node refuses a value in its map. {setting.refusal}</p>
+            )}
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+}
+
+function Source({ setting }: { readonly setting: Setting }): JSX.Element {
+  if (setting.source === 'default') return <span class="hint">default</span>
+  return (
+    <span class="hint">
+      {describeSource(setting)}
+      {setting.change !== null && (
+        <>
+          , <Moment ms={setting.change.atMs} />
+        </>
+      )}
+      {setting.default !== null && `; default: ${formatValue(setting, setting.default)}`}
+    </span>
+  )
+}
+
+const isPattern = ({ name }: Setting): boolean => name.endsWith('.*')
+
+/** The name of a setting contains its unit. */
+function formatValue({ name }: Setting, value: Setting['value']): string {
+  if (typeof value === 'boolean') return value ? 'yes' : 'no'
+  if (typeof value !== 'number') return value ?? '–'
+  if (/Ms(Max|Min)?$/.test(name)) return value < 1_000 ? `${value} ms` : duration(value)
+  return /(\bb|B)ytes/.test(name) ? bytes(value) : Number.isInteger(value) ? number(value) : `${value}`
+}
+
+function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): void }): JSX.Element {
+  const [entry, setEntry] = useState('')
+  const [value, setValue] = useState(`${setting.value ?? ''}`)
+  const { run, error, isRunning } = useCommand()
+  const name = isPattern(setting) ? setting.name.slice(0, -1) + entry : setting.name
+  const send = async (options: Parameters<typeof run>[1]): Promise<void> => {
+    const done = (saved: Setting): string =>
+      `${name} is ${formatValue(saved, saved.value)} on ${saved.node === null ? 'all nodes' : `node ${saved.node}`}.`
+    if (await run(`settings/-?${new URLSearchParams({ name })}`, options, done)) onClose()
+  }
+  return (
+    <Dialog title={setting.name} onClose={onClose}>
+      <EditorForm kind="setting" onSave={() => send({ method: 'PUT', body: { value } })}>
+        <p>{setting.description}</p>
+        {isPattern(setting) && (
+          <label>
+            Name
+            <input required value={entry} onInput={({ currentTarget }) => setEntry(currentTarget.value)} />
+          </label>
+        )}
+        <label>
+          Value
+          {setting.type === 'boolean' ? (
+            <select value={value} onChange={({ currentTarget }) => setValue(currentTarget.value)}>
+              <option value="true">yes</option>
+              <option value="false">no</option>
+            </select>
+          ) : (
+            <input
+              inputMode={setting.type === 'string' ? 'text' : 'decimal'}
+              value={value}
+              onInput={({ currentTarget }) => setValue(currentTarget.value)}
+            />
+          )}
+        </label>
+        <p class="hint">
+          {setting.default !== null && `Default: ${setting.default}. `}
+          {describeScope(setting)} Key in Corosync: <code>{setting.key}</code>
+        </p>
+        <Problem error={error} />
+        <footer>
+          {(setting.source !== 'default' || setting.refusal !== null) && (
+            <button type="button" disabled={isRunning} onClick={() => send({ method: 'DELETE' })}>
+              {setting.default === null ? 'Delete' : 'Use the default'}
+            </button>
+          )}
+          <button type="button" onClick={onClose}>
+            Cancel
+          </button>
+          <button type="submit" class="primary" disabled={isRunning}>
+            Save
+          </button>
+        </footer>
+      </EditorForm>
+    </Dialog>
+  )
+}

@@ -1,0 +1,129 @@
+// The command `config`, for `quorate` and for the program of every other service.
+
+import { describeSource, type Setting } from '@quorate/client'
+import { type Nodes, type Request, resultOf } from '@quorate/client/base'
+import { type Command, ProgramError, plain, table, UsageError } from '@quorate/command-line'
+import type { Shell } from '../access/commands.ts'
+
+const notes = `
+A setting of the group changes on all nodes at once, and outlasts restarts. A setting of one node changes on the
+node that answers, until its Corosync restarts: choose the node with --url, and keep the value in corosync.conf.`
+
+const nameHelp = 'name of the setting, as in "config ls"'
+const staleHelp = 'show what the node last knew, even if it has no majority'
+
+export function configCommands(program: Command, shell: Shell): void {
+  const group = program
+    .command('config')
+    .description('show and change the settings of the group and its nodes')
+    .addHelpText('after', notes)
+
+  group
+    .command('ls')
+    .description('list the settings with their values and meanings')
+    .argument('[prefix]', 'list only the names that begin with this, such as "locks."', '')
+    .option('--changed', 'list only the settings that were set')
+    .option('--stale', staleHelp)
+    .option('--json', 'print the settings as a JSON array')
+    .action((prefix, { changed, stale, json }, self) =>
+      shell.withNodes(self, async (nodes) => {
+        const fitting = (await listSettings(nodes, stale)).filter(({ name }) => name.startsWith(prefix))
+        if (fitting.length === 0) throw new ProgramError(3, plain(`No setting begins with '${prefix}'`))
+        const shown = fitting.filter(
+          ({ source, refusal }) => !changed || source !== 'default' || refusal !== null,
+        )
+        await shell.out(json ? JSON.stringify(shown) : formatSettings(shown))
+        if (!json) for (const setting of shown) warnOfRefusal(setting)
+      }),
+    )
+
+  group
+    .command('get')
+    .description('print the value of a setting')
+    .argument('<name>', nameHelp)
+    .option('--stale', staleHelp)
+    .option('--json', 'print the setting with its default, source and meaning as JSON')
+    .action((name, { stale, json }, self) =>
+      shell.withNodes(self, async (nodes) => {
+        const setting = await askSetting(nodes, name, { method: 'GET' }, stale)
+        await shell.out(json ? JSON.stringify(setting) : plain(`${setting.value ?? ''}`))
+        if (!json) warnOfRefusal(setting)
+      }),
+    )
+
+  group
+    .command('set')
+    .description('change a setting')
+    .argument('<name>', nameHelp)
+    .argument('<value>', 'a number, yes or no, or text')
+    .option('--json', 'print the setting as JSON')
+    .addHelpText('after', notes)
+    .action((name, value, { json }, self) =>
+      shell.withNodes(self, async (nodes) => {
+        const setting = await askSetting(nodes, name, { method: 'PUT', body: { value } })
+        await shell.out(json ? JSON.stringify(setting) : describeChange(setting))
+      }),
+    )
+
+  group
+    .command('unset')
+    .description('restore the default of a setting')
+    .argument('<name>', nameHelp)
+    .option('--json', 'print the setting as JSON')
+    .addHelpText('after', notes)
+    .action((name, { json }, self) =>
+      shell.withNodes(self, async (nodes) => {
+        const setting = await askSetting(nodes, name, { method: 'DELETE' })
+        await shell.out(json ? JSON.stringify(setting) : describeChange(setting))
+      }),
+    )
+
+  for (const each of group.commands) shell.addConnectionOptions(each)
+
+  function warnOfRefusal({ refusal }: Setting): void {
+    if (refusal !== null) shell.problem(plain(`This node refuses a value in its map. ${refusal}`))
+  }
+}
+
+/** Returns all settings. @throws {ServiceError} no node answers, or the request is refused */
+export async function listSettings(nodes: Nodes, stale = false): Promise<Setting[]> {
+  return resultOf(await nodes.ask(() => ({ method: 'GET', path: `/settings?stale=${stale}` })))
+}
+
+async function askSetting(
+  nodes: Nodes,
+  name: string,
+  request: Pick<Request, 'method' | 'body'>,
+  stale = false,
+): Promise<Setting> {
+  if (name === '') throw new UsageError('The name is empty. "config ls" lists all settings.')
+  // The name goes into the query, because proxies change slashes and dots in a path.
+  const path = `/settings/-?${new URLSearchParams({ name, ...(stale && { stale: 'true' }) })}`
+  return resultOf(await nodes.ask(() => ({ ...request, path })))
+}
+
+const formatSettings = (settings: readonly Setting[]): string =>
+  table([
+    ['NAME', 'VALUE', 'DEFAULT', 'SOURCE', 'SCOPE', 'MEANING'],
+    ...settings.map((setting) => [
+      setting.name,
+      `${setting.value ?? '-'}`,
+      `${setting.default ?? '-'}`,
+      describeSource(setting),
+      setting.node === null ? 'group' : `node ${setting.node}`,
+      setting.description,
+    ]),
+  ])
+
+function describeChange({ name, key, value, source, node }: Setting): string {
+  const state =
+    value === null
+      ? `${name} has no value`
+      : `${name} is ${value}${source === 'default' ? ' (the default)' : ''}`
+  if (node === null) return plain(`${state} on all nodes`)
+  const keep =
+    source === 'default'
+      ? `If corosync.conf has ${key}, delete it there, too`
+      : `To keep it when Corosync restarts, put ${key} into corosync.conf`
+  return plain(`${state} on node ${node} only. ${keep}`)
+}

@@ -1,0 +1,81 @@
+// The settings that a schema describes, and how their values are read from a map or from the shell.
+
+import { inspect } from 'node:util'
+import type { Setting, SettingValue } from '@quorate/client'
+import { type CmapValue, otherReadings } from '@quorate/cmap-config'
+import { z } from 'zod'
+
+/** A value for each setting of a schema. */
+export type Values = Readonly<Record<string, SettingValue>>
+
+/** One property of a schema. */
+export interface Field extends Pick<Setting, 'description' | 'type' | 'default'> {
+  /** True for a record. Each of its entries is a setting, whose name the operator chooses. */
+  readonly isRecord: boolean
+  /** Schema of one value. */
+  readonly schema: z.core.$ZodType
+}
+
+const types: readonly unknown[] = ['integer', 'number', 'boolean', 'string'] satisfies Setting['type'][]
+
+/**
+ * Returns the properties of a schema by name.
+ *
+ * @param prefix begins the names in error messages
+ * @throws {TypeError} a property cannot be a setting; the message says why
+ */
+export function listFields(prefix: string, schema: z.ZodObject, scope: Setting['scope']): Map<string, Field> {
+  const fields = Object.entries(schema.shape).map(([name, property]: [string, z.ZodType]) => {
+    const refuse = (problem: string): never => {
+      throw new TypeError(`The setting '${prefix}${name}' ${problem}`)
+    }
+    if (!/^[A-Za-z]\w*$/.test(name)) refuse('must have a name of letters, digits and underscores')
+    const { data: initial } = property.safeParse(undefined)
+    if (initial === undefined) refuse('needs a default, as in z.int().default(5)')
+    const inner = property instanceof z.ZodDefault ? property.unwrap() : property
+    const isRecord = inner instanceof z.ZodRecord && scope === 'node'
+    const single = isRecord ? inner.valueType : property
+    const { type, description } = z.toJSONSchema(single, { unrepresentable: 'any' })
+    if (!types.includes(type))
+      refuse('must be a number, a boolean or a string. Only a setting of one node can be a record of these')
+    const field: Field = {
+      description: property.description ?? description ?? '',
+      type: type as Field['type'],
+      default: isRecord ? null : (initial as SettingValue),
+      isRecord,
+      schema: single,
+    }
+    return [name, field] as const
+  })
+  return new Map(fields)
+}
+
+/** A value that a schema accepts, or the reason why it does not. */
+export type Reading =
+  | { readonly value: SettingValue; readonly reason?: undefined }
+  | { readonly value?: undefined; readonly reason: string }
+
+/** Reads a value by the rules of `liveConfig`: text may stand for a number or a boolean. */
+export function readValue(schema: z.core.$ZodType, given: SettingValue): Reading {
+  const issues: z.core.$ZodIssue[] = []
+  for (const each of [given, ...otherReadings(given)]) {
+    const { data, error } = z.safeParse(schema, each)
+    if (error === undefined) return { value: data as SettingValue }
+    issues.push(...error.issues)
+  }
+  // The issue of a reading with the right type is the most helpful one.
+  return { reason: (issues.find(({ code }) => code !== 'invalid_type') ?? issues[0])?.message ?? '' }
+}
+
+/** Returns the reason why a schema refuses values that are valid one by one; `null` if it accepts them. */
+export const findConflict = (schema: z.ZodObject, values: object): string | null =>
+  schema.safeParse(values).error?.issues[0]?.message ?? null
+
+/** Returns a map's value without its type. Bytes count as text, and so do integers that a number cannot hold. */
+export function dropType({ value }: CmapValue): SettingValue {
+  if (value instanceof Uint8Array) return Buffer.from(value).toString()
+  return typeof value !== 'bigint' ? value : Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`
+}
+
+/** Formats a value for a message. */
+export const formatValue = (value: unknown): string => inspect(value, { maxStringLength: 100 })

@@ -1,0 +1,207 @@
+// This node's map, with the changes that others make in it. docs/configuration.md, "Who has changed a key", has the
+// reasons for the rules.
+
+import { createHash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { SettingValue } from '@quorate/client'
+import { parseJson } from '@quorate/client/base'
+import type { CmapChanges, CmapValue, ConfigMap, Tracking, WritableMap } from '@quorate/cmap-config'
+import { z } from 'zod'
+import { dropType } from './fields.ts'
+
+/** Corosync's map, a map in memory, or a file. */
+export type NodeMap = Pick<ConfigMap, 'track'> | WritableMap
+
+/** Follows the keys of some settings of the group. */
+export interface KeyFollower {
+  readonly keys: readonly string[]
+  /** Called at the start, and after each restart of Corosync. Any value in the map may then be an old one. */
+  started(): void
+  /**
+   * Called after each change that this node has not made.
+   *
+   * @param keys those that somebody has set, deleted, or changed in the file. Other keys may need a new write-back
+   */
+  changed(keys: readonly string[], source: 'map' | 'file'): void
+}
+
+/** For each key, the hashes of the values that corosync.conf may have had at the last reload; `null` if unknown. */
+const fileValues = z.record(z.string(), z.array(z.string()).nullable())
+
+/** Highest number of possible values that are remembered for one key. */
+const fileValuesMax = 4
+
+const hash = (value: CmapValue): string =>
+  createHash('sha256')
+    .update(`${dropType(value)}`)
+    .digest('hex')
+    .slice(0, 8)
+
+/** Corosync stores the values of its file as `string`. With other types, a reload reports all keys that the file has. */
+function addType(value: SettingValue): CmapValue {
+  if (typeof value === 'boolean') return { type: 'uint8', value: Number(value), length: 1 }
+  if (typeof value === 'string') {
+    // Corosync's tools cannot show an empty binary value.
+    if (value === '') return { type: 'string', value, length: 1 }
+    return { type: 'binary', value: Buffer.from(value), length: Buffer.byteLength(value) }
+  }
+  return Number.isSafeInteger(value)
+    ? { type: 'int64', value: BigInt(value), length: 8 }
+    : { type: 'double', value, length: 8 }
+}
+
+const isSame = (one: CmapValue | undefined, other: CmapValue | undefined): boolean =>
+  one?.type === other?.type && isDeepStrictEqual(one && dropType(one), other && dropType(other))
+
+export class LocalMap {
+  readonly source: NodeMap
+  /** Prefix of the service's keys. It ends with a dot. */
+  readonly prefix: string
+  readonly #entries = new Map<string, CmapValue>()
+  readonly #followers: KeyFollower[] = []
+  /** Key under which `#inFile` is kept. It outlasts a restart of the service, and ends with the daemon. */
+  readonly #inFileKey: string
+  #inFile: z.infer<typeof fileValues> = {}
+  #tracking: Tracking | undefined
+  /** Settles when all writes so far have ended. */
+  #lastWrite: Promise<unknown> = Promise.resolve()
+  /** The write in flight, until the map has reported it. */
+  #writing: { readonly key: string; readonly value: CmapValue | undefined } | null = null
+
+  private constructor(source: NodeMap, prefix: string) {
+    this.source = source
+    this.prefix = prefix
+    this.#inFileKey = `${prefix}_inFile`
+  }
+
+  /** @throws {CorosyncError} the map cannot be tracked */
+  static async open(source: NodeMap, prefix: string): Promise<LocalMap> {
+    const map = new LocalMap(source, prefix)
+    map.#tracking = await source.track({ prefix }, (changes) => map.#take(changes))
+    for (const { key, ...value } of map.#tracking.entries) map.#entries.set(key, value)
+    return map
+  }
+
+  get isWritable(): boolean {
+    return 'set' in this.source
+  }
+
+  get keys(): Iterable<string> {
+    return this.#entries.keys()
+  }
+
+  get(key: string): SettingValue | undefined {
+    const found = this.#entries.get(key)
+    return found && dropType(found)
+  }
+
+  /** Returns whether a key is exactly as `write` would leave it. */
+  hasWritten(key: string, value: SettingValue): boolean {
+    return isSame(this.#entries.get(key), addType(value))
+  }
+
+  /** Starts all followers. Call it once. */
+  follow(followers: readonly KeyFollower[]): void {
+    this.#followers.push(...followers)
+    this.#start()
+  }
+
+  /**
+   * Sets a key, or deletes it if `value` is `undefined`. Followers are not notified.
+   *
+   * @throws {CorosyncError} the daemon is not running
+   */
+  write(key: string, value: SettingValue | undefined): Promise<void> {
+    return this.#inTurn(() => this.#writeNow(key, value === undefined ? undefined : addType(value)))
+  }
+
+  /**
+   * Writes the group's values. It first saves what is known about the file, because it overwrites the file's values.
+   *
+   * @param find returns the value of a key at the time of the write; `undefined` leaves the key as it is
+   * @throws {CorosyncError} the daemon is not running
+   */
+  writeBack(keys: readonly string[], find: (key: string) => SettingValue | undefined): Promise<void> {
+    return this.#inTurn(async () => {
+      const inFile = JSON.stringify(this.#inFile)
+      await this.#writeNow(this.#inFileKey, { type: 'string', value: inFile, length: inFile.length + 1 })
+      for (const key of keys) {
+        const value = find(key)
+        if (value !== undefined) await this.#writeNow(key, addType(value))
+      }
+    })
+  }
+
+  close(): void {
+    this.#tracking?.stop()
+    this.#tracking = undefined
+  }
+
+  #inTurn(write: () => Promise<void>): Promise<void> {
+    const written = this.#lastWrite.then(write)
+    this.#lastWrite = Promise.allSettled([written])
+    return written
+  }
+
+  async #writeNow(key: string, value: CmapValue | undefined): Promise<void> {
+    const { source } = this
+    if (!('set' in source) || this.#tracking === undefined || isSame(this.#entries.get(key), value)) return
+    this.#writing = { key, value }
+    try {
+      await (value === undefined ? source.delete(key) : source.set(key, value.type, value.value))
+      // A map reports earlier changes before it answers a call. A later report is somebody else's change.
+      if (this.#writing !== null) await source.entries(key)
+    } finally {
+      this.#writing = null
+    }
+  }
+
+  #take({ cause, differences }: CmapChanges): void {
+    for (const { key, value } of differences)
+      if (value === undefined) this.#entries.delete(key)
+      else this.#entries.set(key, value)
+    if (cause === 'reconnect') return this.#start()
+    const foreign = differences.filter(({ key, value }) => !this.#takeOwn(key, value)).map(({ key }) => key)
+    if (foreign.length === 0) return
+    for (const follower of this.#followers) {
+      const keys = foreign.filter((key) => follower.keys.includes(key))
+      if (cause === 'set') follower.changed(keys, 'map')
+      else
+        follower.changed(
+          keys.filter((key) => this.#takeReloaded(key)),
+          'file',
+        )
+    }
+  }
+
+  /** Returns whether a change is the write in flight. */
+  #takeOwn(key: string, value: CmapValue | undefined): boolean {
+    const isOwn = this.#writing?.key === key && isSame(this.#writing.value, value)
+    if (isOwn) this.#writing = null
+    return isOwn
+  }
+
+  /** Remembers the value that a reload has given to a key. Returns whether it is new in the file. */
+  #takeReloaded(key: string): boolean {
+    const value = this.#entries.get(key)
+    // Nothing overwrites the values of a read-only map, so it reports only real changes.
+    if (!this.isWritable || value === undefined) return true
+    const before = this.#inFile[key]
+    this.#inFile[key] = [hash(value)]
+    return before !== null && !before?.includes(hash(value))
+  }
+
+  #start(): void {
+    const saved = fileValues.safeParse(parseJson(`${this.get(this.#inFileKey)}`)).data
+    this.#inFile = saved ?? {}
+    for (const key of this.#followers.flatMap(({ keys }) => keys)) {
+      const [value, before = []] = [this.#entries.get(key), saved?.[key]]
+      if (value === undefined || before === null) continue
+      // While nobody followed the map, a string may have come from a reload, or from corosync-cmapctl.
+      if (value.type === 'string')
+        this.#inFile[key] = [...new Set([...before, hash(value)])].slice(-fileValuesMax)
+      else if (saved === undefined) this.#inFile[key] = null
+    }
+    for (const follower of this.#followers) follower.started()
+  }
+}

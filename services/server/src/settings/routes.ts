@@ -1,0 +1,91 @@
+// The routes that show and change settings.
+
+import type { Setting } from '@quorate/client'
+import { z } from 'zod'
+import { allow } from '../access/rules.ts'
+import { type Describes, failures, type Routes, stale, strict } from '../schemas.ts'
+import type { ServiceNode } from '../service-node.ts'
+
+const value = z.union([z.number(), z.boolean(), z.string()])
+
+const setting = z.object({
+  name: z.string(),
+  key: z.string().describe("Key in Corosync's map"),
+  description: z.string(),
+  type: z.enum(['integer', 'number', 'boolean', 'string']),
+  scope: z.enum(['node', 'group']),
+  node: z.int().nullable().describe('The node that the setting belongs to; null for a setting of the group'),
+  default: value.nullable(),
+  value: value.nullable().describe('The value in force'),
+  source: z.enum(['default', 'command', 'file', 'map']),
+  change: z
+    .object({ by: z.string().nullable(), node: z.int(), atMs: z.number() })
+    .nullable()
+    .describe('The last change of a setting of the group'),
+  refusal: z.string().nullable().describe("Why the value in this node's map is not used"),
+})
+
+true satisfies Describes<typeof setting, Setting>
+
+const params = strict({ name: z.string().max(255).describe('Name of the setting, such as http.deadlineMs') })
+
+/** A value of Corosync's map has at most 16 KiB, and a character has up to three bytes. */
+const givenText = z.string().max(4_096)
+
+export function settingRoutes(app: Routes, node: ServiceNode): void {
+  const { settings } = node
+  const response = { 200: setting, ...failures }
+
+  app.get(
+    '/settings',
+    {
+      schema: {
+        summary: 'Lists the settings of the group and of this node',
+        querystring: stale,
+        response: { 200: z.array(setting), ...failures },
+      },
+      ...allow('reader', 'unrestricted'),
+    },
+    ({ query }) => (query.stale ? settings.list() : node.after(node.barrier(), () => settings.list())),
+  )
+
+  app.get(
+    '/settings/:name',
+    {
+      schema: { summary: 'Returns a setting', params, querystring: stale, response },
+      ...allow('reader', 'unrestricted'),
+    },
+    async ({ params: { name }, query }) => {
+      if (settings.get(name).scope === 'group' && !query.stale) await node.barrier()
+      return settings.get(name)
+    },
+  )
+
+  app.put(
+    '/settings/:name',
+    {
+      schema: {
+        summary: 'Changes a setting of the group, or of this node until its Corosync restarts',
+        params,
+        body: strict({
+          value: z
+            .union([z.number(), z.boolean(), givenText])
+            .describe('The new value. Text may stand for a number or a boolean'),
+        }),
+        response,
+      },
+      ...allow('operator', 'unrestricted'),
+      audit: ['value'],
+    },
+    ({ params, body, identity }) => settings.change(params.name, body.value, identity.name),
+  )
+
+  app.delete(
+    '/settings/:name',
+    {
+      schema: { summary: 'Restores the default of a setting', params, response },
+      ...allow('operator', 'unrestricted'),
+    },
+    ({ params, identity }) => settings.change(params.name, undefined, identity.name),
+  )
+}
