@@ -6,7 +6,6 @@ import { useState } from 'preact/hooks'
 import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from './components.tsx'
 import { bytes, duration, number } from './format.ts'
 import { nodes, now, useCommand, useLastAnswer } from './group.ts'
-import './settings.css'
 
 /** Settings have no stream of events. The tab asks again after this time, in milliseconds. */
 const refreshMs = 2_000
@@ -145,15 +144,16 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
             <input required value={entry} onInput={({ currentTarget }) => setEntry(currentTarget.value)} />
           </label>
         )}
-        <label>
+        <label for="setting-value">
           Value
           {setting.type === 'boolean' ? (
-            <select value={value} onChange={({ currentTarget }) => setValue(currentTarget.value)}>
+            <select id="setting-value" value={value} onChange={({ currentTarget }) => setValue(currentTarget.value)}>
               <option value="true">yes</option>
               <option value="false">no</option>
             </select>
           ) : (
             <input
+              id="setting-value"
               inputMode={setting.type === 'string' ? 'text' : 'decimal'}
               value={value}
               onInput={({ currentTarget }) => setValue(currentTarget.value)}

@@ -25,6 +25,8 @@ const routes = [
   '/broken',
   '/changes',
   '/drains/{nodeid}',
+  '/settings',
+  '/settings/{name}',
   '/healthz',
   '/identity',
   '/log',

@@ -26,6 +26,8 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'A copy asks for the state that the first request has made': [
     'PUT /drains/{nodeid}',
     'DELETE /drains/{nodeid}',
+    'PUT /settings/{name}',
+    'DELETE /settings/{name}',
     'POST /voters',
     'POST /identities/{identity}/tokens',
     'DELETE /identities/{identity}',

@@ -79,6 +79,11 @@ export class GroupSection implements Section, KeyFollower {
     ]
   }
 
+  /** True until the group has had the chance to take the values with which this node's map began. */
+  get isStarting(): boolean {
+    return this.#known === null || this.#atStart !== null
+  }
+
   get problems(): readonly ConfigProblem[] {
     const { map } = this.#host
     const properties = [...map.keys].filter((key) => key.startsWith(this.#toKey('')))
@@ -107,22 +112,25 @@ export class GroupSection implements Section, KeyFollower {
   }
 
   started(): void {
-    const isStarting = this.#atStart !== null
+    const isComparing = this.#atStart !== null
     this.#refusals.clear()
     this.#atStart = this.#readMap(this.keys.filter((key) => this.#host.map.get(key) !== undefined))
-    if (!isStarting) void this.#compareStart()
+    if (!isComparing) void this.#compareStart()
   }
 
   changed(keys: readonly string[], source: 'map' | 'file'): void {
     const changes = this.#readMap(keys)
-    for (const property of changes.keys()) this.#refusals.delete(property)
-    if (changes.size === 0) return this.#writeBack()
-    this.#inFlight.add(changes)
-    this.#lastChange = this.#lastChange.then(async () => {
-      await this.#passOn(changes, source).catch((error) => this.#drop(changes, error))
-      this.#inFlight.delete(changes)
-      this.#writeBack()
-    })
+    if (changes.size > 0) {
+      if (this.#atStart !== null)
+        this.#atStart = new Map([...this.#atStart].filter(([each]) => !changes.has(each)))
+      this.#inFlight.add(changes)
+      this.#lastChange = this.#lastChange.then(async () => {
+        await this.#passOn(changes, source).catch((error) => this.#drop(changes, error))
+        this.#inFlight.delete(changes)
+        this.#writeBack()
+      })
+    }
+    this.#writeBack()
   }
 
   close(): void {
@@ -279,7 +287,6 @@ export class GroupSection implements Section, KeyFollower {
     this.#known = values
     for (const property of this.#fields.keys()) {
       const [old = null, value = null] = [before[property], values[property]]
-      if (this.#refusals.get(property)?.note !== this.#findNote(property)) this.#refusals.delete(property)
       if (value !== old)
         recordChange(this.#host, { name: this.#prefix + property, scope: 'group', value }, old)
     }
@@ -287,6 +294,9 @@ export class GroupSection implements Section, KeyFollower {
   }
 
   #writeBack(): void {
+    for (const [property, { key, value, note }] of this.#refusals)
+      if (this.#host.map.get(key) !== value || this.#findNote(property) !== note)
+        this.#refusals.delete(property)
     const find = (key: string): SettingValue | undefined => {
       const property = this.#toProperty(key)
       const isOpen = this.#atStart !== null || [...this.#inFlight].some((changes) => changes.has(property))

@@ -160,7 +160,11 @@ export class LocalMap {
     for (const { key, value } of differences)
       if (value === undefined) this.#entries.delete(key)
       else this.#entries.set(key, value)
-    if (cause === 'reconnect') return this.#start()
+    if (cause === 'reconnect') this.#start()
+    else this.#notify(cause, differences)
+  }
+
+  #notify(cause: 'set' | 'reload', differences: CmapChanges['differences']): void {
     const foreign = differences.filter(({ key, value }) => !this.#takeOwn(key, value)).map(({ key }) => key)
     if (foreign.length === 0) return
     for (const follower of this.#followers) {

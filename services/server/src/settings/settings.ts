@@ -1,5 +1,6 @@
 // All settings that a node knows: those of the server, and those that its services declare.
 
+import { isDeepStrictEqual } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import {
   type ConfigProblem,
@@ -12,7 +13,7 @@ import { QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
 import { RequestError } from '../failures.ts'
-import { findConflict, formatValue, type Values } from './fields.ts'
+import { findConflict, formatValue, listFields, type Values } from './fields.ts'
 import { GroupSection, type GroupValues } from './group-section.ts'
 import { NodeSection } from './node-section.ts'
 import { describeBounds } from './replica.ts'
@@ -24,6 +25,7 @@ export class Settings {
   readonly #sections: Section[] = []
   /** The configurations behind the settings of this node. */
   readonly #configs: { close(): Promise<void> }[] = []
+  #recorded: readonly ConfigProblem[] = []
   #hasStarted = false
 
   constructor(host: SettingsHost) {
@@ -43,7 +45,9 @@ export class Settings {
     schema: Schema,
   ): Promise<LiveConfig<z.output<Schema>>> {
     const { map } = this.#host
-    const invalid = (problems: readonly ConfigProblem[]): void => this.#recordRefusals(problems)
+    // This explains a faulty schema better than `liveConfig` would.
+    listFields(prefix, schema, 'node')
+    const invalid = (): void => this.#recordRefusals()
     const config = await liveConfig({
       map: map.source,
       prefix: map.prefix + prefix,
@@ -65,7 +69,7 @@ export class Settings {
   async addForReplica(): Promise<void> {
     const { replica, map } = this.#host
     const opened = replica.bounds
-    const warning = (problems: readonly ConfigProblem[]): void => this.#recordRefusals(problems)
+    const warning = (): void => this.#recordRefusals()
     const tuning = await tuneReplica(replica, map.source, { prefix: map.prefix, warning })
     this.#configs.push(tuning)
     for (const kind of ['limits', 'timeouts'] as const) {
@@ -89,21 +93,23 @@ export class Settings {
   }
 
   /** Declares settings of the group. @throws {TypeError} the schema cannot describe settings, or the node has started */
-  addForGroup(prefix: string, schema: z.ZodObject, values: GroupValues): void {
+  addForGroup(prefix: string, schema: z.ZodObject, values: GroupValues): GroupSection {
     if (this.#hasStarted)
       throw new TypeError('Declare settings of the group while the routes are added, not later')
-    this.#add(new GroupSection(this.#host, prefix, schema, values))
+    const section = new GroupSection(this.#host, prefix, schema, values)
+    this.#add(section)
+    return section
   }
 
   /**
    * Declares settings of the group that no reducer reads. The replica's metadata has their values. Returns a function
-   * that returns the values as this replica knows them.
+   * that returns the values as this replica knows them, or `null` while they may still come from corosync.conf.
    */
-  addForServer<Schema extends z.ZodObject>(prefix: string, schema: Schema): () => z.output<Schema> {
+  addForServer<Schema extends z.ZodObject>(prefix: string, schema: Schema): () => z.output<Schema> | null {
     const { replica, deadlineMs } = this.#host
     const [key, defaults] = [`settings/${prefix}`, schema.parse({})]
     const peek = (): Values => ({ ...defaults, ...(replica.metadata.records.get(key) as Values) })
-    this.addForGroup(prefix, schema, {
+    const section = this.addForGroup(prefix, schema, {
       peek,
       read: (call) => replica.barrier(call).then(peek),
       submit: (changes) =>
@@ -112,13 +118,14 @@ export class Settings {
         }),
       subscribe: (listener) => replica.on('metadata', listener),
     })
-    return peek as () => z.output<Schema>
+    return () => (section.isStarting ? null : (peek() as z.output<Schema>))
   }
 
   /** Begins to exchange the group's settings with the map. Call it after all of them have been declared. */
   start(): void {
     this.#hasStarted = true
-    this.#host.map.follow(this.#sections.filter((section) => section instanceof GroupSection))
+    const check = (): void => this.#recordRefusals()
+    this.#host.map.follow([...this.#groupSections, { keys: [], started: check, changed: check }])
   }
 
   /** Returns all settings as far as this node knows them, sorted by name. */
@@ -177,12 +184,21 @@ export class Settings {
     return this.#sections.some((other) => other !== section && other.find(name) !== undefined)
   }
 
-  #recordRefusals(problems: readonly ConfigProblem[]): void {
-    for (const problem of problems)
-      if (!this.#sections.some((each) => each instanceof GroupSection && each.keys.includes(problem.key)))
-        this.#host.record('warn', `A value in this node's map is refused: ${describeProblems([problem])}`, {
-          key: problem.key,
-        })
+  /** Records the problems that are new. A section of the group records the refusals of its own keys. */
+  #recordRefusals(): void {
+    if (!this.#hasStarted) return
+    const groupKeys = this.#groupSections.flatMap(({ keys }) => keys)
+    const before = this.#recorded
+    this.#recorded = this.problems.filter(({ key }) => !groupKeys.includes(key))
+    for (const problem of this.#recorded) {
+      if (before.some((other) => isDeepStrictEqual(other, problem))) continue
+      const message = `A value in this node's map is refused: ${describeProblems([problem])}`
+      this.#host.record('warn', message, { key: problem.key })
+    }
+  }
+
+  get #groupSections(): GroupSection[] {
+    return this.#sections.filter((section) => section instanceof GroupSection)
   }
 }
 

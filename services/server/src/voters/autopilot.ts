@@ -11,7 +11,8 @@ export interface AutopilotOptions {
   readonly replica: Replica
   /** Returns the nodes of /status. */
   readonly nodes: () => readonly NodeReport[]
-  readonly settings: () => VoterSettings
+  /** Returns `null` while the group's settings are not known. Nothing changes then. */
+  readonly settings: () => VoterSettings | null
   readonly log: FastifyBaseLogger | null
 }
 
@@ -50,7 +51,7 @@ export class Autopilot {
   }
 
   #tick(): void {
-    const { replica, nodes, settings } = this.#options
+    const { replica, nodes } = this.#options
     const { primary, voters, self } = replica.status
     if (!primary || voters.policy !== 'majority' || voters.next !== undefined) return
     const reports = nodes()
@@ -58,10 +59,12 @@ export class Autopilot {
     this.#awayMs = new Map(
       away.map(({ node }) => [node, (this.#awayMs.get(node) ?? -intervalMs) + intervalMs]),
     )
-    const situation = this.#assess(reports)
+    const settings = this.#options.settings()
+    if (settings === null) return
+    const situation = this.#assess(reports, settings)
     if (situation?.working[0] !== self.nodeid || this.#acting !== null) return
     this.#acting = new AbortController()
-    this.#act(situation, planChange(situation, settings()), this.#acting.signal)
+    this.#act(situation, planChange(situation, settings), this.#acting.signal)
       .catch((error) => this.#report(error))
       .finally(() => {
         this.#acting = null
@@ -69,8 +72,8 @@ export class Autopilot {
   }
 
   /** Returns `null` unless all present voters report the same node list. */
-  #assess(reports: readonly NodeReport[]): Situation | null {
-    const { replica, settings } = this.#options
+  #assess(reports: readonly NodeReport[], { replaceAfterMs }: VoterSettings): Situation | null {
+    const { replica } = this.#options
     const { voters, members, upToDate, self, stored } = replica.status
     const listed = reports.find(({ node }) => node === self.nodeid)?.nodeList ?? null
     if (listed === null) return null
@@ -87,7 +90,6 @@ export class Autopilot {
       // A node that is stopping, or has no disk, would count as a voter that the group does not really have.
       each.drain?.until !== 'restart' &&
       (each.stored !== null || stored === null)
-    const { replaceAfterMs } = settings()
     const isGone = (nodeid: number): boolean =>
       replaceAfterMs > 0 && (this.#awayMs.get(nodeid) ?? 0) >= replaceAfterMs
     return {
