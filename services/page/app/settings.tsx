@@ -132,7 +132,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
   const send = async (options: Parameters<typeof run>[1]): Promise<void> => {
     const done = (saved: Setting): string =>
       `${name} is ${formatValue(saved, saved.value)} on ${saved.node === null ? 'all nodes' : `node ${saved.node}`}.`
-    if (await run(`settings/-?${new URLSearchParams({ name })}`, options, done)) onClose()
+    if (await run(`settings/${encodeURIComponent(name)}`, options, done)) onClose()
   }
   return (
     <Dialog title={setting.name} onClose={onClose}>

@@ -4,11 +4,14 @@ import type { Setting } from '@quorate/client'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { pageSuite } from './page.test-support.ts'
-import { finish, openNodes, start } from './program.test-support.ts'
+import { finish, openNodes } from './program.test-support.ts'
 
 test('the shell shows, changes and completes the settings of all services', async () => {
   await using nodes = await openNodes()
-  const config = (nodeid: number, ...args: string[]) => finish(start(['config', ...args, '--url', nodes.url(nodeid)]))
+  const config = async (nodeid: number, ...args: string[]) => {
+    const { code, out } = await finish('config', ...args, '--url', nodes.url(nodeid))
+    return { code, out: out.join('\n') }
+  }
   const all: Setting[] = JSON.parse((await config(1, 'ls', '--json')).out)
   equal([...new Set(all.map(({ name, scope }) => `${name.split('.')[0]} ${scope}`))].sort(), [
     'http node',
@@ -27,8 +30,8 @@ test('the shell shows, changes and completes the settings of all services', asyn
   is((await config(2, 'set', 'jobs.jobsMax', 'many')).code, 2)
   is((await config(2, 'get', 'jobsMax')).code, 3)
   is((await config(2, 'ls', 'lcks')).code, 3)
-  const completing = start(['complete', '--', 'config', 'set', '--url', nodes.url(1), 'locks.ttl'])
-  is((await finish(completing)).out, 'locks.ttlMaxMs\nlocks.ttlMinMs')
+  const { out } = await finish('complete', '--', 'config', 'set', '--url', nodes.url(1), 'locks.ttl')
+  equal(out, ['locks.ttlMaxMs', 'locks.ttlMinMs'])
 })
 
 test.run()

@@ -97,8 +97,7 @@ async function askSetting(
   stale = false,
 ): Promise<Setting> {
   if (name === '') throw new UsageError('The name is empty. "config ls" lists all settings.')
-  // The name goes into the query, because proxies change slashes and dots in a path.
-  const path = `/settings/-?${new URLSearchParams({ name, ...(stale && { stale: 'true' }) })}`
+  const path = `/settings/${encodeURIComponent(name)}${stale ? '?stale=true' : ''}`
   return resultOf(await nodes.ask(() => ({ ...request, path })))
 }
 
