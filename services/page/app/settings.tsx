@@ -147,7 +147,11 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
         <label for="setting-value">
           Value
           {setting.type === 'boolean' ? (
-            <select id="setting-value" value={value} onChange={({ currentTarget }) => setValue(currentTarget.value)}>
+            <select
+              id="setting-value"
+              value={value}
+              onChange={({ currentTarget }) => setValue(currentTarget.value)}
+            >
               <option value="true">yes</option>
               <option value="false">no</option>
             </select>

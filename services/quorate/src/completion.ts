@@ -135,7 +135,7 @@ async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: 
   }
   if (parent?.name() === 'config') {
     const client = new GroupClient(hasty)
-    const settings = await listSettings(client.nodes, true).finally(() => client.close())
+    const settings = await listSettings(client.nodes, prefix, true).finally(() => client.close())
     names.push(...settings.map(({ name }) => name.replace(/\*$/, '')))
   }
   // Leave out names such as `$(reboot)`, which a shell would execute.

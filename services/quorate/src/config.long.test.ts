@@ -24,7 +24,10 @@ test('the shell shows, changes and completes the settings of all services', asyn
   ])
   is((await config(2, 'set', 'jobs.jobsMax', '7')).out, 'jobs.jobsMax is 7 on all nodes')
   is((await config(3, 'get', 'jobs.jobsMax')).out, '7')
-  match((await config(3, 'ls', 'jobs.', '--changed')).out, /^NAME.*\njobs\.jobsMax +7 +20000 +\S+ on node 2 +group .*$/)
+  match(
+    (await config(3, 'ls', 'jobs.', '--changed')).out,
+    /^NAME.*\njobs\.jobsMax +7 +20000 +\S+ on node 2 +group .*$/,
+  )
   is((await config(3, 'unset', 'jobs.jobsMax')).out, 'jobs.jobsMax is 20000 (the default) on all nodes')
   match((await config(2, 'set', 'jobs.tags.a/b', 'ssd')).out, /^jobs\.tags\.a\/b is ssd on node 2 only/)
   is((await config(2, 'set', 'jobs.jobsMax', 'many')).code, 2)
@@ -38,22 +41,25 @@ test.run()
 
 const { suite, test: inBrowser } = pageSuite('settings on the web page')
 
-inBrowser('an operator changes a setting, sees why a value is refused, and restores the default', async (context) => {
-  const ttlMaxMs = (): number => context.group.node(1).replica.state.locks.config.ttlMaxMs
-  const page = await context.show('settings')
-  await page.getByRole('button', { name: 'Change locks.ttlMaxMs' }).click()
-  await page.getByLabel('Value').fill('1000')
-  await page.getByRole('button', { name: 'Save' }).click()
-  await page.getByText('ttlMinMs must be at most ttlMaxMs').waitFor()
-  await page.getByLabel('Value').fill('600000')
-  await page.getByRole('button', { name: 'Save' }).click()
-  await page.getByText(/on node 1, .*default: 5 min/).waitFor()
-  is(ttlMaxMs(), 600_000)
-  await page.getByLabel('Changed only').check()
-  await page.getByRole('button', { name: 'Change locks.ttlMaxMs' }).click()
-  await page.getByRole('button', { name: 'Use the default' }).click()
-  await page.getByText('All settings have their defaults.').waitFor()
-  is(ttlMaxMs(), 300_000)
-})
+inBrowser(
+  'an operator changes a setting, sees why a value is refused, and restores the default',
+  async (context) => {
+    const ttlMaxMs = (): number => context.group.node(1).replica.state.locks.config.ttlMaxMs
+    const page = await context.show('settings')
+    await page.getByRole('button', { name: 'Change locks.ttlMaxMs' }).click()
+    await page.getByLabel('Value').fill('1000')
+    await page.getByRole('button', { name: 'Save' }).click()
+    await page.getByText('ttlMinMs must be at most ttlMaxMs').waitFor()
+    await page.getByLabel('Value').fill('600000')
+    await page.getByRole('button', { name: 'Save' }).click()
+    await page.getByText(/on node 1, .*default: 5 min/).waitFor()
+    is(ttlMaxMs(), 600_000)
+    await page.getByLabel('Changed only').check()
+    await page.getByRole('button', { name: 'Change locks.ttlMaxMs' }).click()
+    await page.getByRole('button', { name: 'Use the default' }).click()
+    await page.getByText('All settings have their defaults.').waitFor()
+    is(ttlMaxMs(), 300_000)
+  },
+)
 
 suite.run()

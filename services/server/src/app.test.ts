@@ -25,8 +25,6 @@ const routes = [
   '/broken',
   '/changes',
   '/drains/{nodeid}',
-  '/settings',
-  '/settings/{name}',
   '/healthz',
   '/identity',
   '/log',
@@ -41,6 +39,8 @@ const routes = [
   '/metrics',
   '/openapi.json',
   '/readyz',
+  '/settings',
+  '/settings/{name}',
   '/status',
   '/status/events',
   '/status/history',
@@ -77,7 +77,7 @@ test('every GET route answers HEAD without a body', async ({ group }) => {
   const { app } = group.node(1)
   // The counter has no table.
   for (const route of routes.slice(1).filter((each) => each !== '/machine/rows')) {
-    const url = route.replace(/\{\w+\}/, '1')
+    const url = route.replace('{name}', 'most').replace(/\{\w+\}/, '1')
     const { statusCode, payload } = await app.inject({ method: 'HEAD', url })
     equal([statusCode, payload], [200, ''], url)
   }

@@ -103,7 +103,7 @@ test('limits that are lowered below what is in use refuse new jobs and runs, and
   for (const name of ['a', 'b', 'c']) put(jobs, name)
   for (const name of ['a', 'b']) jobs.run(name)
   jobs.stage.submit.configure({ jobsMax: 1, openRunsMax: 1, specSizeMax: 1 })
-  equal([codeOf(() => put(jobs, 'd')), codeOf(() => jobs.run('c'))], ['full', 'full'])
+  equal([codeOf(() => put(jobs, 'd')), codeOf(() => jobs.run('c'))], ['full', 'not-startable'])
   is(put(jobs, 'a', { command: 'ls' }).changed, true)
   equal([jobs.stage.state.jobs.size, jobs.stage.state.openRuns], [3, 2])
 })

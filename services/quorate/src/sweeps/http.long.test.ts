@@ -137,6 +137,8 @@ test('a number or duration counts exactly, or is refused', async () => {
   const faults = new Faults()
   for (const each of cases('number', 'duration', 'any')) {
     const { field, route } = each
+    // The schema of each setting checks its numbers: see `sweepSettings`.
+    if (route.template === '/settings/{name}') continue
     const last = field.place.at(-1) as string
     // An empty parameter is what a script sends if its variable is unset.
     const blanks = field.place[0] === 'body' ? [] : ['', ' ']

@@ -27,7 +27,7 @@ export function configCommands(program: Command, shell: Shell): void {
     .option('--json', 'print the settings as a JSON array')
     .action((prefix, { changed, stale, json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const fitting = (await listSettings(nodes, stale)).filter(({ name }) => name.startsWith(prefix))
+        const fitting = await listSettings(nodes, prefix, stale)
         if (fitting.length === 0) throw new ProgramError(3, plain(`No setting begins with '${prefix}'`))
         const shown = fitting.filter(
           ({ source, refusal }) => !changed || source !== 'default' || refusal !== null,
@@ -85,9 +85,10 @@ export function configCommands(program: Command, shell: Shell): void {
   }
 }
 
-/** Returns all settings. @throws {ServiceError} no node answers, or the request is refused */
-export async function listSettings(nodes: Nodes, stale = false): Promise<Setting[]> {
-  return resultOf(await nodes.ask(() => ({ method: 'GET', path: `/settings?stale=${stale}` })))
+/** Returns the settings whose names begin with `prefix`. @throws {ServiceError} no node answers, or it refuses */
+export async function listSettings(nodes: Nodes, prefix: string, stale = false): Promise<Setting[]> {
+  const path = `/settings?prefix=${encodeURIComponent(prefix)}&stale=${stale}`
+  return resultOf(await nodes.ask(() => ({ method: 'GET', path })))
 }
 
 async function askSetting(

@@ -41,12 +41,17 @@ export function settingRoutes(app: Routes, node: ServiceNode): void {
     {
       schema: {
         summary: 'Lists the settings of the group and of this node',
-        querystring: stale,
+        querystring: stale.extend({
+          prefix: z.string().default('').describe('Lists only the names that begin with this'),
+        }),
         response: { 200: z.array(setting), ...failures },
       },
       ...allow('reader', 'unrestricted'),
     },
-    ({ query }) => (query.stale ? settings.list() : node.after(node.barrier(), () => settings.list())),
+    ({ query: { prefix, stale } }) => {
+      const list = (): Setting[] => settings.list().filter(({ name }) => name.startsWith(prefix))
+      return stale ? list() : node.after(node.barrier(), list)
+    },
   )
 
   app.get(

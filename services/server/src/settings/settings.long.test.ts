@@ -244,6 +244,9 @@ test('a refused value stays in the map with its reason, until the setting is cha
   await group.logs(/^2: isOpen cannot be 'maybe'/)
   await group.logs(/^2: .*q\.isOpem .* Did you mean isOpen/)
   await group.logs(/^2: .*q\.limits\.openBytesMax .*queuedBytesMax must be at least/)
+  const problems = (): string[] =>
+    group.node(1).service.status.problems.map(({ code, node }) => `${code} ${node}`)
+  await until(() => problems().includes('setting-refused 2'))
   match(`${refusal('low')}`, /^q\.low is 500: low must be/)
   await group.ask(1, 'DELETE', 'low')
   await group.holds({ low: 1 })
@@ -252,6 +255,8 @@ test('a refused value stays in the map with its reason, until the setting is cha
   group.map(2).change({ 'q.isOpen': 'yes' })
   await group.holds({ isOpen: true })
   is(refusal('isOpen'), null)
+  group.map(2).change({ 'q.isOpem': undefined, 'q.limits.openBytesMax': undefined })
+  await until(() => !problems().includes('setting-refused 2'))
 })
 
 test('requests change the settings of one node, and bad ones change nothing', async () => {

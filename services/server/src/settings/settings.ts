@@ -13,6 +13,7 @@ import { QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
 import { RequestError } from '../failures.ts'
+import type { FoundProblem } from '../status/problems.ts'
 import { findConflict, formatValue, listFields, type Values } from './fields.ts'
 import { GroupSection, type GroupValues } from './group-section.ts'
 import { NodeSection } from './node-section.ts'
@@ -33,10 +34,28 @@ export class Settings {
   }
 
   /** Keys of this node's map whose values are not used, with the reasons. */
-  get problems(): ConfigProblem[] {
+  get #problems(): ConfigProblem[] {
     return this.#sections.flatMap((section) =>
       section.problems.filter((problem) => !this.#belongsToOther(problem, section)),
     )
+  }
+
+  /** Returns the refused values as items for the list of problems. */
+  findProblems(): FoundProblem[] {
+    return this.#problems.map((problem) => {
+      const { key } = problem
+      const name = key.slice(this.#host.map.prefix.length)
+      const isKnown = this.#sections.some((section) => section.find(name) !== undefined)
+      const command = isKnown
+        ? `Run "quorate config set ${name} VALUE" or "quorate config unset ${name}"`
+        : `Run "corosync-cmapctl -d ${key}"`
+      return {
+        code: 'setting-refused',
+        subject: { kind: 'settings', name },
+        message: `A value in Corosync's map is not used: ${describeProblems([problem])}`,
+        remedy: `${command} on this node. If corosync.conf has the value, correct it there, too`,
+      }
+    })
   }
 
   /** Declares settings of this node. @throws {TypeError} the schema cannot describe settings */
@@ -130,7 +149,7 @@ export class Settings {
 
   /** Returns all settings as far as this node knows them, sorted by name. */
   list(): Setting[] {
-    const { problems } = this
+    const problems = this.#problems
     return this.#sections
       .flatMap((section) => section.list())
       .map((setting) => addRefusal(setting, problems))
@@ -139,7 +158,7 @@ export class Settings {
 
   /** @throws {RequestError} `not-found` */
   get(name: string): Setting {
-    return addRefusal(this.#findSection(name).find(name) as Setting, this.problems)
+    return addRefusal(this.#findSection(name).find(name) as Setting, this.#problems)
   }
 
   /**
@@ -189,7 +208,7 @@ export class Settings {
     if (!this.#hasStarted) return
     const groupKeys = this.#groupSections.flatMap(({ keys }) => keys)
     const before = this.#recorded
-    this.#recorded = this.problems.filter(({ key }) => !groupKeys.includes(key))
+    this.#recorded = this.#problems.filter(({ key }) => !groupKeys.includes(key))
     for (const problem of this.#recorded) {
       if (before.some((other) => isDeepStrictEqual(other, problem))) continue
       const message = `A value in this node's map is refused: ${describeProblems([problem])}`
