@@ -15,7 +15,7 @@ export interface Setting {
   readonly node: number | null
   /** `null` if the setting has no value by default. */
   readonly default: SettingValue | null
-  /** The value in force; `null` if there is none. */
+  /** The value in force; `null` if there is none, or if an upgraded node cannot read it until the group switches. */
   readonly value: SettingValue | null
   /**
    * Origin of the value. A setting of one node is always `default` or `map`, because the map keeps no origins.

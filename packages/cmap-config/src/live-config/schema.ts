@@ -114,9 +114,8 @@ export function firstReading<Entry extends SourceValue>({ value }: Entry): unkno
   return typeof value === 'bigint' && isSafe(value) ? Number(value) : value
 }
 
-/** Returns the possible conversions of a value, in this order: a number, a bigint, a boolean and text. Bytes become text. */
+/** Returns the possible conversions of a value, in this order: a number, a bigint, a boolean and text. */
 export function otherReadings(value: unknown): unknown[] {
-  if (value instanceof Uint8Array) return [Buffer.from(value).toString()]
   if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'bigint') return []
   const text = `${value}`.trim().toLowerCase()
   const readings = [asNumber(text), asBigint(text), booleans.get(text), `${value}`]

@@ -83,7 +83,10 @@ test('the routes that every service has work meanwhile', async ({ group }) => {
   )
   ok(paths.length > 10)
   for (const [path] of paths) {
-    const url = path.replace('{nodeid}', '1').replace('{index}', `${replica.history.last}`)
+    const url = path
+      .replace('{name}', 'http.deadlineMs')
+      .replace('{nodeid}', '1')
+      .replace('{index}', `${replica.history.last}`)
     is(await status(group, 2, url, 'GET'), 200, url)
   }
 })

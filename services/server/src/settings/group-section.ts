@@ -61,6 +61,8 @@ export class GroupSection implements Section, KeyFollower {
   #atStart: Changes | null = null
   /** The values when this replica was last up to date; `null` before the first time. */
   #known: Values | null = null
+  /** True while the group runs another version of the machine, whose state this program cannot read. */
+  #isOtherVersion = false
 
   /** @param prefix begins the names of the settings. It is empty, or ends with a dot */
   constructor(host: SettingsHost, prefix: string, schema: z.ZodObject, values: GroupValues) {
@@ -149,6 +151,7 @@ export class GroupSection implements Section, KeyFollower {
       } catch (error) {
         // The replica reports by itself why it cannot commit.
         if (error instanceof QuorateError && !isFault(error)) {
+          this.#isOtherVersion = error.code === 'VersionTooOld' || error.code === 'VersionTooNew'
           await pause(retryMs, signal)
           continue
         }
@@ -274,6 +277,7 @@ export class GroupSection implements Section, KeyFollower {
       signal: this.#closing.signal,
     })
     this.#known ??= values
+    this.#isOtherVersion = false
     return values
   }
 
@@ -315,9 +319,10 @@ export class GroupSection implements Section, KeyFollower {
 
   #show(property: string): Omit<Setting, 'refusal'> {
     const { description, type, default: initial } = this.#fields.get(property) as Field
-    const value = this.#values.peek()[property] ?? null
+    const last = this.#findNote(property)
+    const value = (this.#isOtherVersion ? last?.value : this.#values.peek()[property]) ?? null
     // A program can also change the value by submitting the machine's command itself.
-    const note = this.#findNote(property)?.value === value ? this.#findNote(property) : undefined
+    const note = last?.value === value ? last : undefined
     return {
       name: this.#prefix + property,
       key: this.#toKey(property),
@@ -327,7 +332,7 @@ export class GroupSection implements Section, KeyFollower {
       node: null,
       default: initial,
       value,
-      source: note?.source ?? (value === initial ? 'default' : 'command'),
+      source: note?.source ?? (value === initial || value === null ? 'default' : 'command'),
       change: note === undefined ? null : { by: note.by, node: note.node, atMs: note.atMs },
     }
   }

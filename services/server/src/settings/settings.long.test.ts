@@ -23,16 +23,16 @@ const schema = z
 
 type Config = z.infer<typeof schema>
 
+function configure(state: { config: Config; changes: Partial<Config>[] }, changes: Partial<Config>): void {
+  state.config = schema.parse({ ...state.config, ...changes })
+  state.changes.push(changes)
+}
+
 const machine = defineMachine({
   name: 'sizes',
   version: 1,
   initial: () => ({ config: schema.parse({}), changes: [] as Partial<Config>[] }),
-  reducers: {
-    configure(state, changes: Partial<Config>) {
-      state.config = schema.parse({ ...state.config, ...changes })
-      state.changes.push(changes)
-    },
-  },
+  reducers: { configure },
 })
 
 const routes: ServiceRoutes<typeof machine> = async (_, node) => {
@@ -70,12 +70,12 @@ class Group {
   }
 
   /** With a file, Corosync starts, too. */
-  async start(nodeid: number, file?: File): Promise<void> {
+  async start(nodeid: number, file?: File, version = machine): Promise<void> {
     if (file) this.#maps.set(nodeid, new MemoryMap(addPrefix({ 'http.deadlineMs': '60000', ...file })))
     const log = pino({}, { write: (line) => void this.lines.push(`${nodeid}: ${JSON.parse(line).msg}`) })
     const options = { group: 'sizes', prefix: 'q.', voters: nodeids, insecure: true, log }
     const node = await openNode(
-      { machine, routes },
+      { machine: version, routes },
       { ...options, transport: this.network.node(nodeid), map: this.map(nodeid) },
     )
     this.#nodes.set(nodeid, node)
@@ -289,6 +289,25 @@ test('requests change the settings of one node, and bad ones change nothing', as
   }
   equal(group.node(2).replica.state.changes, [])
   not.match(group.lines.join('\n'), /refused/)
+})
+
+test('an upgraded node shows the values of the group, and writes them back after the switch', async () => {
+  await using group = await Group.open()
+  await group.ask(1, 'PUT', 'low', 6)
+  const next = defineMachine({
+    name: 'sizes',
+    version: 2,
+    previous: machine,
+    initial: () => ({ config: schema.parse({}), changes: [] as Partial<Config>[] }),
+    migrate: ({ config }) => ({ config, changes: [] }),
+    reducers: { configure },
+  }) as unknown as typeof machine
+  for (const nodeid of nodeids) {
+    await group.node(nodeid).close()
+    await group.start(nodeid, { low: '5' }, next)
+    await until(() => group.node(nodeid).service.settings.get('low').value === 6)
+  }
+  await group.holds({ low: 6 })
 })
 
 test('a node does not start with a schema that cannot describe settings', async () => {
