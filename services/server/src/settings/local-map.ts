@@ -37,12 +37,14 @@ const hash = (value: CmapValue): string =>
     .digest('hex')
     .slice(0, 8)
 
+const toText = (value: string): CmapValue => ({ type: 'string', value, length: Buffer.byteLength(value) + 1 })
+
 /** Corosync stores the values of its file as `string`. With other types, a reload reports all keys that the file has. */
 function addType(value: SettingValue): CmapValue {
   if (typeof value === 'boolean') return { type: 'uint8', value: Number(value), length: 1 }
   if (typeof value === 'string') {
     // Corosync's tools cannot show an empty binary value.
-    if (value === '') return { type: 'string', value, length: 1 }
+    if (value === '') return toText(value)
     return { type: 'binary', value: Buffer.from(value), length: Buffer.byteLength(value) }
   }
   return Number.isSafeInteger(value)
@@ -95,7 +97,7 @@ export class LocalMap {
     return found && dropType(found)
   }
 
-  /** Returns whether a key is exactly as `write` would leave it. */
+  /** Returns whether a key is exactly as `writeBack` would leave it. */
   hasWritten(key: string, value: SettingValue): boolean {
     return isSame(this.#entries.get(key), addType(value))
   }
@@ -107,12 +109,13 @@ export class LocalMap {
   }
 
   /**
-   * Sets a key, or deletes it if `value` is `undefined`. Followers are not notified.
+   * Sets a key of this node's own settings, or deletes it if `value` is `undefined`.
    *
    * @throws {CorosyncError} the daemon is not running
    */
   write(key: string, value: SettingValue | undefined): Promise<void> {
-    return this.#inTurn(() => this.#writeNow(key, value === undefined ? undefined : addType(value)))
+    const typed = typeof value === 'string' ? toText(value) : value === undefined ? undefined : addType(value)
+    return this.#inTurn(() => this.#writeNow(key, typed))
   }
 
   /**
@@ -123,8 +126,7 @@ export class LocalMap {
    */
   writeBack(keys: readonly string[], find: (key: string) => SettingValue | undefined): Promise<void> {
     return this.#inTurn(async () => {
-      const inFile = JSON.stringify(this.#inFile)
-      await this.#writeNow(this.#inFileKey, { type: 'string', value: inFile, length: inFile.length + 1 })
+      await this.#writeNow(this.#inFileKey, toText(JSON.stringify(this.#inFile)))
       for (const key of keys) {
         const value = find(key)
         if (value !== undefined) await this.#writeNow(key, addType(value))
