@@ -20,7 +20,10 @@ export const config = z.object({
   specSizeMax: count(64 * mebi, 'Characters of the specifications of all jobs together'),
   openRunsMax: count(50_000, 'Runs that have not ended', highest.openRuns),
   openRunsPerJobMax: count(1_000, 'Runs of one job that have not ended', 10_000),
-  endedRunsMax: count(500_000, 'Ended runs that are kept. Each takes 3 KB on every node, or more with retries'),
+  endedRunsMax: count(
+    500_000,
+    'Ended runs that are kept. Each takes 3 KB on every node, or more with retries',
+  ),
   outputSizeMax: count(
     64 * mebi,
     'Characters of the output of all runs together. The oldest output is dropped',
