@@ -135,6 +135,8 @@ export interface NodeReport {
   readonly reaches: number[]
   /** Nodes in the corosync.conf of this node, in ascending order; `null` if it follows no node list. */
   readonly nodeList: number[] | null
+  /** Settings of this node that do not have their default, by name; `null` while it starts. */
+  readonly settings: Record<string, string> | null
   /** Index of the last entry that the node has applied. */
   readonly applied: number
   /** Entries up to this index are on the disk of the node; `null` without storage. */

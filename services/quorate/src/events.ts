@@ -2,7 +2,7 @@
 
 import type { GroupEvent } from '@quorate/client'
 import { follow, resultOf } from '@quorate/client/base'
-import { type Command, plain } from '@quorate/command-line'
+import { type Command, InvalidArgumentError, plain } from '@quorate/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'
@@ -16,11 +16,11 @@ export function eventsCommand(program: Command, io: Io): void {
   const command = program
     .command('events')
     .description('show what has happened: changes of the ring, transfers, failed runs and more')
-    .argument('[kind...]', 'show only these kinds')
+    .argument('[kind...]', 'show only these kinds', addKind)
     .option('-f, --follow', 'then show new events, until Ctrl-C')
     .option('--json', 'print one JSON object for each event')
     .addHelpText('after', notes)
-    .action((kinds, { follow: isFollowing, json }, self) =>
+    .action((kinds = [], { follow: isFollowing, json }, self) =>
       withClient(GroupClient, self, io, async (client) => {
         for await (const event of isFollowing ? followEvents(client, io.signal) : await listEvents(client))
           if (kinds.length === 0 || kinds.includes(event.kind))
@@ -28,6 +28,11 @@ export function eventsCommand(program: Command, io: Io): void {
       }),
     )
   addConnectionOptions(command)
+}
+
+function addKind(kind: string, earlier: readonly string[] = []): string[] {
+  if (/^[\w-]+$/.test(kind)) return [...earlier, kind]
+  throw new InvalidArgumentError('It must be one word, such as ring.')
 }
 
 const listEvents = async ({ nodes }: GroupClient): Promise<GroupEvent[]> =>

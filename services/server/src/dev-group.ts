@@ -8,6 +8,8 @@ import { type NodeOptions, type OpenNode, openNode, type Service } from './node.
 
 export interface DevOptions
   extends Omit<NodeOptions, 'group' | 'transport' | 'voters' | 'storage' | 'signal'> {
+  /** Creates the map of a node, at each of its starts. Default: all nodes use `map`. */
+  readonly createMap?: (nodeid: number) => NonNullable<NodeOptions['map']>
   /** Default: `dev`. */
   readonly group?: string
   /** False: requests need a token, as they do outside of development. Default: true. */
@@ -103,10 +105,12 @@ export class DevGroup<M extends Machine> {
       group = 'dev',
       insecure = true,
       log,
+      createMap,
       ...options
     } = this.#options
     const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
       ...options,
+      ...(createMap && { map: createMap(nodeid) }),
       group,
       insecure,
       transport: this.network.node(nodeid),

@@ -22,6 +22,7 @@ import { nameNodes } from './operator-messages.ts'
 import { Polls } from './polls.ts'
 import { Calls } from './rpc/calls.ts'
 import { type Closable, Majority, ServiceNode } from './service-node.ts'
+import { findDifferentSettings } from './settings/differences.ts'
 import { readValue } from './settings/fields.ts'
 import { LocalMap, type NodeMap } from './settings/local-map.ts'
 import { Settings } from './settings/settings.ts'
@@ -180,6 +181,10 @@ async function open<M extends Machine>(
   const streams = new EventStreams(replica, limits, turns)
   await status.open(transport)
   const nodes = () => status.show({ prefixes: {} }).nodes
+  status.problems.add(() => {
+    status.settings = settings.listChangedOfNode()
+    return findDifferentSettings(nodes())
+  }, {})
   if (listed !== null)
     keep(new Autopilot({ replica, nodes, settings: settings.addForServer('voters.', voterSettings), log }))
   listed?.on('change', ({ value }) => {

@@ -156,6 +156,13 @@ export class Settings {
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
+  /** Returns the settings of this node that do not have their default. Entries of records, such as tags, are left out. */
+  listChangedOfNode(): Record<string, string> {
+    const own = this.#sections.flatMap((section) => (section instanceof NodeSection ? section.list() : []))
+    const changed = own.filter((each) => each.default !== null && each.value !== each.default)
+    return Object.fromEntries(changed.map(({ name, value }) => [name, `${value}`.slice(0, 100)]))
+  }
+
   /** @throws {RequestError} `not-found` */
   get(name: string): Setting {
     return addRefusal(this.#findSection(name).find(name) as Setting, this.#problems)

@@ -31,6 +31,8 @@ export class GroupStatus {
   readonly problems: Problems
   /** URL of this node for clients on other hosts; `null` if they cannot reach it. */
   url: string | null = null
+  /** See `NodeReport.settings`; `null` until they are known. */
+  settings: Report['settings'] = null
   readonly #replica: Replica
   readonly #machine: Machine
   readonly #version: string | null
@@ -201,6 +203,7 @@ export class GroupStatus {
       state: primary ? 'ready' : catchingUp === null ? 'no-quorum' : 'catching-up',
       problems: [...findNodeProblems(status, this.#appliedBefore), ...this.problems.ofNode],
       nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
+      settings: this.settings,
       applied,
       stored: stored?.last ?? null,
       machineVersion: this.#machine.version,

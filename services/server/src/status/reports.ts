@@ -31,6 +31,7 @@ export const unheard: Report = {
   problems: [],
   reaches: [],
   nodeList: null,
+  settings: null,
   applied: 0,
   stored: null,
   machineVersion: 0,

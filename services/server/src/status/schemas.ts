@@ -42,6 +42,10 @@ export const report = z.object({
   nodeList: nodeids
     .nullable()
     .describe('Nodes in the corosync.conf of this node; null if it follows no node list'),
+  settings: z
+    .record(z.string(), z.string())
+    .nullable()
+    .describe('Settings of this node that do not have their default; null while it starts'),
   applied: index.describe('Index of the last entry that the node has applied'),
   stored: index
     .nullable()
