@@ -14,6 +14,7 @@ interface TourEvent {
   readonly urls?: readonly string[]
   readonly digests?: readonly string[]
   readonly status?: number
+  readonly kind?: string
 }
 
 test('the tour runs on corosync, and the endpoints answer until Ctrl-C', async () => {
@@ -35,6 +36,8 @@ test('the tour runs on corosync, and the endpoints answer until Ctrl-C', async (
     }
     is(new Set(output.find(({ event }) => event === 'end')?.digests).size, 1)
     ok(output.some(({ status }) => status === 503))
+    for (const wanted of ['settings', 'ring', 'round', 'transfer'])
+      ok(output.some(({ kind }) => kind === wanted))
     const [first, , third] = output.at(-1)?.urls ?? []
     is((await fetch(`${first}/keys/app/greeting`, { method: 'PUT', body: 'hello' })).status, 201)
     match(await (await fetch(`${third}/keys/app/greeting`)).text(), /"value":"hello"/)

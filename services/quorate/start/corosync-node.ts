@@ -3,6 +3,7 @@
 
 import { once } from 'node:events'
 import type { Server } from 'node:net'
+import { Cmap } from '@quorate/cmap-config'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openNode } from '@quorate/server'
 import { service } from '../src/serve.ts'
@@ -11,7 +12,14 @@ import { service } from '../src/serve.ts'
 process.on('SIGINT', () => {})
 process.on('disconnect', () => process.exit())
 
-const { app } = await openNode(service, { group: 'quorate', transport: cpgTransport(), insecure: true })
+const { app } = await openNode(service, {
+  group: 'quorate',
+  prefix: 'quorate.',
+  map: await Cmap.open(),
+  transport: cpgTransport(),
+  insecure: true,
+  log: null,
+})
 process.send?.('ready')
 const [, listener] = (await once(process, 'message')) as [string, Server]
 app.server.listen(listener)

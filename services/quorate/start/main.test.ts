@@ -10,6 +10,8 @@ test('--once prints the tour as text and exits with 0', async () => {
   match(stdout, /201 \{"key":"app\/colour","version":2\}/)
   match(stdout, /412 version-mismatch/)
   match(stdout, /watch: delete \{"key":"locks\/backup","version":6\}/)
+  match(stdout, /(node \d {2}settings: .*store\.requestBytesMax.*\n.*){3}413 body-too-large/s)
+  match(stdout, /formed ring \S+ of nodes 1, 2, 3\n.* round: .* transfer: Node 3 .* from node [12]/s)
   match(stdout, /503 NoQuorum/)
   match(stdout, /All three have revision \d+\.\n$/)
 })

@@ -4,11 +4,12 @@
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { createProgram, main, UsageError, wholeNumber } from '@quorate/command-line'
-import { DevGroup, interruption } from '@quorate/server'
+import { interruption } from '@quorate/server'
 import { clusterUnavailable } from '@quorate/testkit'
 import { type Tell, tellJson, tellText } from '../../store/tour/narrator.ts'
 import { nodes, type Stage, takeTour } from '../../store/tour/tour.ts'
-import { examples, serve, service } from '../src/serve.ts'
+import { examples, serve } from '../src/serve.ts'
+import { openMemoryStage } from './in-memory.ts'
 import { CorosyncStage } from './on-corosync.ts'
 
 const nodeProgram = fileURLToPath(new URL('./corosync-node.ts', import.meta.url))
@@ -22,7 +23,7 @@ interface TourOptions {
 }
 
 function openStage(corosync: boolean, port: number): Promise<Stage> {
-  if (!corosync) return DevGroup.open(service, { port, log: null })
+  if (!corosync) return openMemoryStage(port)
   console.error('Starting three corosync daemons, each in a network namespace of its own ...')
   return CorosyncStage.open(nodeProgram, port)
 }
@@ -46,7 +47,10 @@ const program = createProgram(
   'npm start --',
   'Runs three nodes with all services in one process, without Corosync, until Ctrl-C, as quorate serve --dev does.',
 )
-  .option('--once', 'show a tour of what the nodes do during a crash and a partition, and then exit')
+  .option(
+    '--once',
+    'show a tour of what the nodes do during a change of a setting, a crash and a partition, and then exit',
+  )
   .option(
     '--corosync',
     'show the tour on three real Corosync daemons on this host, and then run until Ctrl-C (needs root and Corosync)',

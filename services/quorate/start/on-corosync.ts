@@ -32,7 +32,7 @@ export class CorosyncStage implements Stage {
   static async open(program: string, port: number): Promise<CorosyncStage> {
     const stage = new CorosyncStage(await CorosyncCluster.start({ nodes: nodes.length }), program, port)
     try {
-      await Promise.all(nodes.map((node) => stage.restart(node)))
+      await Promise.all(nodes.map((node) => stage.#startReplica(node)))
       return stage
     } catch (error) {
       await stage.close()
@@ -44,7 +44,19 @@ export class CorosyncStage implements Stage {
     return `http://127.0.0.1:${this.#ports.get(node)}`
   }
 
+  async configure(node: number, key: string, value: number): Promise<void> {
+    const { code, stderr } = await this.network
+      .node(node)
+      .exec('corosync-cmapctl', ['-s', key, 'u32', `${value}`])
+    if (code !== 0) throw new Error(`corosync-cmapctl has failed on node ${node}: ${stderr}`)
+  }
+
   async restart(node: number): Promise<void> {
+    await this.network.node(node).daemon.start()
+    await this.#startReplica(node)
+  }
+
+  async #startReplica(node: number): Promise<void> {
     const child = this.network.node(node).spawn(process.execPath, [...process.execArgv, this.#program], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     })
@@ -57,6 +69,7 @@ export class CorosyncStage implements Stage {
   }
 
   async crash(node: number): Promise<void> {
+    await this.network.node(node).daemon.kill()
     const child = this.#processes.get(node)
     if (child === undefined || !child.kill('SIGKILL')) return
     await once(child, 'exit')

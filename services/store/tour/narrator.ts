@@ -26,6 +26,8 @@ export type TourEvent =
   | { readonly event: 'stage'; readonly stage: keyof typeof places }
   | { readonly event: 'chapter'; readonly title: string }
   | { readonly event: 'note'; readonly text: string }
+  /** An event of a node's timeline. */
+  | { readonly event: 'timeline'; readonly node: number; readonly kind: string; readonly message: string }
   | { readonly event: 'change'; readonly node: number; readonly change: string; readonly data: object }
   | {
       readonly event: 'end'
@@ -55,6 +57,8 @@ function text(event: TourEvent): string {
       return `\n${event.title}`
     case 'note':
       return `  ${event.text}`
+    case 'timeline':
+      return `  node ${event.node}  ${event.kind}: ${event.message}`
     case 'change':
       return `  node ${event.node}  watch: ${event.change} ${JSON.stringify(event.data)}`
     case 'request':

@@ -15,7 +15,9 @@ export interface Stage {
   }
   /** Returns the URL of a node, which stays the same after a restart. */
   url(node: number): string
-  /** Kills a node. It loses what it had in memory. */
+  /** Writes a key into the configuration map of one node. */
+  configure(node: number, key: string, value: number): Promise<void>
+  /** Kills a node and its daemon. It loses what it had in memory. */
   crash(node: number): Promise<void>
   restart(node: number): Promise<void>
   close(): Promise<void>
@@ -29,7 +31,7 @@ export interface Stage {
 export async function takeTour(stage: Stage, tell: Tell, signal: AbortSignal): Promise<void> {
   const visitor = new Visitor(stage, tell, signal)
   await visitor.untilHealthy(nodes)
-  for (const chapter of [commands, race, lease, crash, partition, end]) await chapter(visitor)
+  for (const chapter of [commands, race, lease, setting, crash, join, partition, end]) await chapter(visitor)
 }
 
 async function commands(visitor: Visitor): Promise<void> {
@@ -73,22 +75,46 @@ async function tellUntilDeleted(visitor: Visitor, watched: AsyncIterable<Change>
   }
 }
 
+async function setting(visitor: Visitor): Promise<void> {
+  visitor.chapter(
+    "A setting changes in CMAP, Corosync's configuration map, of node 3 alone. It takes effect on all nodes:",
+  )
+  const [key, value] = ['quorate.store.requestBytesMax', 100]
+  const earlier = await Promise.all(nodes.map((node) => visitor.readTimeline(node)))
+  visitor.note(`node 3  corosync-cmapctl -s ${key} u32 ${value}`)
+  await visitor.stage.configure(3, key, value)
+  for (const [place, node] of nodes.entries())
+    await visitor.tellEvents(node, earlier[place] ?? [], 'settings')
+  const { status, body } = await visitor.askQuietly(1, 'PUT /keys/app/motd', { value: 'x'.repeat(2 * value) })
+  visitor.note(
+    `node 1  PUT /keys/app/motd (${2 * value} bytes)\n          ${status} ${body.error?.code}: ${body.error?.message}`,
+  )
+  const changed = await visitor.readTimeline(3)
+  await visitor.stage.configure(3, key, 1_572_864)
+  await visitor.tellEvents(3, changed, 'settings')
+}
+
 /** Number of keys that are written while node 3 is down. */
 const missedKeys = 200
 
 async function crash(visitor: Visitor): Promise<void> {
-  visitor.chapter('Node 3 crashes and loses its state. The other two are a majority and go on:')
+  visitor.chapter('The host of node 3 crashes, and loses its state. The other two are a majority and go on:')
   await visitor.stage.crash(3)
   await visitor.untilHealthy([1, 2])
   for (let i = 1; i <= missedKeys; i++)
     await visitor.askQuietly(1 + (i % 2), `PUT /keys/jobs/${i}`, { value: `by node ${1 + (i % 2)}` })
   visitor.note(`nodes 1 and 2 have written ${missedKeys} keys meanwhile`)
-  const startMs = performance.now()
+}
+
+async function join(visitor: Visitor): Promise<void> {
+  visitor.chapter(
+    'Node 3 returns with nothing. Corosync reports a new ring (a totem confchg), the nodes run a round, and a donor sends the state:',
+  )
+  const earlier = await visitor.readTimeline(1)
   await visitor.stage.restart(3)
   await visitor.untilHealthy([3])
-  visitor.note(
-    `node 3 is back, and up to date ${Math.round(performance.now() - startMs)} ms after its start. It answers from its own state:`,
-  )
+  await visitor.tellEvents(1, earlier, 'ring', 'round', 'transfer')
+  visitor.note('node 3 now answers from its own state:')
   await visitor.ask(3, `GET /keys/jobs/${missedKeys}?stale=true`)
 }
 

@@ -1,6 +1,7 @@
 // The client of the tour. It sends requests to the nodes over HTTP, as any client does, and reports the answers.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { GroupEvent } from '@quorate/client'
 import type { Body, Exchange, Tell } from './narrator.ts'
 import type { Stage } from './tour.ts'
 
@@ -12,12 +13,12 @@ export interface Question {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-export class Visitor {
-  readonly stage: Stage
+export class Visitor<Own extends Pick<Stage, 'url'> = Stage> {
+  readonly stage: Own
   readonly tell: Tell
   readonly #signal: AbortSignal
 
-  constructor(stage: Stage, tell: Tell, signal: AbortSignal) {
+  constructor(stage: Own, tell: Tell, signal: AbortSignal) {
     this.stage = stage
     this.tell = tell
     this.#signal = signal
@@ -57,6 +58,34 @@ export class Visitor {
   /** Yields the keys with `prefix` and then their changes, as a client of the node receives them. */
   watch(node: number, prefix: string): AsyncGenerator<Change, void, void> {
     return changes(`${this.stage.url(node)}/watch?prefix=${prefix}`, this.#signal)
+  }
+
+  async readTimeline(node: number): Promise<GroupEvent[]> {
+    return (await (await this.#fetch(node, '/timeline')).json()) as GroupEvent[]
+  }
+
+  /**
+   * Waits until a node has recorded a new event of the last of these kinds. Reports its new events of all of them.
+   *
+   * @param earlier the node's timeline before
+   */
+  async tellEvents(node: number, earlier: readonly GroupEvent[], ...kinds: readonly string[]): Promise<void> {
+    const lastId = earlier.at(-1)?.id ?? 0
+    for (
+      const endMs = performance.now() + patienceMs;
+      ;
+      await sleep(pollMs, undefined, { signal: this.#signal })
+    ) {
+      const events = (await this.readTimeline(node)).filter(
+        ({ id, kind }) => id > lastId && kinds.includes(kind),
+      )
+      if (events.some(({ kind }) => kind === kinds.at(-1))) {
+        for (const { kind, message } of events) this.tell({ event: 'timeline', node, kind, message })
+        return
+      }
+      if (performance.now() > endMs)
+        throw new Error(`Node ${node} has recorded no event of the kind ${kinds.at(-1)}`)
+    }
   }
 
   /** Waits until all of `nodes` are part of a majority. */

@@ -12,7 +12,7 @@ export const patient = { log: null, limits: { deadlineMs: 60_000 }, unreadMs: 30
 
 export interface Context {
   group: DevGroup<typeof store>
-  visitor: Visitor
+  visitor: Visitor<DevGroup<typeof store>>
 }
 
 export async function openNodes(options: DevOptions = {}): Promise<Context> {
