@@ -5,8 +5,9 @@
 // invoke-rc.d start nothing under sysvinit. Unlike policy-rc.d or a mask, these variables leave nothing behind, and two
 // runs cannot disturb each other.
 
-import { spawnSync } from 'node:child_process'
-import { appendFileSync, existsSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 
 const wanted = [
   'corosync',
@@ -93,4 +94,28 @@ export const hostTools: readonly string[] = ['mmdebstrap', 'systemd-container']
 export function installBuildTools(): void {
   const missing = missingPackages(buildTools)
   if (missing.length > 0) install(missing)
+}
+
+/** Where `installPromtool` puts Prometheus' tool for rules and metrics. */
+export const promtoolPath = '/opt/quorate-peers/promtool'
+
+/**
+ * Takes promtool out of Debian's package `prometheus`, as root on Debian. Elsewhere it does nothing. Installing the
+ * package would also enable its daemon.
+ *
+ * @throws {Error} the package cannot be downloaded
+ */
+export function installPromtool(): void {
+  if (existsSync(promtoolPath) || !existsSync('/usr/bin/apt-get') || process.getuid?.() !== 0) return
+  console.error(`Installing ${promtoolPath} ...`)
+  aptGet('update') // If this fails, the old package lists may suffice.
+  mkdirSync(dirname(promtoolPath), { recursive: true })
+  const cwd = mkdtempSync(`${promtoolPath}-`)
+  try {
+    execFileSync('apt-get', ['download', 'prometheus'], { cwd, stdio: 'pipe' })
+    execFileSync('dpkg', ['--extract', ...readdirSync(cwd), 'files'], { cwd })
+    renameSync(join(cwd, 'files/usr/bin/promtool'), promtoolPath)
+  } finally {
+    rmSync(cwd, { recursive: true })
+  }
 }

@@ -1,7 +1,7 @@
 // `npm test` and `npm run test:all`.
 
 import { createProgram, main, UsageError } from '@quorate/command-line'
-import { buildTools, hostTools, installCorosync } from './install-packages.ts'
+import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
 import { noTests, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
 
@@ -37,6 +37,7 @@ The last line is N passed, N failed. The exit code is 1 if a test failed.`,
     if (files.length === 0) throw new UsageError(noTests(patterns))
     if (list) return console.log(files.join('\n'))
     if (files.some((path) => path.startsWith('test/'))) installCorosync(...(long ? forLongTests : []))
+    if (long) installPromtool()
     if (long) process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
     const { failed } = await runTests(files, long ? { timeoutMs: 3_600_000 } : {})
     if (failed > 0) process.exitCode = 1

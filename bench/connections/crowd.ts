@@ -106,7 +106,7 @@ function join(pages: number): void {
 /** @throws {Error} some sessions have ended, so the measured load was too small */
 async function leave(): Promise<void> {
   const metrics = expect(await nodeOf(0).http.ask('GET', '/metrics'), 200)
-  const count = Number(/^lock_service_sessions (\d+)$/m.exec(metrics)?.[1])
+  const count = Number(/^quorate_locks_sessions (\d+)$/m.exec(metrics)?.[1])
   if (count !== sessions.length) throw new Error(`Only ${count} of ${sessions.length} sessions are left`)
   clearInterval(renewals)
   const open = [...sockets]

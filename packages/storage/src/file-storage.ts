@@ -47,6 +47,7 @@ export class FileStorage implements Storage {
   #failure: Error | null = null
   #working: Promise<void> | null = null
   #closed: Promise<void> | null = null
+  readonly #syncListeners: ((durationMs: number) => void)[] = []
 
   /** Use `openStorage` instead. */
   constructor(opened: OpenedStorage, stored: Stored | null) {
@@ -63,6 +64,14 @@ export class FileStorage implements Storage {
   archives(): Promise<readonly Stored[]> {
     const { path, contents } = this.#opened
     return readArchives(path, contents.head.archives)
+  }
+
+  /**
+   * Calls `listener` after each batch of writes, with the time that the disk took to write and sync it, in milliseconds.
+   * The listener must not throw.
+   */
+  onSync(listener: (durationMs: number) => void): void {
+    this.#syncListeners.push(listener)
   }
 
   write(write: StorageWrite, done: (error?: Error) => void): void {
@@ -115,7 +124,7 @@ export class FileStorage implements Storage {
     try {
       const { operations } = batch
       // While the disk is busy, check that the directory is still in its place. This check takes no extra time.
-      await Promise.all([operations.length > 0 && log.append(Buffer.concat(operations)), log.checkPlace()])
+      await Promise.all([operations.length > 0 && this.#append(Buffer.concat(operations)), log.checkPlace()])
       await this.#settle(count)
       for (const snapshot of batch.replaced) await snapshots.delete(snapshot)
       await log.release(contents.firstSegment ?? log.segment)
@@ -124,6 +133,12 @@ export class FileStorage implements Storage {
       failure = error as Error
     }
     if (failure !== null) this.#failure = writeFailed(path, failure)
+  }
+
+  async #append(bytes: Buffer): Promise<void> {
+    const startMs = performance.now()
+    await this.#opened.log.append(bytes)
+    for (const listener of this.#syncListeners) listener(performance.now() - startMs)
   }
 
   /** Adds a write to the batch. Returns false if the write must wait for the next batch. */

@@ -28,11 +28,12 @@ import { drainRoutes } from './drains.ts'
 import { answerFailures, answerUnparsable, endLines, jsonLine, RequestError } from './failures.ts'
 import { fencingRoute } from './fencing.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
-import { measure, monitoringRoutes } from './health-and-metrics.ts'
+import { monitoringRoutes } from './health-and-metrics.ts'
 import { timeRoute } from './idempotency.ts'
 import { bodyBytesMax } from './limits.ts'
 import { logRoutes } from './log/routes.ts'
 import { machineRoutes } from './machine/routes.ts'
+import { measure } from './metrics.ts'
 import { forceRoute } from './operator-socket.ts'
 import { pageRoutes } from './page.ts'
 import { Port } from './port.ts'
@@ -143,7 +144,7 @@ export async function openApp<M extends Machine>(
   app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
   closeConnectionsAtEnd(app, node, port)
   boundClients(app, turns, backlog, node.metrics, unreadMs)
-  measure(app, node)
+  measure(app, node, () => status.show({ prefixes: null }).problems)
   await describeRoutes(app, title)
   const refuseMethods = refuseOtherMethods(app)
   monitoringRoutes(app, node)

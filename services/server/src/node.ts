@@ -9,6 +9,7 @@ import {
   type Storage,
   type Transport,
 } from '@quorate/core'
+import type { FileStorage } from '@quorate/storage'
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
@@ -18,6 +19,7 @@ import { type AccessOptions, openApp, type ServiceRoutes } from './app.ts'
 import { Turns } from './bounds/turns.ts'
 import { EventStreams } from './event-streams.ts'
 import { type HttpLimits, httpLimits } from './limits.ts'
+import { countEvents, measureSyncs } from './metrics.ts'
 import { nameNodes } from './operator-messages.ts'
 import { Polls } from './polls.ts'
 import { Calls } from './rpc/calls.ts'
@@ -50,7 +52,8 @@ export interface NodeOptions extends AccessOptions {
   readonly voters?: readonly number[]
   /** How a new group determines its quorum, as in `openReplica`. Default: `majority`. */
   readonly policy?: ReplicaOptions['policy']
-  readonly storage?: Storage | undefined
+  /** If it has `onSync`, as that of `openStorage` does, the metrics show its syncs. */
+  readonly storage?: (Storage & Partial<Pick<FileStorage, 'onSync'>>) | undefined
   /** Limits of the entries and past states that /log shows. Default: `defaultHistoryLimits`. */
   readonly history?: ReplicaOptions['history']
   /**
@@ -149,6 +152,9 @@ async function open<M extends Machine>(
     await openReplica({ machine, group, transport, voters, votersMax, policy, storage, history, signal }),
   )
   const timeline = keep(new Timeline(log && options.isQuiet ? log.child({}, { level: 'warn' }) : log))
+  const metrics = new Registry()
+  countEvents(metrics, replica)
+  measureSyncs(metrics, storage)
   const listNodes = () => listed?.value.nodes ?? []
   const status = keep(new GroupStatus(replica, machine, version ?? null, listNodes, timeline))
   const endReport = recordReplica(replica, timeline, status)
@@ -208,7 +214,7 @@ async function open<M extends Machine>(
     calls,
     status: () => status.show({ prefixes: {} }),
     streams,
-    metrics: new Registry(),
+    metrics,
     settings,
     turns,
   }

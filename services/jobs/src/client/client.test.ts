@@ -187,15 +187,15 @@ test('the metrics count jobs, and runs by their result', async ({ client, group 
         ?.split(' ')[1],
     )
   }
-  const failed = 'job_service_runs_total{status="failed"}'
+  const failed = 'quorate_jobs_runs_total{status="failed"}'
   const before = await value(failed)
   await client.put('measured', { command: 'exit 1' })
   for (const run of await client.run('measured')) await all(client.follow(run))
   while ((await value(failed)) === before) await sleep(5)
   is(await value(failed), before + 1)
-  is(await value('job_service_runs_total{status="lost"}'), 0)
-  is(await value('job_service_jobs'), (await all(client.list())).length)
-  is(await value('job_service_jobs_overdue'), 0)
+  is(await value('quorate_jobs_runs_total{status="lost"}'), 0)
+  is(await value('quorate_jobs_defined'), (await all(client.list())).length)
+  is(await value('quorate_jobs_overdue'), 0)
 })
 
 test('only clients that prove their identity can add a job with a command or an HTTP request', async ({

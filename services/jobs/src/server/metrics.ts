@@ -8,14 +8,14 @@ import { runStatus } from './schemas.ts'
 
 /** Adds metrics to a node. Returns a function that ends the counting. */
 export function measure(node: JobsNode): () => void {
-  addGauges(node.metrics, 'job_service_', {
-    jobs: ['Jobs', () => node.state.jobs.size],
-    jobs_failing: ['Jobs with a failed run since their last success', () => countJobs(node, 'isBroken')],
-    jobs_overdue: ['Jobs that are overdue', () => countJobs(node, 'isOverdue')],
-    runs_open: ['Runs that have not ended', () => node.state.openRuns],
+  addGauges(node.metrics, 'quorate_jobs_', {
+    defined: ['Jobs', () => node.state.jobs.size],
+    failing: ['Jobs with a failed run since their last success', () => countJobs(node, 'isBroken')],
+    overdue: ['Jobs that are overdue', () => countJobs(node, 'isOverdue')],
+    open_runs: ['Runs that have not ended', () => node.state.openRuns],
   })
   const runs = new Counter({
-    name: 'job_service_runs_total',
+    name: 'quorate_jobs_runs_total',
     help: 'Runs that have ended on any node since this node started',
     labelNames: ['status'],
     registers: [node.metrics],

@@ -7,15 +7,16 @@ import type { LockNode, Waits } from './waits.ts'
 
 /** Adds metrics to a node, and warns before the memory for locks is used up. */
 export function measure(node: LockNode, waits: Waits): void {
-  addGauges(node.metrics, 'lock_service_', {
+  addGauges(node.metrics, 'quorate_locks_', {
     sessions: ['Sessions', () => node.state.sessions.size],
-    locks: [
+    in_use: [
       'Locks in use: held, waited for, blocked by a delay, or with values',
       () => node.state.locks.size,
     ],
     holds: ['Locks that are held, counted once for each holder', () => node.state.holders.size],
     waiters: ['Lock requests that wait', () => node.state.waiting],
-    bytes: ['Estimated memory for the data of clients; bytesMax limits it', () => node.state.bytes],
+    size_bytes: ['Estimated memory for the data of clients', () => node.state.bytes],
+    quota_bytes: ['Size at which the service refuses new data', () => node.state.config.bytesMax],
     paused: ['1 while an operator has paused all grants', () => Number(node.state.paused)],
     waits: ['HTTP requests that wait, counted once for each awaited event', () => waits.count],
   })
@@ -24,7 +25,7 @@ export function measure(node: LockNode, waits: Waits): void {
     checkQuota('locks', 'The memory for locks', node.state.bytes, node.state.config.bytesMax, remedy),
   )
   const grants = new Counter({
-    name: 'lock_service_grants_total',
+    name: 'quorate_locks_grants_total',
     help: 'Lock requests granted since this node started',
     registers: [node.metrics],
   })

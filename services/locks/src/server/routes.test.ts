@@ -150,11 +150,11 @@ test('metrics describe the locks and the node', async ({ nodes }) => {
   const value = (name: string): number => Number(new RegExp(`^${name} (.*)$`, 'm').exec(body)?.[1])
   const { sessions, locks, holders, waiting } = nodes.replica(2).state
   equal(
-    ['sessions', 'locks', 'holds', 'waiters'].map((name) => value(`lock_service_${name}`)),
+    ['sessions', 'in_use', 'holds', 'waiters'].map((name) => value(`quorate_locks_${name}`)),
     [sessions.size, locks.size, holders.size, waiting],
   )
-  ok(value('lock_service_grants_total') >= 1)
-  equal([value('lock_service_paused'), value('lock_service_waits')], [0, 0])
+  ok(value('quorate_locks_grants_total') >= 1)
+  equal([value('quorate_locks_paused'), value('quorate_locks_waits')], [0, 0])
 })
 
 test('a closed application receives no more events of its replica', async ({ nodes }) => {
@@ -162,7 +162,7 @@ test('a closed application receives no more events of its replica', async ({ nod
   const grants = async (): Promise<number | undefined> => {
     await replica.read(() => undefined)
     await new Promise(setImmediate)
-    return (await service.metrics.getSingleMetric('lock_service_grants_total')?.get())?.values[0]?.value
+    return (await service.metrics.getSingleMetric('quorate_locks_grants_total')?.get())?.values[0]?.value
   }
   const session = await nodes.openSession()
   const first = await grants()

@@ -100,7 +100,7 @@ export class Nodes {
   /** Returns how many long polls a node holds open, and for how many events they wait. */
   async polling(node = 1): Promise<{ readonly polls: number; readonly events: number | undefined }> {
     const { polls, metrics } = this.node(node).service
-    const waits = await metrics.getSingleMetric('lock_service_waits')?.get()
+    const waits = await metrics.getSingleMetric('quorate_locks_waits')?.get()
     return { polls: polls.count, events: waits?.values[0]?.value }
   }
 

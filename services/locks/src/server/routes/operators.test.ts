@@ -23,7 +23,7 @@ test('nothing is granted while grants are paused', async ({ nodes }) => {
   is((await nodes.ask('PUT', '/operator/paused', { paused: true })).status, 204)
   const waiting = nodes.acquire(session, 'paused', {}, { holdMs: 30_000 })
   await nodes.untilPolling()
-  match((await nodes.ask('GET', '/metrics')).body, '\nlock_service_paused 1\n')
+  match((await nodes.ask('GET', '/metrics')).body, '\nquorate_locks_paused 1\n')
   await nodes.ask('PUT', '/operator/paused', { paused: false })
   is((await waiting).status, 200)
 })

@@ -1,0 +1,157 @@
+# Alert rules for Prometheus. They use only /metrics, which needs no token, and expect that the name of each scrape job
+# begins with "quorate". See section 5 of docs/deploy.md.
+#
+# Each node reports the problems of all nodes. So most rules drop the label "instance", and one problem is one alert.
+# A node may be away for five minutes, which is enough for an upgrade or a reboot.
+groups:
+  - name: quorate-nodes
+    rules:
+      - alert: QuorateNodeUnreachable
+        expr: up{job=~"quorate.*"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Prometheus cannot read the metrics of {{ $labels.instance }}.'
+          remedy: >-
+            Start the host, and see "systemctl status quorate" there. If the service runs, Prometheus' list of targets
+            says what fails, such as the network or an expired token.
+
+      - alert: QuorateVoterMissing
+        expr: max without (instance) (quorate_problems{code="silent"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.node }} is dead or cut off, so the group survives one failure less.'
+          remedy: Start the node, or restore the network to it. Run "quorate doctor" on its host.
+
+      - alert: QuorateNoQuorum
+        expr: quorate_primary == 0 unless quorate_catching_up == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} is not part of a majority, and commits nothing.'
+          remedy: Run "quorate status" on this host. Start the nodes that it names, or restore the network to them.
+
+      - alert: QuorateCatchUpSlow
+        expr: quorate_catching_up == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has been fetching missing entries for an hour.'
+          remedy: See its progress with "quorate status". Check its disk and its network with "quorate doctor".
+
+      # A reboot changes the ring twice. The limit leaves room to reboot all hosts in turn.
+      - alert: QuorateRingUnstable
+        expr: increase(quorate_ring_changes_total[15m]) > 2 * quorate_voters + 6
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Corosync on {{ $labels.instance }} keeps forming new rings, and the group pauses each time.'
+          remedy: >-
+            Check the links with "quorate doctor". If hosts pause, as virtual machines do, raise totem.token in
+            corosync.conf.
+
+      - alert: QuorateDiskSlow
+        expr: histogram_quantile(0.99, rate(quorate_disk_sync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 1 % of the disk syncs of {{ $labels.instance }} take longer than half a second.'
+          remedy: Check the disk, and what else uses it. "quorate doctor" measures it.
+
+      - alert: QuorateWrongClock
+        expr: max without (instance) (quorate_problems{code="wrong-clock"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of node {{ $labels.node }} differs from the group's time by a minute or more."
+          remedy: Synchronize it with NTP. If it is right, correct the clocks of the other hosts.
+
+  - name: quorate-services
+    rules:
+      - alert: QuorateStoreFull
+        expr: max without (instance, code) (quorate_problems{code=~"store-full|store-nearly-full"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The store refuses writes, or has used 90 % of its quota.
+          remedy: Delete keys, or raise the setting store.bytesMax. "quorate status" shows the sizes.
+
+      - alert: QuorateSettingRefused
+        expr: max without (instance) (quorate_problems{code="setting-refused"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A setting was refused, so its previous value still holds.
+          remedy: '"quorate status" names the setting and the reason. Correct its value.'
+
+      - alert: QuorateJobFailing
+        expr: max without (instance) (quorate_problems{code="job-failing"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job has failed, and has not succeeded since.
+          remedy: '"quorate status" names it. See its output with "quorate job logs", and correct or pause the job.'
+
+      - alert: QuorateJobUnrunnable
+        expr: max without (instance) (quorate_problems{code="job-unrunnable"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: No present node can run a job.
+          remedy: '"quorate status" names the handler, tag or user that the job needs. Provide it, or change the job.'
+
+      - alert: QuorateJobOverdue
+        expr: max without (instance) (quorate_problems{code="job-overdue"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A job has not succeeded in the expected time.
+          remedy: '"quorate status" names it. See why with "quorate job history".'
+
+      # This also fires if the next run of the job has succeeded.
+      - alert: QuorateRunsUnfinished
+        expr: max without (instance) (increase(quorate_jobs_runs_total{status=~"timed-out|lost|missed"}[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A run has ended as {{ $labels.status }} in the last 15 minutes.'
+          remedy: >-
+            "quorate events" names the run. Check whether its work was done, and repeat it with "quorate job run". If
+            it has timed out, the job may need a longer timeout.
+
+  # These rules cover all problems without a rule above, also those that later versions add.
+  - name: quorate-other-problems
+    rules:
+      - alert: QuorateCriticalProblem
+        expr: max without (instance) (quorate_problems{critical="true", code!~"silent|no-quorum|catching-up"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A node or the group does not work: {{ $labels.code }}.'
+          remedy: '"quorate status" says what is wrong, and what to do.'
+
+      - alert: QuorateProblem
+        expr: >-
+          max without (instance) (quorate_problems{
+            critical="false",
+            code!~"wrong-clock|store-full|store-nearly-full|setting-refused|job-failing|job-unrunnable|job-overdue"
+          }) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A problem needs attention: {{ $labels.code }}.'
+          remedy: '"quorate status" says what is wrong, and what to do.'
