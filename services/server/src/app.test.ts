@@ -214,7 +214,7 @@ test('metrics describe the replica and the requests', async ({ group }) => {
   match(`${headers['content-type']}`, /^text\/plain; version=/)
   match(payload, `\nquorate_applied_index ${replica.status.applied}\n`)
   match(payload, '\nquorate_primary 1\n')
-  match(payload, /request_seconds_count\{method="GET",route="\/value",status="200"\} [1-9]/)
+  match(payload, /request_duration_seconds_count\{method="GET",route="\/value",status="200"\} [1-9]/)
 })
 
 test.run()

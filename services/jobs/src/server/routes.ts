@@ -5,7 +5,7 @@ import { config } from '../machine/config.ts'
 import type { jobs } from '../machine/machine.ts'
 import type { RejectionCode } from '../machine/rejections.ts'
 import { type RunnerOptions, runJobs } from '../runner/runner.ts'
-import { measure } from './metrics.ts'
+import { jobMetricsRoute, measure } from './metrics.ts'
 import { reportProblems } from './problems.ts'
 import { workRoutes } from './routes/attempts.ts'
 import { jobListRoutes } from './routes/jobs.ts'
@@ -34,6 +34,7 @@ export const jobRoutes =
   async (app: Routes, node: JobsNode): Promise<void> => {
     answerRejections(app, statuses)
     for (const end of [measure(node), reportProblems(node)]) app.addHook('preClose', async () => end())
+    jobMetricsRoute(app, node)
     jobListRoutes(app, node)
     runRoutes(app, node)
     scheduleRoutes(app, node)
