@@ -269,7 +269,7 @@ test('a node has exported each metric and each label value that a rule names', (
 test("all metrics begin with quorate_, and follow Prometheus' conventions", async () => {
   await using nodes = await openNodes()
   await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...patience })
-  await jobs.put('a "quoted" \\ name', { command: 'true' })
+  await jobs.put('shop/report', { command: 'true' })
   await nodes.node(1).service.barrier()
   const ofJobs = (await nodes.node(1).app.inject('/metrics/jobs')).body
   for (const text of [

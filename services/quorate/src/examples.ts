@@ -13,6 +13,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate events --follow',
     'quorate events ring round transfer --json',
   ],
+  'quorate doctor': [
+    'quorate doctor',
+    'quorate doctor --storage /srv/quorate',
+    'quorate doctor --json | jq .findings',
+  ],
   'quorate cluster': ['quorate cluster init', 'quorate cluster token', 'quorate cluster remove b'],
   'quorate cluster init': [
     'quorate cluster init',

@@ -26,7 +26,7 @@ Exit codes:
   4        the key does not meet --if-version or --if-absent, or the job exists already
   128 + N  signal N ended the program`
 
-/** Returns the tree of commands. `serve`, `cluster` and `job` are complete only if `args` contains their names. */
+/** Returns the tree of commands. `serve`, `doctor`, `cluster` and `job` are complete only if `args` names them. */
 export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {
   const program = createProgram('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.')
     .version(version, '--version', 'print the version')
@@ -36,6 +36,8 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   else program.command('serve').description('run a node of the service')
   statusCommand(program, io)
   eventsCommand(program, io)
+  if (args.includes('doctor')) (await import('./doctor/command.ts')).doctorCommand(program, io)
+  else program.command('doctor').description('check Corosync, the clock, /dev/shm and the disk of this host')
   if (args.includes('cluster')) (await import('./cluster/commands.ts')).clusterCommands(program, io)
   else program.command('cluster').description('create a cluster, and add and remove its hosts')
   membersCommands(program, io)

@@ -44,6 +44,15 @@ test('a service that restarts changes the present voters and begins epochs, but 
   is(await read(first, 'ring_changes_total'), rings + 1)
 })
 
+test('the ring in which a node starts is no change, but the next one is', async () => {
+  await using group = await DevGroup.open(service, { log: null })
+  const readRings = () => Promise.all(group.nodes.map((node) => read(node, 'ring_changes_total')))
+  equal(await readRings(), [0, 0, 0])
+  group.network.partition([[1, 2], [3]])
+  await waitUntil(async () => !(await readRings()).includes(0))
+  equal(await readRings(), [1, 1, 1])
+})
+
 test('problems are counted by their code, without their subjects, until they end', async () => {
   await using group = await DevGroup.open(service, { log: null })
   const node = group.node(1)

@@ -38,7 +38,7 @@ test.before(async () => {
   process.env['QUORATE_TOKEN'] = token
   // Without an authority, `tls client` refuses every name.
   is((await finish('tls', 'enable', '--url', stage.url)).code, 0)
-  commands = leavesOf(await createQuorate(['serve', 'cluster', 'job'], {} as Io))
+  commands = leavesOf(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io))
 })
 test.after(() => stage.close())
 

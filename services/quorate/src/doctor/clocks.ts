@@ -1,0 +1,62 @@
+// Checks the clock of this host: whether NTP sets it, and whether it agrees with the group.
+
+import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
+import { explain } from '../connection.ts'
+import { GroupClient } from '../status.ts'
+import { failed, ok, patienceMs, readReason, runTool, skipped, type Verdict, warning } from './findings.ts'
+
+const synchronize = 'Synchronize it with NTP, for example with "apt install chrony"'
+
+/** timedatectl asks the kernel, so it does not matter which program sets the clock. */
+export async function checkSynchronized(signal: AbortSignal): Promise<Verdict> {
+  const answer = await runTool('timedatectl', ['show', '--property=NTPSynchronized', '--value'], { signal })
+  if (answer.end !== 'succeeded')
+    return skipped(`timedatectl cannot say whether the clock is synchronized: ${readReason(answer)}`)
+  if (answer.output === 'yes') return ok('The clock is synchronized')
+  return warning('The clock is not synchronized', synchronize)
+}
+
+export async function checkGroupClock(connection: ClientOptions): Promise<Verdict> {
+  await using client = new GroupClient({ ...connection, deadlineMs: 1, answerMs: patienceMs })
+  try {
+    const askedMs = Date.now()
+    const status = await client.status()
+    return judgeGroupClock(status, askedMs, Date.now())
+  } catch (error) {
+    if (!(error instanceof ServiceError)) throw error
+    if (error.code !== 'unavailable') return skipped(explain(error))
+    return skipped(error.message, 'If the service runs on another host, name it with --url')
+  }
+}
+
+/** From this difference on, a node reports the problem `wrong-clock`. */
+const wrongMsMin = 60_000
+
+/**
+ * Compares this host's clock with that of the node, which knows whether its own agrees with the group. `clusterTimeMs` is
+ * of no use here: it never jumps, so it still differs after the clocks of all hosts were corrected.
+ *
+ * @param askedMs reading of this host's clock before the request; `answeredMs` is one after the answer
+ */
+export function judgeGroupClock(
+  { node, quorum, timeMs, problems }: Pick<Status, 'node' | 'quorum' | 'timeMs' | 'problems'>,
+  askedMs: number,
+  answeredMs: number,
+): Verdict {
+  if (!quorum)
+    return skipped(
+      `Node ${node} has no majority, so it does not know the group's time`,
+      'See "quorate status"',
+    )
+  // A slow answer must not count as a difference.
+  const differenceMs = Math.max(0, askedMs - timeMs, timeMs - answeredMs)
+  const isNodeWrong = problems.some((each) => each.code === 'wrong-clock' && each.node === node)
+  const remedy = `${synchronize}. If it is right, correct the clocks of the other hosts`
+  if (differenceMs < wrongMsMin)
+    return isNodeWrong
+      ? failed("The clock differs from the group's time by a minute or more", remedy)
+      : ok("The clock is within a minute of the group's time")
+  if (isNodeWrong) return skipped(`Node ${node} has a wrong clock itself`, 'Name another node with --url')
+  const side = askedMs > timeMs ? 'ahead of' : 'behind'
+  return failed(`The clock is ${Math.round(differenceMs / 1000)} s ${side} that of node ${node}`, remedy)
+}

@@ -1,0 +1,63 @@
+// `quorate doctor`: checks this host before and after the set-up. It needs no running service, and changes nothing.
+
+import { resolve } from 'node:path'
+import { type Command, Option, ProgramError, plain, readEnvironment } from '@quorate/command-line'
+import { readNodeOptions } from '@quorate/command-line/nodes'
+import { hostPaths } from '../cluster/conf.ts'
+import { addConnectionOptions, unlessAborted } from '../connection.ts'
+import type { Io } from '../io.ts'
+import { checkGroupClock, checkSynchronized } from './clocks.ts'
+import { checkCorosync } from './corosync.ts'
+import { checkDisk, checkSharedMemory } from './file-systems.ts'
+import type { Result, Verdict, Verdicts } from './findings.ts'
+
+/** What `--json` prints. */
+interface Diagnosis {
+  /** False if a check has failed. */
+  readonly ok: boolean
+  readonly findings: readonly (Verdict & { readonly check: string })[]
+}
+
+const notes = `
+The command changes nothing, and needs no running service. Without root, it skips some checks and says
+which. The exit code is 1 if a check has failed. Warnings and skipped checks do not count.`
+
+export function doctorCommand(program: Command, io: Io): void {
+  const storageOption = new Option('--storage <dir>', 'folder in which the storage is, or will be')
+  const command = program
+    .command('doctor')
+    .description('check Corosync, the clock, /dev/shm and the disk of this host')
+    .addOption(readEnvironment(storageOption.default(hostPaths.storage)))
+    .option('--json', 'print the findings as JSON')
+    .addHelpText('after', notes)
+    .action(async ({ storage, json }, self) => {
+      const connection = readNodeOptions(self)
+      const verdicts = await unlessAborted(io.signal, async (): Promise<Verdicts> => {
+        const [corosync, clock, groupClock, shm, disk] = await Promise.all([
+          checkCorosync(io.signal),
+          checkSynchronized(io.signal),
+          checkGroupClock(connection),
+          checkSharedMemory(),
+          checkDisk(resolve(storage)),
+        ])
+        return { ...corosync, clock, 'group-clock': groupClock, shm, disk }
+      })
+      const findings = Object.entries(verdicts).map(([check, verdict]) => ({ check, ...verdict }))
+      const diagnosis: Diagnosis = { ok: findings.every(({ result }) => result !== 'failed'), findings }
+      await io.out(json ? JSON.stringify(diagnosis) : describeDiagnosis(diagnosis))
+      if (!diagnosis.ok) throw new ProgramError(1)
+    })
+  addConnectionOptions(command)
+}
+
+function describeDiagnosis({ findings }: Diagnosis): string {
+  const width = Math.max(...findings.map(({ check }) => check.length))
+  const lines = findings.flatMap(({ check, result, message, remedy }) => {
+    const start = `${(result === 'failed' ? 'FAILED' : result).padEnd(7)}  ${check.padEnd(width)}  `
+    const advice = remedy === null ? [] : [`${' '.repeat(start.length)}${plain(remedy)}`]
+    return [`${start}${plain(message)}`, ...advice]
+  })
+  const count = (wanted: Result): number => findings.filter(({ result }) => result === wanted).length
+  const total = `${count('ok')} ok, ${count('warning')} with a warning, ${count('failed')} failed, ${count('skipped')} skipped.`
+  return [...lines, '', total].join('\n')
+}

@@ -1,0 +1,169 @@
+// Checks Corosync on this host: its files, its daemon, who may use it, and its links to the other hosts.
+
+import { existsSync, statSync } from 'node:fs'
+import { hostPaths, listValues, readIfExists } from '../cluster/conf.ts'
+import {
+  failed,
+  ok,
+  patienceMs,
+  readReason,
+  runTool,
+  skipped,
+  type ToolOptions,
+  type ToolRun,
+  type Verdict,
+  type Verdicts,
+  warning,
+} from './findings.ts'
+
+/** User of the Debian package's service. */
+const serviceUser = 'quorate'
+
+const asRoot = 'Run this command as root'
+
+export async function checkCorosync(signal: AbortSignal): Promise<Verdicts> {
+  const program = await runTool('corosync', ['-v'], { signal })
+  if (program.end !== 'succeeded')
+    return { corosync: failed(readReason(program), 'Install it: apt install corosync') }
+  const { isSetUp, ...files } = await checkFiles(signal)
+  const answer = await askDaemon({ signal })
+  const unknown =
+    answer.end === 'succeeded'
+      ? null
+      : isRefused(answer)
+        ? skipped('Corosync does not admit this user', asRoot)
+        : skipped('This needs an answer of Corosync')
+  return {
+    corosync: ok(
+      `Corosync ${/version '(.*)'/.exec(program.output)?.[1] ?? 'of an unknown version'} is installed`,
+    ),
+    ...files,
+    daemon: judgeDaemon(answer, isSetUp),
+    access: unknown === null || isRefused(answer) ? await checkAccess(answer, signal) : unknown,
+    links: unknown ?? judgeLinks(await runTool('corosync-cfgtool', ['-s'], { signal })),
+  }
+}
+
+interface Files {
+  /** False while the host is not part of a cluster. Corosync need not run then. */
+  readonly isSetUp: boolean
+  readonly configuration: Verdict
+  readonly encryption: Verdict
+}
+
+async function checkFiles(signal: AbortSignal): Promise<Files> {
+  let conf: string
+  try {
+    conf = `${readIfExists(hostPaths.conf) ?? ''}`
+  } catch (error) {
+    const unreadable = skipped((error as Error).message, asRoot)
+    return { isSetUp: true, configuration: unreadable, encryption: unreadable }
+  }
+  const nodes = listValues(conf, /nodeid/).length
+  // Debian's own file has no key, and one node at 127.0.0.1.
+  const isLocal = nodes <= 1 && listValues(conf, /ring\d_addr/).every((address) => address.startsWith('127.'))
+  if (isLocal && !existsSync(hostPaths.key))
+    return {
+      isSetUp: false,
+      configuration: warning(
+        'This host is not part of a cluster yet',
+        'Run "quorate cluster init" on the first host, and "quorate cluster join" on the others',
+      ),
+      encryption: skipped('This needs a cluster'),
+    }
+  return { isSetUp: true, configuration: await checkConf(nodes, signal), encryption: checkEncryption(conf) }
+}
+
+/** A running daemon keeps its configuration. So a mistake in the file would show only at the next start. */
+async function checkConf(nodes: number, signal: AbortSignal): Promise<Verdict> {
+  const { conf } = hostPaths
+  const lists = `${conf} lists ${nodes} ${nodes === 1 ? 'node' : 'nodes'}`
+  if (process.getuid?.() !== 0) return skipped(`${lists}, but only root can test the file`, asRoot)
+  const test = await runTool('corosync', ['-t'], { signal })
+  if (test.end === 'succeeded') return ok(`${lists}, and Corosync accepts it`)
+  if (test.end !== 'failed') return skipped(readReason(test))
+  const reason = /.*error.*/i.exec(test.output)?.[0].replace(/\.$/, '') ?? readReason(test)
+  return failed(
+    `Corosync cannot start with ${conf}: ${reason}`,
+    'Correct the file, or copy it from another host',
+  )
+}
+
+function checkEncryption(conf: string): Verdict {
+  const { key } = hostPaths
+  const mode = statSync(key, { throwIfNoEntry: false })?.mode
+  if (mode === undefined)
+    return failed(
+      `${key} is missing, so the service of the Debian package does not start`,
+      'Copy it from another host. If no host has one, run "corosync-keygen" on one of them',
+    )
+  if ((mode & 0o006) !== 0)
+    return failed(`All users of this host can use ${key}, and so pose as a node`, `Run "chmod 400 ${key}"`)
+  const [cipher = listValues(conf, /secauth/).includes('on') ? 'aes256' : 'none'] = listValues(
+    conf,
+    /crypto_cipher/,
+  )
+  if (cipher !== 'none') return ok(`corosync.conf asks for encryption with ${cipher}`)
+  return warning(
+    'Corosync does not encrypt, so anybody on its network can read all data',
+    'Set "crypto_cipher: aes256" and "crypto_hash: sha256" in corosync.conf of all hosts, and restart Corosync on all of them',
+  )
+}
+
+const askDaemon = (options: ToolOptions): Promise<ToolRun> =>
+  runTool('corosync-cmapctl', ['-g', 'runtime.config.totem.token'], options)
+
+const isRefused = ({ output }: ToolRun): boolean => output.includes('CS_ERR_ACCESS')
+
+function judgeDaemon(answer: ToolRun, isSetUp: boolean): Verdict {
+  if (answer.end === 'succeeded' || isRefused(answer)) return ok('Corosync runs, and answers')
+  if (answer.end === 'missing') return skipped(answer.output)
+  const log = 'see "journalctl --unit=corosync"'
+  if (answer.end === 'hung')
+    return failed(
+      `Corosync runs, but has not answered in ${patienceMs / 1000} s`,
+      `Check the load of this host, and ${log}. If this lasts, run "systemctl restart corosync"`,
+    )
+  if (!answer.output.includes('CS_ERR_LIBRARY'))
+    return failed(`Corosync cannot be used: ${readReason(answer)}`, `Check the room in /dev/shm, and ${log}`)
+  if (!isSetUp) return ok('Corosync does not run yet. "quorate cluster" starts it')
+  return failed('Corosync does not run', `Run "systemctl start corosync". If that fails, ${log}`)
+}
+
+/** @param own the daemon's answer to the user of this process */
+async function checkAccess(own: ToolRun, signal: AbortSignal): Promise<Verdict> {
+  const ownAccess = `Corosync ${isRefused(own) ? 'does not admit' : 'admits'} this user`
+  const user = await runTool('id', [serviceUser], { signal })
+  const [, uid, gid] = (/^uid=(\d+)\S* gid=(\d+)/.exec(user.output) ?? []).map(Number)
+  if (uid === undefined || gid === undefined)
+    return skipped(`${ownAccess}. The user ${serviceUser} of the Debian package does not exist`)
+  const ownUid = process.getuid?.()
+  if (ownUid !== 0 && ownUid !== uid)
+    return skipped(`${ownAccess}. Only root can try the user ${serviceUser}`, asRoot)
+  const answer = ownUid === uid ? own : await askDaemon({ signal, uid, gid })
+  if (answer.end === 'succeeded') return ok(`Corosync admits the user ${serviceUser}`)
+  return failed(
+    `The user ${serviceUser} cannot use Corosync: ${readReason(answer)}`,
+    `Write "uid: ${serviceUser}" into a section "uidgid" in /etc/corosync/uidgid.d/quorate, and run "corosync-cfgtool -R"`,
+  )
+}
+
+/** @param status the run of `corosync-cfgtool -s` */
+export function judgeLinks(status: ToolRun): Verdict {
+  const links = status.output.split(/^LINK ID /m).flatMap((part) =>
+    [...part.matchAll(/nodeid:?\s+(\d+):\s+(.+)/g)].map(([, node, state]) => ({
+      name: `link ${Number.parseInt(part, 10)} to node ${node}`,
+      state,
+    })),
+  )
+  // Only the transport knet reports its links.
+  if (links.length === 0) return skipped(`Corosync does not report its links: ${readReason(status)}`)
+  const others = links.filter(({ state }) => state !== 'localhost')
+  const down = others.filter(({ state }) => state !== 'connected').map(({ name }) => name)
+  if (others.length === 0) return ok('The cluster has no other host')
+  if (down.length === 0) return ok(`All links to other hosts are connected (${others.length})`)
+  return failed(
+    `Not connected: ${down.join(', ')}`,
+    'Start Corosync there. If it runs, check the network, that firewalls allow UDP port 5405 plus the number of the link, and that both hosts have the same key',
+  )
+}

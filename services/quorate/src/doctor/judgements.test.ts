@@ -1,0 +1,33 @@
+// Cases that the daemons of test/doctor.long.test.ts do not show.
+
+import { test } from 'uvu'
+import { equal, is } from 'uvu/assert'
+import { judgeGroupClock } from './clocks.ts'
+import { judgeLinks } from './corosync.ts'
+
+test('a second link that is down fails, although the first one works', () => {
+  const link = (id: number, state: string): string =>
+    `LINK ID ${id} udp\n\taddr\t= 10.0.${id}.1\n\tstatus:\n\t\tnodeid:   1:\tlocalhost\n\t\tnodeid:   2:\t${state}\n`
+  const output = `Local node ID 1, transport knet\n${link(0, 'connected')}${link(1, 'disconnected')}`
+  const { result, message } = judgeLinks({ end: 'succeeded', output })
+  equal([result, message], ['failed', 'Not connected: link 1 to node 2'])
+})
+
+test('links that Corosync does not report do not count as connected', () => {
+  const output = 'Local node ID 1, transport udpu\nLINK ID 0\n\taddr\t= 10.0.0.1'
+  is(judgeLinks({ end: 'succeeded', output }).result, 'skipped')
+})
+
+test("the clock is judged by that of a node, and by what the group says about the node's", () => {
+  const judge = (askedMs: number, answeredMs: number, wrongNode: number, quorum = true): string => {
+    const problems = [{ code: 'wrong-clock', message: '', remedy: '', node: wrongNode, isCritical: false }]
+    return judgeGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, askedMs, answeredMs).result
+  }
+  is(judge(0, 200_000, 2), 'ok', 'a slow answer')
+  is(judge(0, 10, 2), 'failed', 'this host is behind')
+  is(judge(100_000, 100_010, 1), 'failed', 'this host shares the wrong clock of the node')
+  is(judge(0, 10, 1), 'skipped', 'either clock may be wrong')
+  is(judge(100_000, 100_010, 2, false), 'skipped', 'no majority')
+})
+
+test.run()
