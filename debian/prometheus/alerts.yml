@@ -12,7 +12,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Prometheus cannot read the metrics of {{ $labels.instance }}.'
+          summary: "Prometheus cannot read the metrics of {{ $labels.instance }}."
           remedy: >-
             Start the host, and see "systemctl status quorate" there. If the service runs, Prometheus' list of targets
             says what fails, such as the network or an expired token.
@@ -23,7 +23,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Node {{ $labels.node }} is dead or cut off, so the group survives one failure less.'
+          summary: "Node {{ $labels.node }} is dead or cut off, so the group survives one failure less."
           remedy: Start the node, or restore the network to it. Run "quorate doctor" on its host.
 
       - alert: QuorateNoQuorum
@@ -32,7 +32,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} is not part of a majority, and commits nothing.'
+          summary: "{{ $labels.instance }} is not part of a majority, and commits nothing."
           remedy: Run "quorate status" on this host. Start the nodes that it names, or restore the network to them.
 
       - alert: QuorateCatchUpSlow
@@ -41,7 +41,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} has been fetching missing entries for an hour.'
+          summary: "{{ $labels.instance }} has been fetching missing entries for an hour."
           remedy: See its progress with "quorate status". Check its disk and its network with "quorate doctor".
 
       # A reboot changes the ring twice. The limit leaves room to reboot all hosts in turn.
@@ -51,7 +51,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Corosync on {{ $labels.instance }} keeps forming new rings, and the group pauses each time.'
+          summary: "Corosync on {{ $labels.instance }} keeps forming new rings, and the group pauses each time."
           remedy: >-
             Check the links with "quorate doctor". If hosts pause, as virtual machines do, raise totem.token in
             corosync.conf.
@@ -62,7 +62,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'More than 1 % of the disk syncs of {{ $labels.instance }} take longer than half a second.'
+          summary: "More than 1 % of the disk syncs of {{ $labels.instance }} take longer than half a second."
           remedy: Check the disk, and what else uses it. "quorate doctor" measures it.
 
       - alert: QuorateWrongClock
@@ -126,7 +126,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A run has ended as {{ $labels.status }} in the last 15 minutes.'
+          summary: "A run has ended as {{ $labels.status }} in the last 15 minutes."
           remedy: >-
             "quorate events" names the run. Check whether its work was done, and repeat it with "quorate job run". If
             it has timed out, the job may need a longer timeout.
@@ -140,7 +140,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'A node or the group does not work: {{ $labels.code }}.'
+          summary: "A node or the group does not work: {{ $labels.code }}."
           remedy: '"quorate status" says what is wrong, and what to do.'
 
       - alert: QuorateProblem
@@ -153,5 +153,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A problem needs attention: {{ $labels.code }}.'
+          summary: "A problem needs attention: {{ $labels.code }}."
           remedy: '"quorate status" says what is wrong, and what to do.'
