@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { JobClient } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
+import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
 import { parse } from 'yaml'
@@ -15,8 +16,10 @@ import {
   runPromtool,
   type Scrapes,
 } from '../../../test/support/alerts.ts'
+import { createNodeMaps } from '../../../test/support/node-maps.ts'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { finish, type Nodes, openNodes, patience, token, urlsOf } from './program.test-support.ts'
+import { service } from './serve.ts'
 
 interface Rule {
   readonly alert: string
@@ -156,15 +159,13 @@ testIncident(
   ['QuorateJobFailing', 'QuorateRunsUnfinished'],
 )
 
-testIncident(
-  'a setting that is refused',
-  (nodes) =>
-    nodes
-      .node(2)
-      .service.addProblems(() => [{ code: 'setting-refused', message: '', remedy: '' }], { scope: 'node' }),
-  'setting-refused',
-  ['QuorateSettingRefused'],
-)
+test('a setting that is refused: QuorateSettingRefused', async () => {
+  const createMap = createNodeMaps()
+  await using nodes = await DevGroup.open(service, { log: null, createMap, prefix: 'quorate.' })
+  const before = hold(await scrapeAll(nodes), 5)
+  createMap(2).change({ 'quorate.locks.ttlMaxMs': 'soon' })
+  await expectAlerts([before, hold(await scrapeAll(nodes, 'setting-refused'))], ['QuorateSettingRefused'])
+})
 
 testIncident('a wrong clock', (nodes) => overrideStatus(nodes, 2, { hasWrongClock: true }), 'wrong-clock', [
   'QuorateWrongClock',
