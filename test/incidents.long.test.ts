@@ -1,5 +1,5 @@
 // Incidents on real daemons with Corosync's default timeouts. For each, `quorate status` and the log must name the
-// cause and the remedy.
+// cause and the remedy, and the shipped alert rules must fire for the metrics of the nodes.
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,11 +7,12 @@ import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not } from 'uvu/assert'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
 import { NodeService } from './nemesis/jobs/node-service.ts'
+import { listFiringAlerts, promtoolProblem } from './support/alerts.ts'
 import { clusterTest } from './support/cluster-test.ts'
 import { port, program } from './support/service-process.ts'
 import { hangLimitMs } from './support/wait-until.ts'
 
-const test = clusterTest('incidents')
+const test = clusterTest('incidents', promtoolProblem)
 
 const nodeids = [1, 2, 3]
 let cluster: CorosyncCluster
@@ -68,9 +69,24 @@ async function request(nodeid: number, path: string, ...options: string[]): Prom
   return (await cluster.node(nodeid).exec('curl', curl)).stdout
 }
 
+/** Returns the metrics of each node; `null` for one that does not answer. */
+const scrape = (): Promise<(string | null)[]> =>
+  Promise.all(nodeids.map(async (nodeid) => (await request(nodeid, '/metrics')) || null))
+
+let calmMetrics: (string | null)[]
+
+/** Checks which alerts would fire if the present state lasted. */
+async function assertAlerts(...expected: readonly string[]): Promise<void> {
+  equal(
+    await listFiringAlerts(calmMetrics, await scrape()),
+    expected.map((name) => `Quorate${name}`),
+  )
+}
+
 async function untilCalm(): Promise<void> {
   for (const nodeid of nodeids)
     await until(/"message":"All nodes are ready"/, () => request(nodeid, '/status'))
+  calmMetrics = await scrape()
   for (const lines of logs.values()) lines.length = 0
 }
 
@@ -95,6 +111,7 @@ test('a dead host', async () => {
     /Node 3 has left the group: its host has died.*ring \S+ of nodes 1, 2\n.*epoch \S+ of nodes 1, 2 /s,
   )
   not.match(log, /Corosync runs there|another node/)
+  await assertAlerts('NodeUnreachable', 'VoterMissing')
   await cluster.node(3).daemon.start()
   await service(3).start()
   await untilLogged(1, /This has ended: Node 3 has not reported/)
@@ -104,6 +121,7 @@ test('a partition', async () => {
   await cluster.partition([[1, 2], [3]])
   await untilReported(1, 'Node 3 has not reported', 'restore the network')
   await untilReported(3, 'nodes 1, 2 are missing', 'restore the network')
+  await assertAlerts('NoQuorum', 'VoterMissing')
   await cluster.heal()
   await untilLogged(3, /ring \S+ of nodes 1, 2, 3\n.*part of a majority/s)
 })
@@ -125,12 +143,15 @@ test('a blank node that joins', async () => {
   const transfer = /Node 3 has caught up: it received .* from node [12], \d+\.\d MiB in \d+ ms/
   for (const nodeid of nodeids) await untilLogged(nodeid, transfer)
   match(await quorate(2, 'events', 'transfer'), transfer)
+  await untilStatus(1, /^0: All nodes are ready\./)
+  await assertAlerts()
 })
 
 test('a full store', async () => {
   match(await quorate(2, 'config', 'set', 'store.bytesMax', '1000000'), /^0: /)
   const status = await untilReported(1, 'The store is full, with .* of 976.6 KiB', 'quorate kv compact')
   match(status, /^0: All nodes are ready, but 1 problem needs attention/)
+  await assertAlerts('StoreFull')
   await quorate(2, 'config', 'unset', 'store.bytesMax')
 })
 
@@ -142,6 +163,7 @@ test('a job that keeps failing', async () => {
     'quorate job logs',
   )
   await untilLogged(3, /^Run \d+ of the job 'broken' has failed on node \d/m)
+  await assertAlerts('JobFailing')
   await quorate(1, 'job', 'rm', 'broken')
 })
 
@@ -152,6 +174,7 @@ test('a job that no node can run', async () => {
     "The job 'train' cannot run, because no present node has .*tag gpu",
     'give a node its tag',
   )
+  await assertAlerts('JobUnrunnable')
   await quorate(1, 'job', 'rm', 'train')
 })
 
@@ -159,6 +182,7 @@ test('a setting that is refused', async () => {
   const key = 'quorate.locks.ttlMaxMs'
   await cluster.node(2).exec('corosync-cmapctl', ['-s', key, 'str', 'soon'])
   await untilReported(1, 'Node 2: .*locks.ttlMaxMs.*soon', 'quorate config set')
+  await assertAlerts('SettingRefused')
   await cluster.node(2).exec('corosync-cmapctl', ['-d', key])
 })
 
@@ -172,6 +196,7 @@ test('a wrong clock', async () => {
   service(2).setClock(3_600_000)
   await untilReported(1, 'Node 2: The clock of this host differs', 'NTP')
   await untilLogged(2, /The clock of node 2 is 3600 s ahead/)
+  await assertAlerts('WrongClock')
   service(2).setClock(0)
 })
 
