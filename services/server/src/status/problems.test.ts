@@ -91,4 +91,17 @@ test('only the last credential of an identity is reported, shortly before it exp
   equal([count([80, 10], [1, 89]), count([1, null], [80, 10])], [0, 0])
 })
 
+test('a check costs little, however many problems there are', () => {
+  let count = 0
+  const { check } = watch(function* () {
+    while (count < 20_000) yield failing(`${count++}`)
+  })
+  match(`${check().at(-1)}`, /^At least 100 more problems/)
+  is(count, 110)
+})
+
+test('a problem without a remedy does not end the node', () => {
+  match(`${watch(() => [{ code: 'odd', message: 'It is odd' } as FoundProblem]).check()}`, /check .* failed/)
+})
+
 test.run()

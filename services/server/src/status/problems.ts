@@ -16,7 +16,7 @@ export interface FoundProblem extends Finding {
   readonly subject?: { readonly kind: string; readonly name: string }
 }
 
-/** Returns the present problems. Only the first ten are listed, and the others are counted. */
+/** Returns the present problems. Only the first ten are listed, and up to 100 others are counted. */
 export type FindProblems = () => Iterable<FoundProblem>
 
 export interface ProblemOptions {
@@ -46,6 +46,9 @@ export function checkQuota(
 }
 
 const listedMax = 10
+
+/** A check ends after this many further problems, because it runs each second. */
+const countedMax = 100
 
 /** A problem becomes an event once this many checks in a row have found it. Shorter ones are part of every restart. */
 const checksMin = 2
@@ -94,13 +97,7 @@ export class Problems {
     for (const source of this.#sources) {
       if (source.scope === 'group' && !primary) continue
       const node = source.scope === 'node' ? self.nodeid : null
-      source.found = collect(source.find).map((each) => ({
-        ...each,
-        message: shorten(each.message),
-        remedy: shorten(each.remedy),
-        node,
-        isCritical: false,
-      }))
+      source.found = collect(source.find).map((each) => ({ ...each, node, isCritical: false }))
     }
   }
 
@@ -135,15 +132,20 @@ export class Problems {
 /** Calls a function of a service. Its failure is a problem, too, and must not end the node. */
 function collect(find: FindProblems): FoundProblem[] {
   try {
-    const all = [...find()]
+    const all: FoundProblem[] = []
+    for (const each of find()) {
+      all.push({ ...each, message: shorten(each.message), remedy: shorten(each.remedy) })
+      if (all.length === listedMax + countedMax) break
+    }
     const [next, ...more] = all.splice(listedMax)
     if (next === undefined) return all
-    const message = `${more.length + 1} more problems of this kind are not listed`
+    const count = more.length + 1
+    const message = `${count === countedMax ? 'At least ' : ''}${count} more problems of this kind are not listed`
     return [...all, { code: next.code, message, remedy: 'Mend the listed ones first' }]
   } catch (error) {
     // During an upgrade, the state does not have the version that the service expects.
     if (error instanceof QuorateError) return []
-    const message = `A check for problems has failed: ${error}`
+    const message = shorten(`A check for problems has failed: ${error}`)
     return [{ code: 'check-failed', message, remedy: 'Look for a bug in the function given to addProblems' }]
   }
 }
