@@ -15,7 +15,13 @@ const endsSoon = (startMs: number, endMs: number): boolean =>
 const formatTime = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 
 export function watchCredentials(node: ServiceNode, endpoint: Endpoint): void {
-  node.addProblems(() => node.identities.list().flatMap(findExpiring))
+  let listed: { readonly records: unknown; readonly identities: readonly IdentityInfo[] } | undefined
+  node.addProblems(function* () {
+    // The list hashes each credential, which is too much work for every second.
+    const { records } = node.replica.metadata
+    if (listed?.records !== records) listed = { records, identities: node.identities.list() }
+    for (const identity of listed.identities) yield* findExpiring(identity)
+  })
   node.addProblems(() => findTlsProblems(endpoint), { scope: 'node' })
 }
 
