@@ -167,7 +167,10 @@ export class LocalMap {
   }
 
   #notify(cause: 'set' | 'reload', differences: CmapChanges['differences']): void {
-    const foreign = differences.filter(({ key, value }) => !this.#takeOwn(key, value)).map(({ key }) => key)
+    // Two programs with the same prefix would otherwise overwrite each other's `#inFileKey` without end.
+    const foreign = differences
+      .filter(({ key, value }) => !this.#takeOwn(key, value) && key !== this.#inFileKey)
+      .map(({ key }) => key)
     if (foreign.length === 0) return
     for (const follower of this.#followers) {
       const keys = foreign.filter((key) => follower.keys.includes(key))
