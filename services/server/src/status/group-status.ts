@@ -131,6 +131,20 @@ export class GroupStatus {
     return { ...status, problems, standing: sumUp(problems, status.nodes) }
   }
 
+  /** Like `show`, for a client. The settings of a node and its lesser problems may contain names and values, too. */
+  showTo(identity: Pick<Identity, 'prefixes'>): Status {
+    const status = this.show(identity)
+    if (identity.prefixes === null) return status
+    const isVisible = ({ node, isCritical }: Problem): boolean => node === null || isCritical
+    const problems = status.problems.filter(isVisible)
+    const nodes = status.nodes.map((each) => ({
+      ...each,
+      settings: null,
+      problems: each.problems.filter(isVisible),
+    }))
+    return { ...status, nodes, problems, standing: sumUp(problems, nodes) }
+  }
+
   /** URLs of this node and of all nodes that have reported. */
   get urls(): readonly string[] {
     return this.url === null ? this.#reports.urls : [this.url, ...this.#reports.urls]
@@ -149,7 +163,7 @@ export class GroupStatus {
         if (!isNew) return ''
         isNew = false
         const key = JSON.stringify(identity.prefixes)
-        const text = this.#texts.get(key) ?? eventText('status', this.show(identity))
+        const text = this.#texts.get(key) ?? eventText('status', this.showTo(identity))
         this.#texts.set(key, text)
         return text
       },

@@ -18,7 +18,7 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus,
       },
       ...allow('reader', 'scoped'),
     },
-    ({ identity }) => group.show(identity),
+    ({ identity }) => group.showTo(identity),
   )
 
   app.get(
@@ -70,7 +70,7 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus,
       },
       ...allow('reader', 'unrestricted'),
     },
-    () => timeline.since(0),
+    ({ identity }) => timeline.since(0, identity.role),
   )
 
   app.get(
@@ -83,6 +83,8 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus,
       ...allow('reader', 'unrestricted'),
     },
     (request, reply) =>
-      node.streams.send(request, reply, (wake) => timeline.follow(wake), { needsMajority: false }),
+      node.streams.send(request, reply, (wake) => timeline.follow(request.identity.role, wake), {
+        needsMajority: false,
+      }),
   )
 }

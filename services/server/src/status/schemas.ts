@@ -45,7 +45,9 @@ export const report = z.object({
   settings: z
     .record(z.string(), z.string())
     .nullable()
-    .describe('Settings of this node that do not have their default; null while it starts'),
+    .describe(
+      'Settings of this node that do not have their default; null while it starts, and for an identity with prefixes',
+    ),
   applied: index.describe('Index of the last entry that the node has applied'),
   stored: index
     .nullable()

@@ -1,6 +1,6 @@
 // The events that a node has seen. Each becomes a line in its log, and the last ones are kept for /timeline.
 
-import type { GroupEvent } from '@quorate/client'
+import type { GroupEvent, Identity } from '@quorate/client'
 import type { FastifyBaseLogger } from 'fastify'
 import { type EventFeed, eventText } from '../event-streams.ts'
 
@@ -19,6 +19,9 @@ const keptMax = 100
 const rate = { eventsMax: 100, perMs: 10_000 }
 
 const messageLengthMax = 1_000
+
+/** These kinds quote errors of the service's code, which may contain secrets. Only operators see them, as in /log. */
+const operatorKinds = ['effect', 'warning']
 
 export class Timeline {
   readonly #log: FastifyBaseLogger | null
@@ -40,20 +43,21 @@ export class Timeline {
   }
 
   /** Returns the kept events after the one with this id, oldest first. */
-  since(id: number): GroupEvent[] {
-    return [...this.#byKind.values()]
-      .flatMap((events) => events.filter((each) => each.id > id))
+  since(id: number, role: Identity['role'] = 'operator'): GroupEvent[] {
+    return [...this.#byKind]
+      .filter(([kind]) => role === 'operator' || !operatorKinds.includes(kind))
+      .flatMap(([, events]) => events.filter((each) => each.id > id))
       .sort((a, b) => a.id - b.id)
   }
 
   /** Returns the events of one stream: the kept ones at once, even if there are none, and then new ones. */
-  follow(wake: () => void): EventFeed {
+  follow(role: Identity['role'], wake: () => void): EventFeed {
     let seen: number | undefined
     this.#subscribers.add(wake)
     return {
       next: () => {
         if (seen === this.#lastId) return ''
-        const events = this.since(seen ?? 0)
+        const events = this.since(seen ?? 0, role)
         seen = this.#lastId
         return eventText('events', events)
       },
