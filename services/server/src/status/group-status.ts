@@ -1,19 +1,17 @@
 // The status of a group, as one of its nodes sees it.
 
 import { hostname } from 'node:os'
-import type { Identity, Status } from '@quorate/client'
+import type { Identity, Problem, Status } from '@quorate/client'
 import type { ConfiguredNode } from '@quorate/cmap-config'
 import { type DrainEnd, describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
 import { findDrain } from '../drains.ts'
 import { type EventFeed, eventText } from '../event-streams.ts'
 import { Load } from './load.ts'
 import { Problems } from './problems.ts'
-import { Reports } from './reports.ts'
+import { intervalMs, Reports } from './reports.ts'
 import type { Report } from './schemas.ts'
 import { findGroupProblems, findNodeProblems, lagMs, sumUp } from './standing.ts'
 import type { NewEvent, Timeline } from './timeline.ts'
-
-const intervalMs = 1_000
 
 const lagIntervals = lagMs / intervalMs
 

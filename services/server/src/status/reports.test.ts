@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
-import { equal, is } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { Reports, unheard } from './reports.ts'
 
 interface Context {
@@ -97,6 +97,34 @@ test('a report that finds no room in the queue is dropped, and a later one arriv
   await untilSilent(context, false, other)
   equal(other.view?.nodeids, [1, 2, 3])
   await other.close()
+})
+
+test('an event from before the join reaches the other nodes', async () => {
+  const network = new MemoryNetwork({ nodes: [1, 2] })
+  const messages: string[] = []
+  const first = new Reports(
+    () => unheard,
+    ({ message }) => messages.push(message),
+  )
+  const second = new Reports(() => unheard)
+  await first.join(network.node(1), 'demo')
+  second.share({ kind: 'transfer', level: 'info', message: 'early', facts: {} })
+  await second.join(network.node(2), 'demo')
+  while (messages.length === 0) {
+    second.send()
+    await sleep(5)
+  }
+  equal(messages, ['early'])
+  await Promise.all([first.close(), second.close()])
+})
+
+test('a pause of this process does not count as a standstill of Corosync', async ({ reports }) => {
+  while (reports.view === null || reports.quietMs > 0) await sleep(5)
+  await sleep(100)
+  is(reports.quietMs, 0)
+  const startMs = performance.now()
+  reports.send()
+  ok(reports.quietMs <= 1_000 + (performance.now() - startMs))
 })
 
 test.run()

@@ -7,7 +7,10 @@ import type { Channel, Delivery, Transport, TransportEvent, View } from '@quorat
 import { type Report, report, sharedEvent } from './schemas.ts'
 import type { NewEvent } from './timeline.ts'
 
-/** A node counts as silent if no report of it has arrived for this long. Nodes send one each second. */
+/** Time between two reports of a node, in milliseconds. */
+export const intervalMs = 1_000
+
+/** A node counts as silent if no report of it has arrived for this long. */
 const silentMs = 3_000
 
 /** Longer messages are ignored. Otherwise this node would repeat their content to every client each second. */
@@ -55,8 +58,10 @@ export class Reports {
   readonly #heard = new Map<number, Heard>()
   #channel: Channel | null = null
   #view: View | null = null
-  /** When Corosync last delivered anything, even a report of this node. */
-  #deliveredMs = performance.now()
+  /** When this node sent its first report since Corosync last delivered anything; `null` if it has sent none. */
+  #unansweredMs: number | null = null
+  /** The last event that the channel has not accepted yet. */
+  #unshared: NewEvent | null = null
 
   /**
    * @param own returns the present report of this node
@@ -77,9 +82,12 @@ export class Reports {
     return this.#view
   }
 
-  /** For how long Corosync has delivered nothing, in milliseconds. Normally, that is at most a second. */
+  /**
+   * For about how long Corosync has delivered nothing, in milliseconds; 0 if it has answered the last report. A pause of
+   * this process before that report does not count, because Corosync had nothing to answer.
+   */
   get quietMs(): number {
-    return performance.now() - this.#deliveredMs
+    return this.#unansweredMs === null ? 0 : performance.now() - this.#unansweredMs + intervalMs
   }
 
   /** URLs of the nodes that have reported. */
@@ -89,12 +97,16 @@ export class Reports {
 
   /** Sends the report of this node. If the queue is full, the report is dropped, because the next one follows soon. */
   send(): void {
-    this.#channel?.send(encode(this.#present()))
+    if (this.#channel === null) return
+    this.#unansweredMs ??= performance.now()
+    if (this.#unshared !== null) this.share(this.#unshared)
+    this.#channel.send(encode(this.#present()))
   }
 
-  /** Sends an event to the other nodes. It is lost if the queue is full. */
+  /** Sends an event to the other nodes. If that is not possible yet, it goes with a later report. */
   share(event: NewEvent): void {
-    this.#channel?.send(Buffer.from(JSON.stringify(event)))
+    const isSent = this.#view !== null && this.#channel?.send(Buffer.from(JSON.stringify(event)))
+    this.#unshared = isSent ? null : event
   }
 
   /**
@@ -132,7 +144,7 @@ export class Reports {
   }
 
   readonly #event = (event: TransportEvent): void => {
-    this.#deliveredMs = performance.now()
+    this.#unansweredMs = null
     if (event.type === 'message') this.#receive(event)
     else if (event.type === 'down') this.#view = null
     else if (event.type === 'view') {
