@@ -144,10 +144,13 @@ export class GroupSection implements Section, KeyFollower {
   async #compareStart(): Promise<void> {
     const { signal } = this.#closing
     while (this.#atStart !== null && !this.#hasEnded) {
-      const found = this.#atStart
+      let found: Changes = this.#atStart
       try {
         await this.#host.replica.ready({ signal })
-        await this.#offer(found)
+        const group = await this.#readGroup()
+        // The map may have changed meanwhile, or Corosync may have restarted.
+        found = this.#atStart
+        await this.#offer(found, group)
       } catch (error) {
         // The replica reports by itself why it cannot commit.
         if (error instanceof QuorateError && !isFault(error)) {
@@ -163,9 +166,8 @@ export class GroupSection implements Section, KeyFollower {
   }
 
   /** The values of a start may be old. So the group takes only those for settings that nobody has ever changed. */
-  async #offer(found: Changes): Promise<void> {
+  async #offer(found: Changes, group: Values): Promise<void> {
     const { map } = this.#host
-    const group = await this.#readGroup()
     const fresh = new Map<string, SettingValue | undefined>()
     for (const [property, given] of found) {
       const [name, { value }] = [this.#prefix + property, this.#read(property, given)]

@@ -178,6 +178,16 @@ test('no start brings back an old value, not even after `unset`', async () => {
   equal(group.node(1).replica.state.changes.at(-1), { low: 8 })
 })
 
+test('a node that waits for a new group offers the values of its last start', async () => {
+  await using group = new Group()
+  const first = group.start(1, { low: '5' })
+  await group.logs(/^1: Nothing can be committed/)
+  group.map(1).change({ 'q.low': '6', 'q._inFile': undefined }, 'reconnect')
+  await Promise.all([first, group.start(2, {}), group.start(3, {})])
+  await until(() => group.node(1).replica.state.changes.length > 0)
+  equal(group.node(1).replica.state.changes, [{ low: 6 }])
+})
+
 test('a reload changes only what has changed in the file, also after a restart of the service', async () => {
   await using group = await Group.open({ low: '5', high: '50' })
   await group.holds({ low: 5, high: 50 })
