@@ -135,7 +135,7 @@ export interface NodeReport {
   readonly reaches: number[]
   /** Nodes in the corosync.conf of this node, in ascending order; `null` if it follows no node list. */
   readonly nodeList: number[] | null
-  /** Settings of this node that do not have their default, by name; `null` while it starts. */
+  /** Settings of this node that do not have their default, by name; `null` while it starts, or if you have prefixes. */
   readonly settings: Record<string, string> | null
   /** Index of the last entry that the node has applied. */
   readonly applied: number
