@@ -1,8 +1,8 @@
-// Output and exit codes of `quorate status` and `quorate members`, with three nodes in this process.
+// Output and exit codes of `quorate status`, `members` and `events`, with three nodes in this process.
 
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { finish, type Nodes, openNodes, until, urlsOf } from './program.test-support.ts'
+import { finish, type Nodes, openNodes, start, until, urlsOf } from './program.test-support.ts'
 import { version } from './version.ts'
 
 const test = suite<{ nodes: Nodes }>('quorate status')
@@ -24,6 +24,17 @@ test('status and members show all nodes, and succeed if the group works', async 
   match(members, new RegExp(`\n3 .* ready +1 2 3 +${version} +${nodes.url(3)}$`))
   const { out } = await finish('members', '--json')
   equal(JSON.parse(out[0] ?? '').services, ['locks', 'store', 'jobs'])
+})
+
+test('events shows the kept events, and with --follow new ones', async ({ nodes }) => {
+  match((await finish('events')).out.join('\n'), /^20\S+Z {4}round +Node \d has ended a round/m)
+  const following = start(['events', 'stock', '--follow', '--json'])
+  for (const message of ['first', 'second']) {
+    nodes.node(1).service.record({ kind: 'stock', level: 'info', message })
+    await until(() => following.out.at(-1)?.includes(message) === true)
+  }
+  following.interrupt()
+  equal([await following.code, following.out.length], [130, 2])
 })
 
 test('status fails if something is wrong, and says what to do', async ({ nodes }) => {

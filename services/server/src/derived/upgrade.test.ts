@@ -1,6 +1,6 @@
 // A node that has the next version of a service, while its group still runs the old one.
 
-import { connect } from '@quorate/client'
+import { connect, type GroupEvent } from '@quorate/client'
 import { defineMachine } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -105,6 +105,11 @@ test('with it, the node answers as the old service, and a key outlasts the switc
   await group.restart(3, withPrevious)
   equal([await client.submit.double(), await add(), await client.query.sum()], [10n, 5, 10])
   is(await status(group, 1, '/commands/reset'), 404)
+  const events: GroupEvent[] = (await group.node(1).app.inject('/timeline')).json()
+  equal(
+    events.filter(({ kind }) => kind === 'migration').map(({ facts }) => facts),
+    [{ from: 1, to: 2 }],
+  )
 })
 
 test.run()
