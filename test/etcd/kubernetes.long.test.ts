@@ -154,7 +154,11 @@ test('events expire, old versions are compacted, and the namespace can be delete
   await untilCount('events', 0)
   const old = `get --raw ${maps}?resourceVersionMatch=Exact&resourceVersion=${firstVersion}&limit=1`
   await until('the old version is gone', async () => /Expired|too old/.test((await tryKubectl(old)).stderr))
-  await kubectl('delete namespace shop --wait=false')
+  // A connection from before the death of host 2 fails only when it is used again.
+  await until('the namespace is deleted', async () => {
+    const { code, stderr } = await tryKubectl('delete namespace shop --wait=false')
+    return code === 0 || stderr.includes('NotFound')
+  })
   await until('the namespace is gone', async () =>
     /NotFound/.test((await tryKubectl('get namespace shop')).stderr),
   )

@@ -48,8 +48,8 @@ const replica = await openReplica({
 })
 const joinedMs = performance.now()
 let snapshotBytes = 0
-replica.on('catching-up', ({ bytes }) => {
-  snapshotBytes = Math.max(snapshotBytes, bytes)
+replica.on('transfer', ({ snapshot, bytes }) => {
+  if (snapshot !== null) snapshotBytes = bytes
 })
 await replica.ready({ deadlineMs: readyTimeoutMs })
 const joined: Joined = {

@@ -6,9 +6,14 @@ import { home } from './host.ts'
 /** Packages that a host needs to boot, and to run the commands of docs/deploy.md. */
 const installed = ['ca-certificates', 'curl', 'openssh-server', 'systemd-sysv']
 
-/** Lets root log in from one host to the others. Configures apt to ask no questions and never to retry. */
+/**
+ * Lets root log in from one host to the others. Configures apt to ask no questions and never to retry. Takes the
+ * real-time priority from Corosync: four such daemons and those of other tests can starve a small host for minutes.
+ */
 const configureScript = `
   echo 'APT::Get::Assume-Yes "true"; Acquire::Retries "0";' >"$1/etc/apt/apt.conf.d/test"
+  mkdir "$1/etc/systemd/system/corosync.service.d"
+  printf '[Service]\\nRestrictRealtime=yes\\n' >"$1/etc/systemd/system/corosync.service.d/test.conf"
   cd "$1${home}"
   ssh-keygen -q -N "" -t ed25519 -f .ssh/id_ed25519
   cp .ssh/id_ed25519.pub .ssh/authorized_keys
