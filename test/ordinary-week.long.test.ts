@@ -52,7 +52,9 @@ const untilStatus = (nodeid: number, what: string, holds: (status: Status) => bo
   until(what, async () => holds(await get(nodeid, '/status')))
 
 const untilReady = (nodeid: number): Promise<void> =>
-  untilStatus(nodeid, 'all are ready', ({ standing }) => standing.message === 'All nodes are ready')
+  untilStatus(nodeid, 'all are ready', ({ standing }) =>
+    /^All nodes are ready(,[^.]*)?$/.test(standing.message),
+  )
 
 function start(nodeid: number, ...more: string[]): void {
   const options = [

@@ -34,7 +34,7 @@ test('the log says where the service listens, and what to do when it has lost it
   )
   const waits = await waitForMessage(
     first,
-    /^Nothing can be committed here: .* start node 2, or restart it if it already runs$/,
+    /^Nothing can be committed here: .* Start node 2, or restart it if it already runs$/,
   )
   const second = serve(cluster.node(2), '--host', '::1', '--port', '8091')
   await waitForMessage(
