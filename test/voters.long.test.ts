@@ -188,7 +188,9 @@ test('the group moves to three other hosts, and continues without the old ones',
   await removeHosts(3, 4, 5)
   await work()
   const { voters, nodes } = await members<Status>(6)
-  equal([voters.nodeids, nodes.map(({ role }) => role)], [[6, 7, 8], Array(3).fill('voter')])
+  // The stopped hosts are still in the node list.
+  const roles = [...Array(5).fill('standby'), ...Array(3).fill('voter')]
+  equal([voters.nodeids, nodes.map(({ role }) => role)], [[6, 7, 8], roles])
 })
 
 test('the group shrinks to one voter, and its history is linearizable', async () => {

@@ -77,7 +77,8 @@ function followViews(replica: Replica): (view: ReplicaEventMap['view']) => Itera
     // Corosync calls this a change of the totem configuration.
     if (ring !== before.ring)
       yield info('ring', `${start} ring ${ring} of ${nameNodes(nodeids)}`, { ring, nodeids })
-    for (const { nodeid: node, pid } of members)
+    // The members of the first view have not joined: this node has.
+    for (const { nodeid: node, pid } of before.members.length === 0 ? [] : members)
       if (!before.members.some((each) => each.nodeid === node && each.pid === pid))
         yield info('ring', `Node ${node} has joined the group`, { node })
   }
