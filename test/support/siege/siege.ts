@@ -26,6 +26,8 @@ interface Target {
 const adjustments: Readonly<Record<string, Parts>> = {
   'GET /events': { query: { lock: '' } },
   'GET /locks/{lock}/changes': { query: { seen: 'another' } },
+  'GET /machine/rows': { query: { service: 'store', table: 'changes', limit: 200 } },
+  'GET /settings/{name}': { path: { name: 'http.deadlineMs' } },
   'PUT /jobs/{job}': { body: { handler: 'absent' } },
 }
 
