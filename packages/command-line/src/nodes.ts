@@ -67,17 +67,17 @@ export interface NodeOptions {
 export function readNodeOptions(command: AnyCommand): NodeOptions {
   const { url: urls, ca, cert, key, token, tokenFile } = command.opts() as unknown as GivenOptions
   const isInFile = tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli'
-  const found = isInFile ? read(tokenFile).trim() : token
+  const found = isInFile ? readGivenFile(tokenFile).trim() : token
   if (found !== undefined && !/^[!-~]+$/.test(found))
     throw new UsageError(`The access token${isInFile ? ` in ${tokenFile}` : ''} must be a single word.`)
-  return { urls, token: found, ca: ca === undefined ? undefined : read(ca), ...readPair(cert, key) }
+  return { urls, token: found, ca: ca === undefined ? undefined : readGivenFile(ca), ...readPair(cert, key) }
 }
 
 function readPair(cert: string | undefined, key: string | undefined): Pick<NodeOptions, 'cert' | 'key'> {
   if (cert === undefined && key === undefined) return {}
   if (cert === undefined || key === undefined)
     throw new UsageError('--cert and --key must be given together.')
-  const pair = { cert: read(cert), key: read(key) }
+  const pair = { cert: readGivenFile(cert), key: readGivenFile(key) }
   try {
     if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair
     throw new Error('the key belongs to another certificate')
@@ -96,7 +96,8 @@ function parseUrls(text: string): readonly string[] {
   return urls
 }
 
-function read(path: string): string {
+/** Returns the text of a file that an option names. @throws {UsageError} it cannot be read */
+export function readGivenFile(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {

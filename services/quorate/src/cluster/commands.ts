@@ -1,10 +1,10 @@
 // `quorate cluster`: creates a Corosync cluster, and adds and removes its hosts.
 
-import { readFileSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
 import { type Command, InvalidArgumentError, ProgramError, plain, UsageError } from '@quorate/command-line'
+import { readGivenFile } from '@quorate/command-line/nodes'
 import { addConnectionOptions, defaultPort, forShell, unlessAborted, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeTolerance } from '../members.ts'
@@ -85,7 +85,7 @@ export function clusterCommands(program: Command, io: Io): void {
     .action((url, { token: given, address: addresses = [], ca, json }) =>
       report(json, async () => {
         const token = readToken(given ?? (await io.ask('Join token: ')))
-        return join({ url, token, addresses, ca: ca === undefined ? ca : readAuthority(ca) }, io)
+        return join({ url, token, addresses, ca: ca === undefined ? ca : readGivenFile(ca) }, io)
       }),
     )
 
@@ -134,14 +134,6 @@ function readToken(text: string): JoinToken {
   throw new UsageError(
     'This is no complete join token. "quorate cluster token" prints one on a host of the cluster.',
   )
-}
-
-function readAuthority(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch (error) {
-    throw new UsageError(`Cannot read ${path}: ${(error as Error).message}`)
-  }
 }
 
 const notManaged =

@@ -1,7 +1,7 @@
 // The part of `quorate serve` that `quorate cluster` relies on.
 
 import type { Routes, ServiceNode } from '@quorate/server'
-import { findClusterId, type HostPaths, hostPaths, readIfExists } from './conf.ts'
+import { findClusterId, hostPaths, readIfExists } from './conf.ts'
 import { followRoster } from './follower.ts'
 import { clusterRoutes } from './routes.ts'
 
@@ -10,18 +10,13 @@ import { clusterRoutes } from './routes.ts'
  *
  * @param port port at which the other nodes answer
  */
-export function serveCluster(
-  app: Routes,
-  node: ServiceNode,
-  port: number,
-  paths: HostPaths = hostPaths,
-): void {
-  const clusterId = node.nodeList.length === 0 ? null : readClusterId(paths.conf)
+export function serveCluster(app: Routes, node: ServiceNode, port: number): void {
+  const clusterId = node.nodeList.length === 0 ? null : readClusterId(hostPaths.conf)
   if (clusterId === null) return
-  clusterRoutes(app, node, clusterId, paths)
+  clusterRoutes(app, node, clusterId, hostPaths)
   const stop = new AbortController()
   app.addHook('preClose', async () => stop.abort())
-  void followRoster(node, { paths, port, log: app.log }, stop.signal)
+  void followRoster(node, { paths: hostPaths, port, log: app.log }, stop.signal)
 }
 
 function readClusterId(path: string): string | null {
