@@ -62,9 +62,9 @@ export interface Standing {
 export interface Problem {
   /** Kind of the problem, for programs, such as `job-failing`. */
   readonly code: string
-  /** What is wrong, without a full stop at the end. */
+  /** The cause, without a full stop at the end. */
   readonly message: string
-  /** What to do about it, without a full stop at the end. */
+  /** The action that ends the problem, without a full stop at the end. */
   readonly remedy: string
   /** The node that has the problem; `null` if it concerns the whole group. */
   readonly node: number | null

@@ -76,7 +76,7 @@ export interface LeadingFailed {
   readonly text: string
 }
 
-/** What a transfer has brought so far. */
+/** The progress of a transfer. */
 export interface Fetched {
   /** Size of the entries and of the parts of snapshots. */
   readonly bytes: number

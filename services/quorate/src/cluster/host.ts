@@ -1,4 +1,4 @@
-// What `quorate cluster` does as root on its own host: it checks the host, writes its files, and starts its units.
+// As root, `quorate cluster` checks its own host, writes its files, and starts its units.
 
 import { execFile } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'

@@ -14,7 +14,7 @@ export interface JoinToken {
   readonly authority: string
 }
 
-/** What a new host copies from the host that has invited it. */
+/** The files that a new host copies from the host that has invited it. */
 export interface HostFiles {
   readonly conf: string
   /** Corosync's key, in base64. */

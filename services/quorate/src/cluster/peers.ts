@@ -7,7 +7,7 @@ import { Nodes, resultOf } from '@quorate/client/base'
 import { editNodeList, type NodeListChanges } from '@quorate/privileged'
 import { findClusterId, type HostPaths, listValues, readIfExists } from './conf.ts'
 
-/** What a host needs to ask the others. The service saves it, for the time before Corosync has started. */
+/** The values with which a host asks the others. The service saves them, for the time before Corosync has started. */
 export interface PeerAccess {
   /** Id of this host's node. */
   readonly nodeid: number

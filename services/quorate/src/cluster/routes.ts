@@ -38,7 +38,7 @@ const changes = z.object({
   removed: z.array(z.int()).readonly(),
 })
 
-const waiting = z.object({ waitingFor: z.string().describe('What must happen first') })
+const waiting = z.object({ waitingFor: z.string().describe('The event that must happen first') })
 
 const invited = z.object({
   sealed: z.string().describe("Corosync's configuration and key, encrypted with the join token"),

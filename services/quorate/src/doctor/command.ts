@@ -11,7 +11,7 @@ import { checkCorosync } from './corosync.ts'
 import { checkDisk, checkSharedMemory } from './file-systems.ts'
 import type { Result, Verdict, Verdicts } from './findings.ts'
 
-/** What `--json` prints. */
+/** The output of `--json`. */
 interface Diagnosis {
   /** False if a check has failed. */
   readonly ok: boolean

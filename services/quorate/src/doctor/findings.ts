@@ -7,9 +7,9 @@ export type Result = 'ok' | 'warning' | 'failed' | 'skipped'
 
 export interface Verdict {
   readonly result: Result
-  /** What was found, or why nothing could be checked. No full stop at the end. */
+  /** The result, or the reason why nothing could be checked. No full stop at the end. */
   readonly message: string
-  /** What to do; `null` if there is nothing to do. */
+  /** The action to take; `null` if there is nothing to do. */
   readonly remedy: string | null
 }
 
@@ -30,7 +30,7 @@ export const patienceMs = 10_000
 
 export interface ToolRun {
   readonly end: 'succeeded' | 'failed' | 'missing' | 'hung'
-  /** What the program has printed on stdout and stderr. */
+  /** The output of the program on stdout and stderr. */
   readonly output: string
 }
 

@@ -1,4 +1,4 @@
-// What the settings of one node and those of the group have in common.
+// The parts that the settings of one node and those of the group have in common.
 
 import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'

@@ -10,7 +10,7 @@ import { shorten, type Timeline } from './timeline.ts'
 /** A problem as a service reports it. */
 export interface FoundProblem extends Finding {
   /**
-   * What has the problem, such as `{ kind: 'jobs', name: 'backup' }`. It tells problems with the same code apart. An
+   * The thing concerned, such as `{ kind: 'jobs', name: 'backup' }`. It tells problems with the same code apart. An
    * identity with prefixes sees a problem of the group only if it may use this name.
    */
   readonly subject?: { readonly kind: string; readonly name: string }

@@ -12,8 +12,8 @@ export const standing = z.object({
 
 const problem = z.object({
   code: z.string().describe('Kind of the problem, for programs'),
-  message: z.string().describe('What is wrong'),
-  remedy: z.string().describe('What to do about it'),
+  message: z.string().describe('The cause'),
+  remedy: z.string().describe('The action that ends the problem'),
   node: z.int().nullable().describe('The node that has the problem; null if it concerns the whole group'),
   isCritical: z.boolean().describe('Whether a node or the group does not work'),
 })

@@ -6,7 +6,7 @@ import { planChange, type Situation, type VoterSettings, voterSettings } from '.
 
 const defaults = voterSettings.parse({})
 
-/** What a node can be. The order of the nodes does not matter for the rules. */
+/** The kinds of nodes. The order of the nodes does not matter for the rules. */
 const kinds = ['working', 'away', 'gone', 'unlisted working', 'unlisted away', 'standby'] as const
 type Kind = (typeof kinds)[number]
 
