@@ -14,19 +14,23 @@ import { openGroup, summarizeStorage } from './group.ts'
 
 const golden = fileURLToPath(new URL('.', import.meta.url))
 const releases = readdirSync(golden).filter((name) => /^\d/.test(name))
+const minorOf = (release: string): string => release.split('.', 2).join('.')
+const minors = [...new Set(releases.map(minorOf))].sort(new Intl.Collator('en', { numeric: true }).compare)
 
 /** Starts a group on the storages, and checks what record.ts has written. The clients use the recorded token. */
 async function checkServices(storages: string): Promise<void> {
   await using opened = await openGroup(storages)
   const { store, locks, jobs } = opened
-  const [text, bytes, deleted] = await Promise.all(['text', 'bytes', 'deleted'].map((key) => store.get(key)))
+  const [text, bytes, deleted] = await Promise.all(
+    ['text', 'bytes', 'a/deleted'].map((key) => store.get(key)),
+  )
   equal([text?.value, bytes?.value, deleted], ['grüße', 'AP8=', null])
   ok((await store.put('text', 'later')) > (text?.version as number))
-  const nightly = await jobs.get('nightly')
-  equal([nightly?.spec.cron, nightly?.isPaused, nightly?.by], ['0 2 * * *', true, 'ann'])
-  const { values } = await locks.look('report')
+  const paused = await jobs.get('a/paused')
+  equal([paused?.spec.cron, paused?.isPaused, paused?.by], ['0 2 * * *', true, 'ann'])
+  const { values } = await locks.look('b/held')
   const session = await locks.openSession()
-  ok((await session.acquire('report')).token > Number(values['token']))
+  ok((await session.acquire('later')).token > Number(values['token']))
 }
 
 test('this version has golden files (npm run golden records them)', () => ok(releases.includes(version)))
@@ -50,6 +54,8 @@ for (const release of releases) {
     await checkServices(storages)
   })
 
+  // A group may mix a release only with the previous minor release.
+  if (minors.indexOf(minorOf(release)) < minors.length - 2) continue
   test(`a learner catches up with a group of ${release}, and follows it`, async () => {
     const lines = readFileSync(join(folder, 'exchange.jsonl'), 'utf8').trim().split('\n')
     equal(await playToLearner(lines), states.exchange)

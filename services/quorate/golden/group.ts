@@ -34,6 +34,8 @@ export async function openGroup(folder: string) {
   return { network, nodes, store, locks, jobs, [Symbol.asyncDispose]: close }
 }
 
+export type Group = Awaited<ReturnType<typeof openGroup>>
+
 /** Applies the stored log. Versions that can share a group must compute the same digest (R13.1). */
 export async function summarize(stored: Stored | null): Promise<{ index: number; digest: number }> {
   if (stored === null) throw new Error('The storage is empty')
