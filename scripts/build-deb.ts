@@ -71,6 +71,8 @@ async function bundle(folder: string): Promise<void> {
       rolldownOptions: { external: ['tsx/esm/api'], output: { chunkFileNames: '[name].js' } },
     },
   })
+  // This build sees the page only as text, and so does not know its libraries.
+  copyFileSync(join(root, 'services/page/dist/licenses.md'), join(folder, 'dist/licenses-of-page.md'))
   copyFileSync(join(program, 'package.json'), join(folder, 'package.json'))
   const koffi = realpathSync(join(root, 'packages/corosync-ffi/node_modules/koffi'))
   cpSync(dirname(koffi), join(folder, 'node_modules'), {

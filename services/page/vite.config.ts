@@ -13,6 +13,18 @@ const types: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 }
 
+/** The licences of the bundled libraries require these notices in each copy. */
+const licenses = 'licenses.md'
+
+/** Replaces a file in dist/ in one step, because a node of another test may be loading it. */
+function writeDist(name: string, text: string): void {
+  const folder = fileURLToPath(new URL('dist/', import.meta.url))
+  const path = join(folder, name)
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(`${path}.${process.pid}`, text)
+  renameSync(`${path}.${process.pid}`, path)
+}
+
 /** Writes all files of the page into the one module that `loadPageFiles` imports. */
 const writeModule: Plugin = {
   name: 'write-module',
@@ -20,18 +32,17 @@ const writeModule: Plugin = {
   generateBundle: {
     // Vite completes dynamic imports in a hook of its own, which must run first.
     order: 'post',
-    handler(_, bundle) {
+    handler(_, { [licenses]: notices, ...bundle }) {
       const files = Object.entries(bundle).map(([name, file]) => {
         const type =
           types[extname(name)] ?? this.error(`${name} is not of a known type of text. Add it to types`)
         return [name, { type, text: Buffer.from(file.type === 'chunk' ? file.code : file.source).toString() }]
       })
-      const folder = fileURLToPath(new URL('dist/', import.meta.url))
-      const path = join(folder, 'files.js')
-      mkdirSync(folder, { recursive: true })
-      // Replace the module in one step, because a node of another test may be loading it.
-      writeFileSync(`${path}.${process.pid}`, `export const files = new Map(${JSON.stringify(files)})\n`)
-      renameSync(`${path}.${process.pid}`, path)
+      writeDist('files.js', `export const files = new Map(${JSON.stringify(files)})\n`)
+      writeDist(
+        licenses,
+        notices?.type === 'asset' ? `${notices.source}` : this.error(`${licenses} is missing`),
+      )
     },
   },
 }
@@ -43,6 +54,7 @@ export default defineConfig({
   resolve: { conditions: ['@quorate/source', ...defaultClientConditions] },
   build: {
     write: false,
+    license: { fileName: licenses },
     target: 'es2022',
     modulePreload: false,
     rolldownOptions: { checks: { bundlerTimings: false } },
