@@ -6,6 +6,7 @@ import { type MemoryUse, memoryUseAfterGc } from '../../../bench/support/replica
 
 export interface Report extends MemoryUse {
   readonly files: number
+  readonly pid: number
 }
 
 /** The probe reports only in a process that has this environment variable. */
@@ -19,7 +20,11 @@ export const parseReport = (line: string): Report | undefined =>
   line.startsWith(mark) ? JSON.parse(line.slice(mark.length)) : undefined
 
 function report(): void {
-  const found: Report = { ...memoryUseAfterGc(), files: readdirSync('/proc/self/fd').length }
+  const found: Report = {
+    ...memoryUseAfterGc(),
+    files: readdirSync('/proc/self/fd').length,
+    pid: process.pid,
+  }
   console.error(mark + JSON.stringify(found))
 }
 

@@ -7,12 +7,12 @@ function judge(minutes: number, heapMbAt: (minute: number) => number): [boolean,
   const resources = new Resources()
   for (let minute = 0; minute <= minutes; minute += 0.25) {
     const add = (node: number, heapMb: number): void =>
-      resources.add(minute * 60_000, node, { heap: heapMb * 1e6, resident: 0, files: 0 }, 0)
+      resources.add(minute * 60_000, node, { heap: heapMb * 1e6, resident: 0, files: 0, pid: node }, 0)
     // The heap also rises and falls with each round.
     add(steadyNode, heapMbAt(minute) + (minute % 3))
     add(steadyNode + 1, minute)
   }
-  return [resources.heapMbPerMinute !== null, resources.judge().isViolation]
+  return [resources.heapMbPerMinute !== null, resources.judge(minutes * 60_000).isViolation]
 }
 
 test('a heap that grows by more than 0.1 MB a minute misses the goal', () => {
@@ -35,6 +35,17 @@ test('growth in the first 30 minutes does not count', () => {
     judge(35, (minute) => minute),
     [false, false],
   )
+})
+
+test('the goal is missed if the steady node falls silent, or is restarted', () => {
+  const resources = new Resources()
+  const add = (minute: number, pid: number): void =>
+    resources.add(minute * 60_000, steadyNode, { heap: 0, resident: 0, files: 0, pid }, 0)
+  const isMissed = (minute: number): boolean => resources.judge(minute * 60_000).isViolation
+  add(10, 1)
+  equal([isMissed(11), isMissed(120)], [false, true])
+  add(11, 2)
+  equal(isMissed(11), true)
 })
 
 test.run()

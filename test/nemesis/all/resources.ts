@@ -22,13 +22,17 @@ const warmMinutes = 30
 /** The heap rises and falls with each round. So its growth means something only over several rounds. */
 const judgedMinutesMin = 9
 const heapMbPerMinuteMax = 0.1
+/** Longer than any pause by a fault. */
+const silentMinutesMax = 5
 
 const inMb = (bytes: number): number => Math.round(bytes / 1000) / 1000
 
 export class Resources {
   readonly samples: Sample[] = []
+  readonly #steadyPids = new Set<number>()
 
-  add(atMs: number, node: number, { heap, resident, files }: Report, diskBytes: number): void {
+  add(atMs: number, node: number, { heap, resident, files, pid }: Report, diskBytes: number): void {
+    if (node === steadyNode) this.#steadyPids.add(pid)
     const minute = Math.round(atMs / 600) / 100
     this.samples.push({
       minute,
@@ -55,8 +59,14 @@ export class Resources {
     return slopePerMinute(warm.map(({ minute, heapMb }) => ({ minute, value: heapMb })))
   }
 
-  /** Says how the heap has grown, and whether this misses the goal. */
-  judge(): { readonly text: string; readonly isViolation: boolean } {
+  /** Says how the heap has grown until `nowMs`, and whether this misses the goal. */
+  judge(nowMs: number): { readonly text: string; readonly isViolation: boolean } {
+    // The kernel may have killed the service for its memory.
+    if (this.#steadyPids.size > 1)
+      return { text: 'unknown, because its service was restarted', isViolation: true }
+    const lastMinute = this.samples.findLast(({ node }) => node === steadyNode)?.minute ?? 0
+    if (nowMs / 60_000 - lastMinute > silentMinutesMax)
+      return { text: `unknown, because the samples end at minute ${lastMinute}`, isViolation: true }
     const growth = this.heapMbPerMinute
     if (growth === null) return { text: 'not judged, because the run is too short', isViolation: false }
     return {

@@ -120,8 +120,8 @@ class AllWorkload implements Workload<AllFigures> {
     const { journal } = this.#setting
     await this.#operator.finish().catch((error) => journal.giveUp(error))
     await this.#round?.judge()
-    const { text, isViolation } = this.#resources.judge()
-    if (isViolation) journal.violations.push(`The heap of node ${steadyNode} has grown by ${text}.`)
+    const { text, isViolation } = this.#resources.judge(journal.nowMs)
+    if (isViolation) journal.violations.push(`The growth of the heap of node ${steadyNode} is ${text}.`)
     this.#plot = await this.#resources.draw()
   }
 
@@ -137,7 +137,7 @@ class AllWorkload implements Workload<AllFigures> {
       figures: { ...figures, rounds: this.#rounds, heapMbPerMinute: this.#resources.heapMbPerMinute },
       summary: {
         [`Round ${this.#rounds}`]: `${work} so far. Node ${steadyNode}: ${this.#resources.latest}`,
-        'Heap growth': this.#resources.judge().text,
+        'Heap growth': this.#resources.judge(this.#setting.journal.nowMs).text,
       },
       faults: { ...faults, ...this.#operator.counts },
     }
