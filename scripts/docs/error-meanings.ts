@@ -11,6 +11,7 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   draining: 'This node is draining. Ask another node.',
   forbidden: 'The role or the prefixes of the identity do not allow this, or a foreign web page has asked.',
   'identity-needed': 'This needs a token, even with `--dev` or `--insecure`.',
+  'in-view': '`quorate fenced`: the node is still a member. Report it again when Corosync has excluded it.',
   internal: 'The service has a bug. The log of the node has the details.',
   'key-reused': 'The `Idempotency-Key` was used for another command or input.',
   'metadata-full': "The group's identities and certificates have reached their limit.",
@@ -23,10 +24,12 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'no-such-method': 'The path does not accept this method.',
   'no-such-node': 'There is no node with this id.',
   'no-such-route': 'There is no such path. `/openapi.json` lists all paths.',
+  'no-voter': '`quorate fenced`: the node does not vote, so the report is needless.',
   'not-found': 'The key, job, run, identity, setting or table does not exist.',
   'not-ready': '`/readyz`: the node has no majority, or is still catching up.',
   NoQuorum: 'This node has no majority. Ask another node, or read with `?stale=true`.',
   'other-permissions': 'The identity exists with another role or other prefixes.',
+  outdated: '`quorate fenced`: the node may have started again since this fencing.',
   'port-closed': 'TLS is enabled, but the node cannot open its port.',
   'read-only': 'The node reads this setting from a file. Change it there.',
   refused: 'The change of the voters or the `force` would do harm, or is needless. The message says why.',
@@ -46,9 +49,29 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'too-many-watches': "The client has too many of etcd's watches at this node.",
   'too-old': 'This node no longer has the entries after this event. Ask another node, or start over.',
   unauthorized: 'The token is missing, unknown, revoked or expired.',
+  undecided: 'The order of `force` has no outcome yet. Look at `quorate status` before you repeat it.',
   'unknown-token': 'The join token is unknown or has expired.',
   VersionTooNew: 'The group has just switched to another version. Ask again.',
   VersionTooOld: 'Only the next version of the service has this. Upgrade all nodes first.',
+  'wrong-policy': '`quorate fenced`: only a group with the policy `votequorum` needs reports of fencing.',
+}
+
+/** Codes of `explainOutage`, and the reasons of an `Obstacle`. */
+export const outageMeanings: Readonly<Record<string, string>> = {
+  ambiguous: 'The logs differ, and no present node can tell which is right.',
+  bootstrap: 'The group has not begun, because a voter is missing.',
+  'broken-order': 'Corosync has delivered messages in different orders.',
+  'catching-up': 'This node is fetching what it has missed. Wait.',
+  'corosync-down': 'Corosync is down on this host.',
+  'cut-off': 'This node does not vote, and reaches too few voters.',
+  groups: 'Two groups with the same name have met.',
+  'no-answer': 'The majority does not answer. A node has just died, or the group is overloaded.',
+  'no-quorum': 'A majority of the voters is missing.',
+  'no-such-log': '`quorate force`: the node of `--log-of` is not present.',
+  'no-voter': '`quorate force`: none of the new voters is present.',
+  strangers: 'Some voters belong to another group with the same name.',
+  'two-votes': 'Two processes claim the vote of the same node.',
+  version: 'The program on some nodes is too old.',
 }
 
 /** Codes of `ServiceError` that the clients choose by themselves. */

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '../root.ts'
-import { answerMeanings, clientMeanings } from './error-meanings.ts'
+import { answerMeanings, clientMeanings, outageMeanings } from './error-meanings.ts'
 import { formatTable, pathsBelow } from './markdown.ts'
 
 export function describeErrors(): string {
@@ -19,11 +19,17 @@ The body of an error is \`{ "error": { "code", "message", … } }\`.
 - **503** means that the command was not applied, and never will be. Ask another node.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same
   [\`Idempotency-Key\`](../../services/server/README.md#exactly-once).
-- Both can also have a code of the [replica](#replicas), such as \`Deadline\`. \`/healthz\`, \`quorate force\` and \`quorate fenced\`
-  add codes for what [blocks the group](../deploy.md#3-when-something-fails).
+- Both can also have a code of the [replica](#replicas), such as \`Deadline\`.
 - The rejections of your own machine have the status 409.
 
 ${formatAnswers()}
+
+### Outages
+
+These codes say why a node cannot commit. \`/healthz\` sends them with the status 503, and \`quorate force\` also with 409.
+[Deploying Quorate](../deploy.md#3-when-something-fails) says what to do.
+
+${formatOutages()}
 
 ### Locks
 
@@ -59,6 +65,14 @@ function formatAnswers(): string {
   const codes = found.map(([, , code = '']) => code)
   const rows = explain(codes, answerMeanings).map(([code, text]) => [`\`${code}\``, listStatuses(code), text])
   return formatTable(['code', 'status', 'meaning'], rows)
+}
+
+function formatOutages(): string {
+  const sources =
+    findPart(readSources('packages/core/src'), /type Obstacle =(.*?)\n\n/s) +
+    readFileSync(join(root, 'services/server/src/operator-messages.ts'), 'utf8')
+  const codes = [...sources.matchAll(/(?:reason|code): '([\w-]+)'/g)].map(([, code = '']) => code)
+  return formatMeanings(explain(codes, outageMeanings))
 }
 
 function formatRejections(service: string): string {

@@ -28,13 +28,25 @@ export function fencingRoute(app: Routes, { replica }: ServiceNode): void {
     async ({ body: { node, atMs } }) => {
       const { voters, members } = replica.status
       if (voters.policy !== 'votequorum')
-        refuse('wrong-policy', 'This group has the policy majority, and needs no reports of fencing')
+        throw new RequestError(
+          409,
+          'wrong-policy',
+          'This group has the policy majority, and needs no reports of fencing',
+        )
       if (!voters.nodeids.includes(node))
-        refuse('no-voter', `Node ${node} does not vote. The voters are ${voters.nodeids.join(', ')}`)
+        throw new RequestError(
+          409,
+          'no-voter',
+          `Node ${node} does not vote. The voters are ${voters.nodeids.join(', ')}`,
+        )
       if (atMs > Date.now())
         throw new RequestError(400, 'bad-request', 'The time of the fencing lies in the future')
       if (members.some(({ nodeid }) => nodeid === node))
-        refuse('in-view', `Node ${node} is a member. Either it runs, or Corosync has not excluded it yet`)
+        throw new RequestError(
+          409,
+          'in-view',
+          `Node ${node} is a member. Either it runs, or Corosync has not excluded it yet`,
+        )
       let isRefused = false
       const stopListening = replica.on('warning', ({ notice }) => {
         isRefused ||= notice === 'fencing-refused'
@@ -46,15 +58,12 @@ export function fencingRoute(app: Routes, { replica }: ServiceNode): void {
         stopListening()
       }
       if (isRefused)
-        refuse(
+        throw new RequestError(
+          409,
           'outdated',
           `The report is ignored, because node ${node} may have started again since this fencing`,
         )
       return { node }
     },
   )
-}
-
-function refuse(code: string, message: string): never {
-  throw new RequestError(409, code, message)
 }

@@ -97,7 +97,7 @@ export async function force(
   const { primary, members, voters, generation } = replica.status
   // After the order has taken effect, the group can still have an obstacle, for example if a voter has just left.
   if (obstacle === null || generation !== before) return { primary, members, voters }
-  if (obstacle === 'undecided') throw new RequestError(504, obstacle, undecidedMessage(deadlineMs))
+  if (obstacle === 'undecided') throw new RequestError(504, 'undecided', undecidedMessage(deadlineMs))
   throw new RequestError(409, obstacle.reason, `Nothing is forced: ${describeObstacle(obstacle)}`)
 }
 
