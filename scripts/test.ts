@@ -30,7 +30,8 @@ const program = createProgram('npm test --', 'Checks types, lint and documentati
     'after',
     `
 Tests on real Corosync daemons need root. On Debian, missing packages for these tests are installed first.
-The last line is N passed, N failed. The exit code is 1 if a test failed.`,
+The last line is N passed, N failed. The exit code is 1 if a test failed.
+On GitHub Actions, --all also fails if a test was skipped.`,
   )
   .action(async (patterns, { all: long = false, list }) => {
     const files = selectTests({ patterns, long })
@@ -39,8 +40,9 @@ The last line is N passed, N failed. The exit code is 1 if a test failed.`,
     if (files.some((path) => path.startsWith('test/'))) installCorosync(...(long ? forLongTests : []))
     if (long) installPromtool()
     if (long) process.env['QUORATE_TEST_ALL'] = '1' // Random tests play more runs.
-    const { failed } = await runTests(files, long ? { timeoutMs: 3_600_000 } : {})
-    if (failed > 0) process.exitCode = 1
+    const { failed, skipped } = await runTests(files, long ? { timeoutMs: 3_600_000 } : {})
+    // A skip would go unnoticed in a green workflow.
+    if (failed > 0 || (long && skipped > 0 && 'GITHUB_ACTIONS' in process.env)) process.exitCode = 1
   })
 
 await main(program)
