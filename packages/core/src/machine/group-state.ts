@@ -61,6 +61,7 @@ export function emptyGroupState(guard: boolean): GroupState {
 }
 
 const magic = 'quorate-state'
+/** Also part of each digest, which all releases must compute alike. So a later format needs to keep the 10 there. */
 const format = 10
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
