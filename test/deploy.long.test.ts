@@ -532,8 +532,9 @@ test('a service whose corosync is down keeps trying, and joins when corosync is 
   is(await greeting(2), 'hello')
 })
 
-test('/healthz fails with `no-answer` until corosync has excluded a dead host', async () => {
+test('/healthz fails with `no-answer` until corosync has excluded a dead host, and commands wait', async () => {
   await host(3).powerOff()
+  const put = host(2).exec('quorate kv put app/meanwhile 1')
   const seen: string[] = []
   await until('host 1 is healthy without host 3', async () => {
     seen.push(await healthOf(1))
@@ -541,6 +542,7 @@ test('/healthz fails with `no-answer` until corosync has excluded a dead host', 
   })
   // On a busy host, corosync may have excluded host 3 before the first check.
   if (seen[0] !== 'ok') is(seen[0], 'no-answer')
+  is((await put).code, 0, (await put).stderr)
 })
 
 test('a host that replaces the dead one receives the data, and answers other hosts', async () => {

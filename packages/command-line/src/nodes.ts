@@ -31,6 +31,24 @@ export function findOwnNode(defaultPath: string, port: number): string {
 export const explainUnauthorized = (message: string): string =>
   `${message.split('. ')[0]}. Give a valid token with --token-file or $QUORATE_TOKEN_FILE, or run this as root on a host of the group`
 
+/**
+ * Adds advice for the shell to the message of a client's error `unavailable`.
+ *
+ * @param advice further sentences for the case that no node was found
+ */
+export function explainUnavailable(
+  { message, outcome, cause }: Error & { readonly outcome?: string | undefined },
+  ...advice: readonly string[]
+): string {
+  if (outcome === 'unknown')
+    return `${message}. If this command changes something, the change may have been applied`
+  // A node has said why it cannot serve the request.
+  if (cause !== undefined) return message
+  if (/self.signed certificate|unable to (verify|get)/.test(message))
+    return `${message}. Give the certificate of the authority with --ca. The command "tls ca" prints it on a host of the group`
+  return [message, 'Name the nodes with --url or $QUORATE_URL', ...advice].join('. ')
+}
+
 /** Adds the options with which a command finds the nodes. */
 export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
   const own: readonly string[] = [defaultUrl]

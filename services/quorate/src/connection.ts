@@ -7,6 +7,7 @@ import {
   addNodeOptions,
   defaultSocket,
   explainUnauthorized,
+  explainUnavailable,
   findOwnNode,
   readNodeOptions,
 } from '@quorate/command-line/nodes'
@@ -21,8 +22,8 @@ export const defaultPort = 8090
 export const addConnectionOptions = (command: AnyCommand): void =>
   addNodeOptions(command, findOwnNode(operatorSocket, defaultPort))
 
-/** How long to try while no node answers. This is short, because a person waits and can repeat the command. */
-const deadlineMs = 1_000
+/** A person waits, so a command gives up soon if no node answers. But it outlasts the death of another host. */
+const patience = { deadlineMs: 1_000, standstillMs: 60_000 }
 
 /** How long a client may take to close its sessions after a signal, in milliseconds. */
 const closeMs = 2_000
@@ -70,7 +71,7 @@ export async function withClient<Client extends Closable>(
   io: Io,
   use: (client: Client) => Promise<void>,
 ): Promise<void> {
-  const client = new create({ ...readNodeOptions(command), deadlineMs, warn: io.problem })
+  const client = new create({ ...readNodeOptions(command), ...patience, warn: io.problem })
   await using _ = closing(client, io)
   try {
     await unlessAborted(io.signal, () => use(client))
@@ -103,11 +104,12 @@ const exitCodes: Readonly<Record<string, number>> = {
 
 const exitCodeOf = ({ code }: ServiceError): number => exitCodes[code] ?? 1
 
-const whereToFindNodes =
-  'Name the nodes with --url or $QUORATE_URL. "quorate serve" starts a node, and "quorate serve --dev" three nodes for a trial'
+const howToStartNodes =
+  '"quorate doctor" checks this host, and "quorate serve --dev" starts three nodes for a trial'
 
 /** Returns the message of an error, with a hint about what to do. */
-export function explain({ code, message, details, cause }: ServiceError): string {
+export function explain(error: ServiceError): string {
+  const { code, message, details } = error
   // The service's own message suggests HTTP headers, which do not help in a shell.
   if (code === 'version-mismatch')
     return details['version'] === null
@@ -117,6 +119,5 @@ export function explain({ code, message, details, cause }: ServiceError): string
   // The message can begin with the location of the wrong value. Shorten `body/retries` to `retries`. For a key in the
   // URL, the location is literally `params/*`: omit it.
   if (code === 'bad-request') return message.replace(/^(params|querystring|body)\/(\* )?/, '')
-  // If a node has said why it cannot serve the request, the nodes were found.
-  return code === 'unavailable' && cause === undefined ? `${message}. ${whereToFindNodes}` : message
+  return code === 'unavailable' ? explainUnavailable(error, howToStartNodes) : message
 }

@@ -113,7 +113,7 @@ test('if no node answers, the message has the addresses, and says how to start a
   is(code, 1)
   match(
     problems[0] ?? '',
-    /http:\/\/localhost:1: connect ECONNREFUSED.* http:\/\/127\.0\.0\.1:2: .*"quorate serve"/,
+    /http:\/\/localhost:1: connect ECONNREFUSED.* http:\/\/127\.0\.0\.1:2: .*"quorate doctor"/,
   )
 })
 

@@ -1,13 +1,6 @@
 // `quorate status`: the group as one of its nodes sees it.
 
-import {
-  type ClientOptions,
-  type DrainAnswer,
-  type NodeReport,
-  ServiceError,
-  type Status,
-  type VotersAnswer,
-} from '@quorate/client'
+import type { ClientOptions, DrainAnswer, NodeReport, Status, VotersAnswer } from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
 import { type Command, ProgramError, plain, table } from '@quorate/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
@@ -74,24 +67,6 @@ export class GroupClient {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
-  }
-}
-
-/**
- * Returns for how long the group may stand still and then continue by itself; 0 if no node has a quorum. If a host has
- * died, the nodes commit nothing until Corosync has excluded it, but they still report a quorum. That takes less than a
- * lease.
- */
-export async function standstillMsMax(connection: ClientOptions): Promise<number> {
-  const client = new GroupClient({ ...connection, deadlineMs: 1 })
-  try {
-    const { quorum, leaseMs } = await client.status()
-    return quorum ? leaseMs : 0
-  } catch (error) {
-    if (error instanceof ServiceError) return 0
-    throw error
-  } finally {
-    await client.close()
   }
 }
 

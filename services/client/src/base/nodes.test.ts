@@ -4,7 +4,7 @@ import dns from 'node:dns'
 import { createServer, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
-import { is, match } from 'uvu/assert'
+import { equal, is, match } from 'uvu/assert'
 import { Nodes } from './nodes.ts'
 import { listen } from './stand-in.test-support.ts'
 
@@ -59,6 +59,31 @@ test('an answer may take longer than `answerMs`, as long as parts of it arrive',
   is((body as number[]).length, parts)
   nodes.close()
   server.close()
+})
+
+test('a standstill extends the deadline, but a node that hangs or has no majority does not', async () => {
+  /** Plays a node that gives these answers in turn. `null` is silence. Returns the number of requests. */
+  const countRequests = async (
+    ...answers: (readonly [status: number, code: string] | null)[]
+  ): Promise<number> => {
+    let count = 0
+    const server = createServer((_, response) => {
+      const answer = answers[Math.min(count++, answers.length - 1)]
+      if (answer)
+        response.writeHead(answer[0]).end(JSON.stringify({ error: { code: answer[1], message: '' } }))
+    })
+    const nodes = new Nodes([await listen(server)], { answerMs: 1_000, deadlineMs: 0, standstillMs: 60_000 })
+    await nodes.ask(() => ({ method: 'GET', path: '/' })).catch(() => {})
+    nodes.close()
+    server.close()
+    return count
+  }
+  const counts = await Promise.all([
+    countRequests(null, [504, 'Deadline'], [503, 'Deadline'], [200, '']),
+    countRequests([503, 'Deadline'], [503, 'NoQuorum']),
+    countRequests(null),
+  ])
+  equal(counts, [4, 2, 2])
 })
 
 test('the client closes an idle connection before the server does', async () => {

@@ -50,6 +50,11 @@ export interface NodesOptions extends NodeOptions {
   readonly answerMs?: number
   /** How long to try all nodes while none answers, in milliseconds. Default: 10,000. */
   readonly deadlineMs?: number
+  /**
+   * Replaces `deadlineMs` while a node says that its group stands still, as it does until Corosync has excluded a dead
+   * host. In milliseconds. Default: 60,000, or `deadlineMs` if that is given.
+   */
+  readonly standstillMs?: number
 }
 
 export interface ClientOptions extends NodesOptions {
@@ -63,6 +68,8 @@ export interface ClientOptions extends NodesOptions {
 export class Nodes {
   readonly answerMs: number
   readonly deadlineMs: number
+  /** Time by which a standstill extends the deadline of a request, in milliseconds. */
+  readonly #extensionMs: number
   readonly #nodes: readonly Node[]
   readonly #problems = new Map<Node, string>()
   #place = 0
@@ -72,12 +79,15 @@ export class Nodes {
    * @throws {TypeError} the list is empty, or an entry is not a URL
    * @throws {ServiceError} `bad-request`: a duration is out of range
    */
-  constructor(urls: readonly string[], { answerMs = 2_000, deadlineMs = 10_000, ...options }: NodesOptions) {
+  constructor(urls: readonly string[], options: NodesOptions) {
+    const { answerMs = 2_000, deadlineMs = 10_000, standstillMs = options.deadlineMs ?? 60_000 } = options
     if (urls.length === 0) throw new TypeError('Give the URL of at least one node')
     checkDuration('answerMs', answerMs, 1, dayMs)
     checkDuration('deadlineMs', deadlineMs)
+    checkDuration('standstillMs', standstillMs)
     this.answerMs = answerMs
     this.deadlineMs = deadlineMs
+    this.#extensionMs = standstillMs > deadlineMs ? standstillMs - deadlineMs : 0
     this.#nodes = urls.map((url) => new Node(url, options))
   }
 
@@ -94,6 +104,8 @@ export class Nodes {
   ): Promise<Answer> {
     let mayBeDone = false
     let refusal: ServiceError | undefined
+    // The nodes whose last attempt suggests a standstill.
+    const waiting = new Set<Node>()
     for (let failures = 1, isFirst = true; ; isFirst = false) {
       signal?.throwIfAborted()
       if (this.#isClosed) throw unavailable('The client was closed', mayBeDone)
@@ -113,7 +125,12 @@ export class Nodes {
       if (answer instanceof SendAlone) continue
       if (answer instanceof Unavailable) refusal ??= errorOf(answer.answer)
       this.leave(node, answer.message)
-      if (failures >= this.#nodes.length && performance.now() >= untilMs)
+      // A first attempt may end before the node can say why it waits. A node that stays silent hangs.
+      if (answer instanceof Unavailable ? answer.isStandstill : answer.mayBeDone && patience === 1)
+        waiting.add(node)
+      else waiting.delete(node)
+      const endMs = untilMs + (waiting.size > 0 ? this.#extensionMs : 0)
+      if (failures >= this.#nodes.length && performance.now() >= endMs)
         throw unavailable(`No node could answer. ${this.problems}`, mayBeDone, refusal)
       const rounds = failures++ / this.#nodes.length
       if (Number.isInteger(rounds))
@@ -192,6 +209,11 @@ class Unavailable extends NoAnswer {
     // A proxy may answer 503 after it has passed the request on.
     super(describe(answer), answer.status !== 503 || !isFromService(answer))
     this.answer = answer
+  }
+
+  /** True if the node has waited for its group in vain. A node without a majority refuses at once instead. */
+  get isStandstill(): boolean {
+    return this.answer.status === 504 || failureOf(this.answer)?.code === 'Deadline'
   }
 }
 

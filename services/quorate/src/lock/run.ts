@@ -8,18 +8,11 @@ import { ProgramError } from '@quorate/command-line'
 import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/leased-process'
 import { closing, explain, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { standstillMsMax } from '../status.ts'
 import { forwardSignals } from './forward-signals.ts'
 import { type AcquireOptions, waitForLock } from './wait-for-lock.ts'
 
 /** Exit codes if the command did not run, or lost its lock. 124 to 127 are those of timeout(1). */
 const codes = { lost: 123, timeout: 124, failed: 125, notRunnable: 126, notFound: 127 }
-
-/**
- * How long to try while no node answers. This is longer than for other commands, because scripts often do not repeat
- * `lock run`.
- */
-const deadlineMs = 10_000
 
 export interface RunOptions extends AcquireOptions {
   /** Whether the command inherits `QUORATE_TOKEN`. */
@@ -41,13 +34,10 @@ export async function runCommand(
   const io = { ...others, signal, isStdinTerminal, problem: (line: string) => problem(`quorate: ${line}`) }
   let code: number
   try {
-    const client = new LockClient({ ...connection, deadlineMs, warn: io.problem })
+    // The client's default deadline is longer than that of other commands. Scripts often do not repeat `lock run`.
+    const client = new LockClient({ ...connection, warn: io.problem })
     await using _ = closing(client, io)
-    const acquire = {
-      ...options,
-      program: describeProgram(command[0]),
-      patienceMs: () => standstillMsMax(connection),
-    }
+    const acquire = { ...options, program: describeProgram(command[0]) }
     const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
     // A signal that has arrived by now ends this program. Later ones go to the command.
     signal.throwIfAborted()

@@ -19,8 +19,6 @@ export interface AcquireOptions {
   /** `undefined` stands for the default, as in `graceMs`. */
   readonly ttlMs: number | undefined
   readonly graceMs?: number | undefined
-  /** Returns for how much longer to try if no node can open the first session. Default: not at all. */
-  readonly patienceMs?: () => Promise<number>
 }
 
 /**
@@ -31,25 +29,12 @@ export interface AcquireOptions {
  */
 export async function waitForLock(
   client: LockClient,
-  {
-    name,
-    value,
-    program,
-    want,
-    ttlMs,
-    graceMs,
-    patienceMs,
-    waitMs = Number.POSITIVE_INFINITY,
-  }: AcquireOptions,
+  { name, value, program, want, ttlMs, graceMs, waitMs = Number.POSITIVE_INFINITY }: AcquireOptions,
   io: Io,
 ): Promise<{ readonly lock: Lock; readonly session: Session }> {
   const { signal, problem } = io
   const open = (): Promise<Session> => client.openSession({ program, ttlMs, graceMs, signal })
-  let session = await open().catch(async (error) => {
-    const moreMs = error instanceof ServiceError && error.code === 'unavailable' ? await patienceMs?.() : 0
-    if (!moreMs) throw error
-    return outlast(open, performance.now() + moreMs, io)
-  })
+  let session = await open()
   const endMs = performance.now() + waitMs
   const acquire = (): Promise<Lock> => {
     const leftMs = Math.max(0, Math.ceil(endMs - performance.now()))

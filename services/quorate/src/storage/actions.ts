@@ -7,9 +7,8 @@ import type { AnyCommand } from '@quorate/command-line'
 import { readNodeOptions } from '@quorate/command-line/nodes'
 import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
 import { encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
-import { forShell, unlessAborted } from '../connection.ts'
+import { forShell } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { standstillMsMax } from '../status.ts'
 import { logLines } from './log-lines.ts'
 import { backupText, inspection, inspectionText, replayText, restoreText } from './output.ts'
 import { replayed } from './replay.ts'
@@ -58,10 +57,7 @@ export async function backUpGroup(
   options: ReadOptions,
   io: Io,
 ): Promise<void> {
-  // Other commands give up after a second. A nightly backup must outlast the pause that a dead host causes.
-  const connection = readNodeOptions(command)
-  const deadlineMs = Math.max(10_000, await unlessAborted(io.signal, () => standstillMsMax(connection)))
-  const blocks = downloadBackup({ ...connection, deadlineMs, signal: io.signal })
+  const blocks = downloadBackup({ ...readNodeOptions(command), signal: io.signal })
   await save(file, blocks, options, io).catch((error: unknown) => {
     throw forShell(error)
   })

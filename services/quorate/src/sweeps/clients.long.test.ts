@@ -65,6 +65,7 @@ const connect = ({ options, number }: Tools) => ({
   ...({
     answerMs: number('answerMs', 60_000),
     deadlineMs: number('deadlineMs', 60_000),
+    standstillMs: number('standstillMs', 60_000),
     silenceMs: number('silenceMs', 60_000),
   } satisfies All<Omit<NodesOptions, 'token' | 'ca' | 'cert' | 'key'>>),
 })

@@ -1,8 +1,11 @@
 // Gives odd texts, odd numbers and nothing at all to every argument and option in the tree of commands of `quorate`.
 
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import type { AnyCommand, Argument, Option } from '@quorate/command-line'
 import { suite } from 'uvu'
-import { is } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import {
   Faults,
@@ -237,6 +240,35 @@ test('a command whose input is empty, as from a failed program, fails and change
     }
   }
   faults.assertNone(15)
+})
+
+test('each command outlasts a standstill of the group', async () => {
+  // Longer than the default deadline of the clients.
+  const endMs = performance.now() + 12_000
+  const asked = new Set<string>()
+  const node = createServer(({ url = '' }, response) => {
+    const [status, code] = performance.now() < endMs ? [503, 'Deadline'] : [403, 'forbidden']
+    asked.add(url.split('/')[1] as string)
+    response.writeHead(status, { 'content-type': 'application/json' })
+    response.end(JSON.stringify({ error: { code, message: `The node says ${code}` } }))
+  })
+  await once(node.listen(0, '127.0.0.1'), 'listening')
+  const base = `http://127.0.0.1:${(node.address() as AddressInfo).port}`
+  const all = [...fields()].filter(
+    ({ title, words }) => title.endsWith('--url <url>') && words[0] !== 'doctor',
+  )
+  const impatient = await Promise.all(
+    all.map(async (field, at) => {
+      const { code, problems } = start(argsOf(field, `${base}/${at}`, '1'), { input: '1' })
+      await code
+      // Some commands refuse these arguments without a request.
+      return asked.has(`${at}`) && !problems.join().includes('forbidden')
+        ? [`${field.title}: ${problems}`]
+        : []
+    }),
+  ).finally(() => node.close())
+  equal(impatient.flat(), [])
+  ok(asked.size >= 45, `Only ${asked.size} of ${all.length} commands have asked`)
 })
 
 test.run()

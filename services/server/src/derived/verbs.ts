@@ -9,6 +9,7 @@ import {
   addNodeOptions,
   defaultSocket,
   explainUnauthorized,
+  explainUnavailable,
   findOwnNode,
   readNodeOptions,
 } from '@quorate/command-line/nodes'
@@ -112,12 +113,10 @@ async function withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<voi
 
 function explain(error: unknown): unknown {
   if (!(error instanceof ServiceError)) return error
-  const { code, message, outcome } = error
+  const { code, message } = error
   if (error instanceof ServiceRejection)
     return new ProgramError(rejected, code === message ? code : `${code}: ${message}`)
   if (code === 'bad-request') return new UsageError(message)
   if (code === 'unauthorized') return new Error(explainUnauthorized(message))
-  if (code !== 'unavailable') return error
-  const doubt = outcome === 'unknown' ? '. A command may have been applied' : ''
-  return new Error(`${message}${doubt}. Name the nodes with --url or $QUORATE_URL`)
+  return code === 'unavailable' ? new Error(explainUnavailable(error)) : error
 }
