@@ -22,6 +22,13 @@ export interface DevOptions
 
 const nodeids: readonly number[] = [1, 2, 3]
 
+function checkRuns({ version, previous }: Machine, needed: number): void {
+  if (version <= needed) return
+  if (previous === undefined)
+    throw new Error(`The group runs version ${needed}. Give version ${version} of the machine its 'previous'`)
+  checkRuns(previous, needed)
+}
+
 export class DevGroup<M extends Machine> {
   /** Connects the nodes. Tests can use it to inject faults, such as partitions. */
   readonly network = new MemoryNetwork({ nodes: nodeids })
@@ -97,6 +104,7 @@ export class DevGroup<M extends Machine> {
    * Starts a node that has crashed. `open` also uses it for the first start.
    *
    * @param service another version of the service, to play an upgrade. `node` keeps the types of the first version
+   * @throws {Error} `service` cannot run the version of the group, so its node could never join
    */
   async restart<Other extends Machine = M>(nodeid: number, service?: Service<Other>): Promise<void> {
     const {
@@ -108,6 +116,8 @@ export class DevGroup<M extends Machine> {
       createMap,
       ...options
     } = this.#options
+    const needed = this.nodes[0]?.replica.version
+    if (service !== undefined && needed) checkRuns(service.machine, needed)
     const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
       ...options,
       ...(createMap && { map: createMap(nodeid) }),

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { Cmap, liveConfig, nodeList } from '@quorate/cmap-config'
+import { Cmap, CorosyncError, liveConfig, nodeList } from '@quorate/cmap-config'
 import {
   type Command,
   createProgram,
@@ -209,7 +209,7 @@ async function runOne<M extends Machine>(
   log: Logger,
 ): Promise<void> {
   const interrupted = interruption()
-  await using map = await Cmap.open()
+  await using map = await Cmap.open().catch(suggestDev)
   const operator = givenSocket ?? (access.insecure ? undefined : prepareSocket(access.group))
   const node = await openNode(service, {
     ...access,
@@ -241,6 +241,12 @@ async function runOne<M extends Machine>(
   } finally {
     await node.close()
   }
+}
+
+function suggestDev(error: Error): never {
+  if (error instanceof CorosyncError && ['CS_ERR_LIBRARY', 'LIBRARY_MISSING'].includes(error.code))
+    error.message += ' For a trial without Corosync, add --dev.'
+  throw error
 }
 
 /** Returns the default path of the operator's socket, and creates its folder. Without it, nobody could create a token. */

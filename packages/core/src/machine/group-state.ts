@@ -159,7 +159,7 @@ export function checkVersion(machine: Machine, needed: number, what: string): vo
     throw new QuorateError(
       'VersionTooOld',
       `${what} has version ${needed}, but ${runs}. First upgrade the group with a program that runs versions ` +
-        `${needed} to ${lowest}`,
+        `${needed} to ${lowest}. A machine runs the versions that it names as 'previous'`,
     )
 }
 

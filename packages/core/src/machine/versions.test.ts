@@ -136,7 +136,7 @@ test('a program that is too new for a snapshot refuses it', () => {
   const latest = defineMachine({ name: 'tally', version: 4, initial: () => ({}), reducers: {} })
   const error = errorOf(() => new ReplicatedState(latest).restore(older.snapshot()))
   assert.is(error.code, 'VersionTooOld')
-  assert.match(error.message, /First upgrade the group with a program that runs versions 1 to 4$/)
+  assert.match(error.message, /First upgrade the group with a program that runs versions 1 to 4\./)
 })
 
 test('a migration that fails leaves the state unchanged', () => {

@@ -62,6 +62,12 @@ test.before(async (context) => {
 })
 test.after(({ group }) => group.close())
 
+test('a version without `previous` is refused, instead of waiting for ever', async ({ group }) => {
+  const machine = defineMachine({ ...one.definition, version: 2 })
+  const error = await group.restart(3, defineService({ machine })).catch((each) => each)
+  ok(/'previous'/.test(error?.message))
+})
+
 async function status(
   group: DevGroup<typeof one>,
   nodeid: number,

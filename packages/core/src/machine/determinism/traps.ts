@@ -10,7 +10,7 @@
 // A machine can use the console, because console methods return nothing.
 
 const advice = {
-  time: 'use ctx.now, or pass the time to the command as input',
+  time: 'use ctx.now (for dates, ctx.timeOfDay), or pass the time to the command as input',
   randomness: 'use ctx.random() or ctx.id(), or pass the value to the command as input',
   timer: 'use ctx.schedule',
   io: 'do it before submit, and pass its result to the command as input',
