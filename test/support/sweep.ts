@@ -40,6 +40,7 @@ const mayBeZero: readonly string[] = [
   ...['graceMs', '--grace'],
   // No further attempts.
   'deadlineMs',
+  'standstillMs',
   // These are times since 1970.
   ...['fromMs', 'untilMs'],
 ]

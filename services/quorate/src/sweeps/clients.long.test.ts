@@ -248,8 +248,8 @@ test('a text reaches its route exactly, or is refused', async () => {
 })
 
 /** Durations that only the client counts. It may compute them from a clock, so they can have a fraction. */
-const ownDurations = ['answerMs', 'deadlineMs', 'silenceMs', 'graceMs grace', 'waitMs']
-const mayBeEndless = ['deadlineMs', 'waitMs']
+const ownDurations = ['answerMs', 'deadlineMs', 'standstillMs', 'silenceMs', 'graceMs grace', 'waitMs']
+const mayBeEndless = ['deadlineMs', 'standstillMs', 'waitMs']
 
 test('a number counts exactly, or is refused', async () => {
   const overflows: Error[] = []
