@@ -71,7 +71,7 @@ export interface Connection<Service extends TypedService> extends AsyncDisposabl
 
 type TypesOf<Service extends TypedService> = NonNullable<Service['types']>
 
-/** With Corosync's defaults, a group stands still for about 9 s when a host dies, and for 22 s with a token of 10 s. */
+/** A command expires with the deadline. When a host dies, a group with a token of 10 s stands still for 22 s. */
 const defaultDeadlineMs = 30_000
 
 /**
@@ -91,9 +91,9 @@ const defaultDeadlineMs = 30_000
  */
 export function connect<Service extends TypedService>(
   urls: string | readonly string[],
-  { deadlineMs = defaultDeadlineMs, ...options }: NodesOptions = {},
+  options: NodesOptions = {},
 ): Connection<Service> {
-  const nodes = new Nodes([urls].flat(), { ...options, deadlineMs })
+  const nodes = new Nodes([urls].flat(), options, defaultDeadlineMs)
   const calls = new ServiceCalls(nodes, typedJson)
   const close = async (): Promise<void> => nodes.close()
   const connection = {

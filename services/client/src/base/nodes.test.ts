@@ -72,7 +72,7 @@ test('a standstill extends the deadline, but a node that hangs or has no majorit
       if (answer)
         response.writeHead(answer[0]).end(JSON.stringify({ error: { code: answer[1], message: '' } }))
     })
-    const nodes = new Nodes([await listen(server)], { answerMs: 1_000, deadlineMs: 0, standstillMs: 60_000 })
+    const nodes = new Nodes([await listen(server)], { answerMs: 1_000 }, 0)
     await nodes.ask(() => ({ method: 'GET', path: '/' })).catch(() => {})
     nodes.close()
     server.close()

@@ -76,11 +76,13 @@ export class Nodes {
   #isClosed = false
 
   /**
+   * @param defaultDeadlineMs the default of `deadlineMs`. Unlike the option, it does not change that of `standstillMs`
    * @throws {TypeError} the list is empty, or an entry is not a URL
    * @throws {ServiceError} `bad-request`: a duration is out of range
    */
-  constructor(urls: readonly string[], options: NodesOptions) {
-    const { answerMs = 2_000, deadlineMs = 10_000, standstillMs = options.deadlineMs ?? 60_000 } = options
+  constructor(urls: readonly string[], options: NodesOptions, defaultDeadlineMs = 10_000) {
+    const { answerMs = 2_000, deadlineMs = defaultDeadlineMs } = options
+    const { standstillMs = options.deadlineMs ?? 60_000 } = options
     if (urls.length === 0) throw new TypeError('Give the URL of at least one node')
     checkDuration('answerMs', answerMs, 1, dayMs)
     checkDuration('deadlineMs', deadlineMs)
