@@ -9,14 +9,22 @@ import { MemoryNetwork } from '@quorate/core'
 import { limitGarbage, openNode } from '@quorate/server'
 import { service } from 'quorate'
 
+/**
+ * Length of the history, and of the log in memory. The defaults would grow by up to 75 MB with the commands of the
+ * attacks, depending on the host's speed. That would hide what the attacks themselves cost.
+ */
+const keptEntries = 1_000
+
 limitGarbage()
 const node = await openNode(service, {
   group: 'large',
   transport: new MemoryNetwork({ nodes: [1] }).node(1),
   voters: [1],
   limits: { deadlineMs: 60_000 },
+  history: { entriesMax: keptEntries },
   log: null,
 })
+node.replica.tune({ limits: { retainedEntriesMax: keptEntries } })
 await node.replica.ready()
 // The token of each client is its name.
 for (const name of ['ann', 'bob']) await node.service.identities.addToken(name, name, { role: 'operator' })

@@ -7,8 +7,8 @@ import { equal, ok } from 'uvu/assert'
 import { fronts, Siege } from '../../../../test/support/siege/siege.ts'
 import { until } from '../program.test-support.ts'
 
-/** Node.js copies each byte that it sends through HTTP/2, which leaves more garbage. */
-const growthMbMax = { routes: 200, gateway: 200, http2: 250, uploads: 250 }
+/** Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage. */
+const growthMbMax = { routes: 200, gateway: 200, http2: 200, uploads: 250 }
 const roundsMin = { routes: 280, gateway: 100, http2: 100, uploads: 3 }
 
 const test = suite('sweep of attacks')
