@@ -4,7 +4,7 @@ import dns from 'node:dns'
 import { createServer, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
-import { equal, is, match } from 'uvu/assert'
+import { equal, is, match, ok } from 'uvu/assert'
 import { Nodes } from './nodes.ts'
 import { listen } from './stand-in.test-support.ts'
 
@@ -61,7 +61,7 @@ test('an answer may take longer than `answerMs`, as long as parts of it arrive',
   server.close()
 })
 
-test('a standstill extends the deadline, but a node that hangs or has no majority does not', async () => {
+test('a standstill and its handshake extend the deadline, but a node that hangs or has no majority does not', async () => {
   /** Plays a node that gives these answers in turn. `null` is silence. Returns the number of requests. */
   const countRequests = async (
     ...answers: (readonly [status: number, code: string] | null)[]
@@ -78,12 +78,15 @@ test('a standstill extends the deadline, but a node that hangs or has no majorit
     server.close()
     return count
   }
-  const counts = await Promise.all([
-    countRequests(null, [504, 'Deadline'], [503, 'Deadline'], [200, '']),
-    countRequests([503, 'Deadline'], [503, 'NoQuorum']),
+  const noQuorum = [503, 'NoQuorum'] as const
+  const [inMinority, ...counts] = await Promise.all([
+    countRequests([503, 'Deadline'], ...Array(20).fill(noQuorum), [200, '']),
+    countRequests(null, [504, 'Deadline'], [503, 'Deadline'], noQuorum, [200, '']),
+    countRequests(noQuorum),
     countRequests(null),
   ])
-  equal(counts, [4, 2, 2])
+  equal(counts, [5, 1, 2])
+  ok(inMinority < 20, 'The client has waited for a node that lost its majority in the standstill')
 })
 
 test('the client closes an idle connection before the server does', async () => {

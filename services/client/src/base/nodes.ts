@@ -45,6 +45,9 @@ const pauseMs = { first: 50, most: 1_000 }
  */
 const patienceMax = 5
 
+/** Time that a group gets after a standstill to find its majority again, in milliseconds. */
+const handshakeMs = 5_000
+
 export interface NodesOptions extends NodeOptions {
   /** How long to wait for a node before the next one is asked, in milliseconds. Default: 2,000. */
   readonly answerMs?: number
@@ -106,8 +109,8 @@ export class Nodes {
   ): Promise<Answer> {
     let mayBeDone = false
     let refusal: ServiceError | undefined
-    // The nodes whose last attempt suggests a standstill.
-    const waiting = new Set<Node>()
+    // The nodes that seem to stand still, with the time of the last sign of it.
+    const waiting = new Map<Node, number>()
     for (let failures = 1, isFirst = true; ; isFirst = false) {
       signal?.throwIfAborted()
       if (this.#isClosed) throw unavailable('The client was closed', mayBeDone)
@@ -129,8 +132,8 @@ export class Nodes {
       this.leave(node, answer.message)
       // A first attempt may end before the node can say why it waits. A node that stays silent hangs.
       if (answer instanceof Unavailable ? answer.isStandstill : answer.mayBeDone && patience === 1)
-        waiting.add(node)
-      else waiting.delete(node)
+        waiting.set(node, performance.now())
+      else if (!mayBeHandshake(answer, waiting.get(node))) waiting.delete(node)
       const endMs = untilMs + (waiting.size > 0 ? this.#extensionMs : 0)
       if (failures >= this.#nodes.length && performance.now() >= endMs)
         throw unavailable(`No node could answer. ${this.problems}`, mayBeDone, refusal)
@@ -218,6 +221,12 @@ class Unavailable extends NoAnswer {
     return this.answer.status === 504 || failureOf(this.answer)?.code === 'Deadline'
   }
 }
+
+/** A standstill ends with a new view. Until the members have ended their handshake, no node has a majority. */
+const mayBeHandshake = (answer: NoAnswer, standstillAtMs = Number.NEGATIVE_INFINITY): boolean =>
+  answer instanceof Unavailable &&
+  failureOf(answer.answer)?.code === 'NoQuorum' &&
+  performance.now() < standstillAtMs + handshakeMs
 
 const isUnavailable = ({ status }: Answer): boolean => [502, 503, 504].includes(status)
 

@@ -242,12 +242,13 @@ test('a command whose input is empty, as from a failed program, fails and change
   faults.assertNone(15)
 })
 
-test('each command outlasts a standstill of the group', async () => {
+test('each command outlasts a standstill of the group, and the handshake after it', async () => {
   // Longer than the default deadline of the clients.
   const endMs = performance.now() + 12_000
   const asked = new Set<string>()
   const node = createServer(({ url = '' }, response) => {
-    const [status, code] = performance.now() < endMs ? [503, 'Deadline'] : [403, 'forbidden']
+    const lateMs = performance.now() - endMs
+    const [status, code] = lateMs < 2_000 ? [503, lateMs < 0 ? 'Deadline' : 'NoQuorum'] : [403, 'forbidden']
     asked.add(url.split('/')[1] as string)
     response.writeHead(status, { 'content-type': 'application/json' })
     response.end(JSON.stringify({ error: { code, message: `The node says ${code}` } }))
