@@ -65,12 +65,13 @@ export class Host {
     return this.#node.exec('nsenter', args, { cwd: '/' })
   }
 
-  /** @throws {Error} a command fails; the message contains its output */
+  /** @throws {Error} a command fails; the message contains its output, and the end of the journal */
   async run(commands: string): Promise<string> {
     const { code, stdout, stderr } = await this.exec(commands)
-    if (code !== 0)
-      throw new Error(`Host ${this.#node.id}: ${commands.trimEnd()}\nended with ${code}: ${stdout}${stderr}`)
-    return stdout
+    if (code === 0) return stdout
+    const journal = await this.exec('journalctl -n 40 -o short-precise -u corosync -u "quorate*"')
+    const output = `${stdout}${stderr}${journal.stdout}`
+    throw new Error(`Host ${this.#node.id}: ${commands.trimEnd()}\nended with ${code}: ${output}`)
   }
 
   /** Writes a file. Creates its folder if necessary. */
