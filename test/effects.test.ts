@@ -14,6 +14,7 @@ import {
 import { spawnLeased } from '@quorate/leased-process'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
+import { assertNoticed } from '../packages/core/seeded-faults/assert-noticed.ts'
 import type { SeededFault } from '../packages/core/seeded-faults/catalogue.ts'
 import { importFaulty } from '../packages/core/seeded-faults/faulty-copy.ts'
 import { VirtualGroup } from './support/virtual-group.ts'
@@ -88,11 +89,7 @@ function testRule(name: string, fault: SeededFault, play: Play): void {
   test(name, onGroup(play))
   test(`… which fails with the seeded fault '${fault}'`, async () => {
     const { openReplica } = await importFaulty(fault, 'replica/open-replica.ts')
-    const hasFailed = await new Group(openReplica).run(play).then(
-      () => false,
-      () => true,
-    )
-    ok(hasFailed, `The test does not notice the seeded fault '${fault}'`)
+    await assertNoticed(fault, () => new Group(openReplica).run(play))
   })
 }
 

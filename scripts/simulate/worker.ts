@@ -28,7 +28,9 @@ async function playFault({ fault, choice, seedsMax }: FaultJob): Promise<FaultRe
   while (violation === null && seed < seedsMax) {
     seed += 1
     const played = playProtocol({ ...choice, seed, Loop })
-    if (played.violation !== undefined && isClean(seed, choice)) violation = violationIn(seed, played)
+    // Only a violated invariant counts. Any other error may come from a fault that was written incorrectly.
+    const isNoticed = played.invariant !== undefined && played.invariant !== 'error'
+    if (isNoticed && isClean(seed, choice)) violation = violationIn(seed, played)
   }
   return { type: 'fault', fault, seed, violation }
 }

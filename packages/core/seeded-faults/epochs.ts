@@ -286,7 +286,8 @@ export const faultsInEpochs = {
     fault: 'After each view, voters with slow disks propose a CLOCK entry that nobody needs.',
     file: 'protocol/round/promise.ts',
     text: 'timeMs: promisedTime(state), wallMs: promisedWall(state)',
-    becomes: 'timeMs: promisedTime(state), wallMs: promisedWall(state) - (state.nowMs - promise.atMs)',
+    becomes:
+      'timeMs: promisedTime(state), wallMs: promisedWall(state) - Math.round(state.nowMs - promise.atMs)',
   },
   'clocks-of-last-epoch': {
     rule: 'R11.4',

@@ -2,7 +2,6 @@
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Message } from '../wire/messages.ts'
 import { Ensemble, type Protocol } from './ensemble.test-support.ts'
 import { testRule } from './test-rule.test-support.ts'
 
@@ -12,7 +11,6 @@ const running = (protocol?: Protocol): Ensemble => Ensemble.running({ voters: al
 const read = (ensemble: Ensemble, id: number, number: number): void =>
   ensemble.input(id, { type: 'read', read: number })
 const readable = (ensemble: Ensemble, id: number): number[] => ensemble.actor(id).readable
-const isProbe = ({ type }: Message): boolean => type === 'probe'
 
 function slowDown(ensemble: Ensemble): void {
   for (const id of all) ensemble.actor(id).slow = true
@@ -56,8 +54,8 @@ testRule(
     const ensemble = running(protocol)
     read(ensemble, 3, 1)
     read(ensemble, 3, 2)
-    ensemble.deliver(1)
-    ensemble.deliverUntil(isProbe)
+    // The PROBE, and the first SEEN.
+    ensemble.deliver(2)
     assert.equal(readable(ensemble, 3), [1])
     ensemble.deliver()
     assert.equal(readable(ensemble, 3), [1, 2])

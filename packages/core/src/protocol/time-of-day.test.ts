@@ -202,7 +202,8 @@ testRule(
   'a PROMISE that waits for a slow disk causes no CLOCK entries',
   'clocks-read-before-the-disk',
   (protocol) => {
-    const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol })
+    // With a shorter timeout, a second round would begin, for which the PROMISEs wait only briefly.
+    const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol, timeouts: { collectionMs: 500 } })
     const { ensemble } = nodes
     for (const id of [2, 3]) ensemble.actor(id).slow = true
     ensemble.view([1, 2, 3])

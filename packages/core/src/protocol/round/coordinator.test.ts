@@ -70,7 +70,8 @@ testRule(test, 'a member that missed a PROMISE refuses the INSTALL', 'no-partici
   const ensemble = Ensemble.started({ voters: [1, 2, 3], protocol }, 1, 2, 3)
   ensemble.lose = (to, from, { type }) => to === 3 && from === 2 && type === 'promise'
   ensemble.view([1, 2, 3])
-  ensemble.deliverUntil(({ type }) => type === 'refuse')
+  ensemble.deliverUntil(({ type }) => type === 'install')
+  ensemble.deliver(1)
   assert.ok(ensemble.takeTranscript().includes('3: refuse 1.1: missed'))
 })
 
