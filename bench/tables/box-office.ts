@@ -47,7 +47,7 @@ export class BoxOffice {
       participants: [{ ...member, role: 'voter', storeId: 1 as never }],
       members: [member],
       left: [],
-      versions: { protocol: 1, machine: 1 },
+      versions: { protocol: 1, machine: 1, names: [] },
       timeMs: 1,
       clocks: [],
       guard: false,

@@ -91,7 +91,7 @@ const testOf = (fault: SeededFault): string | null =>
 const settings: readonly (readonly [RegExp, SettingChoice])[] = [
   [/^(quorum|alone)-/, { policy: 'votequorum' }],
   [/generation|^archived/, { operator: 'hasty' }],
-  [/^unable/, { upgrade: true }],
+  [/^unable|trial/, { upgrade: true }],
   [/stranger/, { strangers: 2 }],
 ]
 

@@ -263,6 +263,33 @@ export const faultsInRounds = {
     text: 'if (unable.length === 0) return answers',
     becomes: 'return answers',
   },
+  'other-names-counted': {
+    rule: 'R5.42',
+    fault: 'A replica takes part although its program has other commands than the agreed version.',
+    file: 'protocol/round/versions.ts',
+    text: 'return otherNames(member, agreed) === undefined',
+    becomes: 'return true',
+  },
+  'outdated-trial-counted': {
+    rule: 'R5.43',
+    fault: 'The group raises its version although commands have changed the state since the trial.',
+    file: 'protocol/round/upgrade.ts',
+    text: ' && samePosition(trial, base)',
+    also: { file: 'protocol/proposals.ts', text: 'if (isTrialEpoch(state.installed)) return' },
+  },
+  'proposals-during-trial': {
+    rule: 'R5.43',
+    fault: 'The log grows during a trial, so a busy group repeats the trial again and again.',
+    file: 'protocol/proposals.ts',
+    text: 'if (isTrialEpoch(state.installed)) return',
+  },
+  'trial-before-catching-up': {
+    rule: 'R5.43',
+    fault: 'Donors block in a trial while a voter still needs their entries.',
+    file: 'protocol/round/upgrade.ts',
+    text: 'isOrdinary && haveBase',
+    becomes: 'isOrdinary',
+  },
 
   // Choosing the log
 

@@ -98,8 +98,7 @@ export const faultsInVoters = {
     rule: 'R5.40',
     fault: 'If the coordinator of a joint epoch hangs, nobody ends the change.',
     file: 'protocol/round/takeover.ts',
-    text: '(!active || mayEndChange(state))',
-    becomes: '!active',
+    text: ' || mayEndChange(state)',
   },
   'forgotten-voters-not-awaited': {
     rule: 'R5.41',

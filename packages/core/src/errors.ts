@@ -52,6 +52,11 @@ export type QuorateErrorCode =
   | 'Nondeterministic'
   /** The log contains a command for which this program has no reducer. */
   | 'UnknownReducer'
+  /**
+   * The machine was changed without a new version. It has other commands, timers, effects or indexes than the stored
+   * data, or a replay of the log gives another state than before the restart.
+   */
+  | 'MachineChanged'
   /** A snapshot or stored data belongs to another machine. `openReplica` throws `BadOption` for such a storage. */
   | 'WrongMachine'
   /** The group or the stored data has a newer version than this program supports, or than `replica.previous`. */

@@ -71,7 +71,7 @@ export {
   type TableRange,
 } from './machine/tables/table.ts'
 export type { IndexKey } from './machine/tables/table-indexes.ts'
-export type { Index, Versions } from './model/entry.ts'
+export type { Index } from './model/entry.ts'
 export type { QuorumPolicy, VoterSet } from './model/group.ts'
 export { describeRing, type Incarnation, type Process, type Role } from './model/identity.ts'
 export {
@@ -81,6 +81,7 @@ export {
   type ReplicaLimits,
   type ReplicaTimeouts,
 } from './model/limits-and-timeouts.ts'
+export type { Versions } from './model/versions.ts'
 export type { Clock } from './ports/clock.ts'
 export type { Storage } from './ports/storage.ts'
 export type { Member, Transport, View } from './ports/transport.ts'

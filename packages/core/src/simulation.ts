@@ -43,3 +43,4 @@ export {
   type LoopListener,
   type LoopStorage,
 } from './replica/loop.ts'
+export { machineVersions } from './replica/stored-state.ts'

@@ -69,7 +69,7 @@ export class ApplicationState {
   #finalMachine: Machine
   #newBytes = 0
 
-  /** The state is empty until `begin` or `restore` fills it. */
+  /** The state is empty until `begin`, `restore` or `migrateFrom` fills it. */
   constructor(machine: Machine) {
     this.#machine = this.#finalMachine = machine
     this.#tables = new StateTables(machine.functions.hasParts)
@@ -118,18 +118,21 @@ export class ApplicationState {
     registerMutables(this.#state)
   }
 
-  /** Switches to the next version of the machine. If it throws, the caller must `rollback`. */
-  migrate(next: Machine, context: EntryContext): void {
-    const old = this.state
-    const { migrate = () => old } = next.functions
-    this.#machine = next
+  /** Fills this empty state by migrating `old`, the state of the previous version as readers see it. */
+  migrateFrom(old: unknown, context: EntryContext): void {
+    const { migrate = () => old } = this.functions
     // One entry can run several migrations. The version serves as the index of the call, so that each migration draws
     // different random numbers.
-    context.beginCall(next.version, 'migrate')
+    context.beginCall(this.#machine.version, 'migrate')
     const migrated = this.#guarded(() => migrate(old, context), true)
     context.endCall()
     checkIsState(migrated)
-    this.#checkAndReplace(this.#indexed(this.#tables.adopt(migrated, 'The migrated state'), next))
+    this.#checkAndReplace(this.#indexed(this.#tables.adopt(migrated, 'The migrated state'), this.#machine))
+  }
+
+  /** Returns the indexes that `initial` defines, such as `jobs.status`. */
+  listIndexes(): readonly string[] {
+    return this.#tables.listIndexes(this.functions.initial())
   }
 
   /** Undoes all changes since the last `finalize`. */

@@ -221,7 +221,7 @@ export interface EntryContextOptions {
   readonly metadata: MetadataRecords
   readonly limits: Pick<MachineLimits, 'timersMax' | 'effectsMax'>
   readonly seed: number
-  /** Has the functions of the version that runs. A migration replaces them. */
+  /** Has the functions of the version that runs. */
   readonly application: { readonly functions: Pick<MachineFunctions, 'timers' | 'placements'> }
   /** Highest revision before the entry. */
   readonly revision: number

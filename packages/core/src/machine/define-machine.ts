@@ -279,7 +279,8 @@ export interface MachineDefinition<
    * migrate: (old) => ({ ...old, notes: new Table([...old.notes].map(([key, text]) => [key, { text }])) }),
    * ```
    *
-   * Each replica first tries it. If it throws, the group keeps its version, and the replica emits `machine-failed`.
+   * The group first tries it. If it throws, the group keeps its version, and the replicas emit `machine-failed`.
+   * `context.now` is the time at which this trial began.
    */
   readonly migrate?: (
     old: NoInfer<StateOf<Previous>>,

@@ -1,11 +1,12 @@
 // The group's part of the replicated state, and the format of snapshots.
 
 import { messageOf, QuorateError } from '../errors.ts'
-import type { Index, Versions, VoterClock } from '../model/entry.ts'
+import type { Index, VoterClock } from '../model/entry.ts'
 import type { GroupId } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
+import { type AgreedVersions, noVersions } from '../model/versions.ts'
 import { type Answer, failedAnswer, notCalled, RejectedAnswer } from './answers.ts'
-import type { CronSchedule } from './cron/cron.ts'
+import type { ApplicationState } from './application-state.ts'
 import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { defaultMachineLimits, type Machine, type MachineLimits } from './define-machine.ts'
 import { Effects, type SavedEffects } from './effects/effects.ts'
@@ -13,7 +14,7 @@ import { IdempotencyKeys } from './idempotency.ts'
 import { MetadataRecords } from './metadata.ts'
 import { type GroupMember, Session, SessionTable } from './sessions.ts'
 import type { TableTree } from './tables/table-tree.ts'
-import { type Timer, Timers } from './timers.ts'
+import { restoreTimer, type SavedTimer, saveTimer, Timers } from './timers.ts'
 import { lowestVersion } from './versions.ts'
 
 export interface GroupState {
@@ -28,7 +29,7 @@ export interface GroupState {
   /** Seed of the group's randomness; 0 before the first VIEW entry. */
   seed: number
   /** The agreed versions; 0 before the first VIEW entry. */
-  versions: Versions
+  versions: AgreedVersions
   limits: MachineLimits
   guard: boolean
   members: readonly GroupMember[]
@@ -48,7 +49,7 @@ export function emptyGroupState(guard: boolean): GroupState {
     revision: 0,
     clocks: [],
     seed: 0,
-    versions: { protocol: 0, machine: 0 },
+    versions: noVersions,
     limits: defaultMachineLimits,
     guard,
     members: [],
@@ -61,8 +62,8 @@ export function emptyGroupState(guard: boolean): GroupState {
 }
 
 const magic = 'quorate-state'
-/** Also part of each digest, which all releases must compute alike. So a later format needs to keep the 10 there. */
-const format = 10
+/** Also part of each digest. So a later format needs a higher `digestFormat`. */
+const format = 11
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
 type SavedSession = readonly [
@@ -77,15 +78,6 @@ type SavedSession = readonly [
   /** Places of the commands that were meant for another version; left out if there are none. */
   uncalled?: readonly number[],
 ]
-/** An array, because there may be 100,000 timers, and objects would repeat the names of the properties. */
-type SavedTimer = readonly [
-  key: string,
-  atMs: number,
-  isTimeOfDay: boolean,
-  sequence: number,
-  command: Uint8Array,
-  cron: CronSchedule | null,
-]
 interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | 'effects' | 'metadata'> {
   readonly keys: unknown
   readonly sessions: readonly SavedSession[]
@@ -95,21 +87,42 @@ interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | '
   readonly metadata: ReadonlyMap<string, string>
 }
 
-/** `keys` and `application` are the results of their `save` for a snapshot, and their fingerprints for a digest. */
+/** Returns an encoder of a snapshot. Later changes of the state do not affect its bytes. */
 export function snapshotEncoder(
   machine: Machine,
   state: GroupState,
-  keys: unknown,
+  application: ApplicationState,
+): ChunkEncoder {
+  const { keys, timers, effects } = state
+  const large = { keys: keys.save(), timers: timers.all().map(saveTimer), effects: effects.save() }
+  return encoderOf(machine, state, large, application.save())
+}
+
+/** Returns an encoder of the bytes that a digest covers: those of a snapshot, with fingerprints for its large parts. */
+export function digestEncoder(
+  machine: Machine,
+  state: GroupState,
+  application: ApplicationState,
+): ChunkEncoder {
+  const { keys, timers, effects } = state
+  const large = { keys: keys.fingerprint(), timers: timers.fingerprint(), effects: effects.fingerprint() }
+  return encoderOf(machine, state, large, application.fingerprint())
+}
+
+function encoderOf(
+  machine: Machine,
+  state: GroupState,
+  { keys, timers: savedTimers, effects: savedEffects }: Record<'keys' | 'timers' | 'effects', unknown>,
   application: unknown,
 ): ChunkEncoder {
   const { sessions, timers, effects, metadata, ...others } = state
-  const group: SavedGroup = {
+  const group: Record<keyof SavedGroup, unknown> = {
     ...others,
     keys,
     sessions: sessions.all().map(saveSession),
-    timers: timers.all().map(saveTimer),
+    timers: savedTimers,
     scheduled: timers.scheduled,
-    effects: effects.save(),
+    effects: savedEffects,
     metadata: metadata.texts,
   }
   return new ChunkEncoder([magic, format, machine.name, state.versions.machine, group, application])
@@ -185,14 +198,6 @@ function saveSession({ process, index, absentSinceMs, lowest, answers }: Session
     failures,
   ] as const
   return uncalled.length === 0 ? saved : [...saved, uncalled]
-}
-
-function saveTimer({ key, atMs, isTimeOfDay, sequence, command, cron }: Timer): SavedTimer {
-  return [key, atMs, isTimeOfDay, sequence, command, cron]
-}
-
-function restoreTimer([key, atMs, isTimeOfDay, sequence, command, cron]: SavedTimer): Timer {
-  return { key, atMs, isTimeOfDay, sequence, command, cron }
 }
 
 function restoreGroup(saved: SavedGroup): GroupState {

@@ -17,9 +17,6 @@ export interface MachineFailure {
   readonly error: unknown
 }
 
-/** A timer or effect was dropped, because it began after the trial of a migration and the new version lacks it. */
-export class DroppedAtSwitch extends Error {}
-
 /** Returns whether every replica gets this error. Replicas may differ in stack, memory and reducers (R3.6). */
 export function isDeterministic(error: unknown): boolean {
   if (!isError(error)) return true

@@ -56,7 +56,7 @@ export function view({
       incarnation,
     })),
     left,
-    versions: { protocol: 1, machine: version },
+    versions: { protocol: 1, machine: version, names: [] },
     timeMs,
     clocks,
     guard,

@@ -5,11 +5,12 @@
 // stack, undoes the whole entry and stops the replica (R3.6).
 
 import { digestOf } from '../digest.ts'
-import { messageOf, QuorateError } from '../errors.ts'
-import type { CommandsBody, EntryBody, Index, Versions, ViewBody, VoterClock } from '../model/entry.ts'
+import { QuorateError } from '../errors.ts'
+import type { CommandsBody, EntryBody, Index, ViewBody, VoterClock } from '../model/entry.ts'
 import { type GroupId, sameGroup } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { clocksAfter, timeOfDayOffset } from '../model/time-of-day.ts'
+import type { AgreedVersions } from '../model/versions.ts'
 import { type Answer, type CommandOutcome, outcomesOf } from './answers.ts'
 import type { ApplicationState } from './application-state.ts'
 import { CommandBatch, type CommandSource, encodeCommand } from './commands.ts'
@@ -19,9 +20,10 @@ import type { ChunkEncoder } from './data/chunk-encoder.ts'
 import { encode } from './data/encode.ts'
 import type { Machine } from './define-machine.ts'
 import { runGuarded } from './determinism/guard.ts'
-import { type Effects, isReserved } from './effects/effects.ts'
+import type { Effects } from './effects/effects.ts'
 import {
   checkVersion,
+  digestEncoder,
   emptyGroupState,
   type GroupState,
   restoreGroupState,
@@ -29,10 +31,11 @@ import {
 } from './group-state.ts'
 import type { HistoryLog } from './history.ts'
 import { KeyedCommands } from './idempotency.ts'
-import { DroppedAtSwitch, explain, type MachineFailure } from './machine-failure.ts'
+import { explain, type MachineFailure } from './machine-failure.ts'
+import { type Migration, migrate } from './migration.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
-import { type CronTimer, DueTimers, decodeTimer, type Timer } from './timers.ts'
-import { findVersion } from './versions.ts'
+import { type CronTimer, DueTimers, type Timer } from './timers.ts'
+import { callInitial, findVersion } from './versions.ts'
 
 /** The results of an entry, besides the new state. */
 export interface Applied {
@@ -42,13 +45,6 @@ export interface Applied {
   readonly events: readonly unknown[]
   /** Errors that functions of the machine threw. Their changes were undone. */
   readonly failures: readonly MachineFailure[]
-}
-
-interface MigrationTrial {
-  /** Highest version to which the state can be migrated. */
-  readonly version: number
-  /** Why the step from `version` to the next one failed; `null` if no step failed. */
-  readonly failure: MachineFailure | null
 }
 
 /** Updates the group's state after an entry, and returns the outcomes of the commands that `own` submitted. */
@@ -70,14 +66,13 @@ const lostRevisionsMax = 2 ** 32
 /** If the time of day is set back by more than this, the search for cron times starts over. */
 const setBackMsMin = 1000
 
-const orphanRemedy =
-  'Keep the function in the new version, or end what needs it in migrate, with ctx.cancel or ctx.stop'
-
 export class ReplicatedState<State = unknown> {
   readonly #machine: Machine<State>
-  readonly #application: ApplicationState
   readonly #history: HistoryLog | null
+  #application: ApplicationState
   #group: GroupState
+  /** The result of a trial, until the state changes. */
+  #trial: Migration | null = null
 
   /** @param options `guard`: initial setting of the determinism guard. The first VIEW entry or snapshot replaces it */
   constructor(
@@ -91,7 +86,8 @@ export class ReplicatedState<State = unknown> {
     this.#history = history
     this.#group = emptyGroupState(guard)
     this.#application = machine.open()
-    this.#begin()
+    callInitial(machine, () => this.#run(guard, () => this.#application.begin(machine)))
+    this.#application.finalize()
     history?.restart(this)
   }
 
@@ -159,7 +155,7 @@ export class ReplicatedState<State = unknown> {
   }
 
   /** The versions that the group has agreed on; 0 before the first VIEW entry. */
-  get versions(): Versions {
+  get versions(): AgreedVersions {
     return this.#group.versions
   }
 
@@ -196,12 +192,36 @@ export class ReplicatedState<State = unknown> {
     if (index !== this.#group.index + 1)
       throw new RangeError(`Entry ${index} does not follow ${this.#group.index}, the last that was applied`)
     if (body.type === 'view') this.#checkVersions(body)
+    const migration = this.isMigratedBy(body) ? this.#migration(index, body.versions.machine) : null
+    this.#trial = null
+    if (migration === null) return this.#apply(index, body, own, none)
+    const [group, application] = [this.#group, this.#application]
+    this.#group = migration.group
+    this.#application = migration.application
+    try {
+      return this.#apply(index, body, own, migration.events)
+    } catch (error) {
+      this.#group = group
+      this.#application = application
+      throw error
+    }
+  }
+
+  /** Whether this entry, if it is applied next, switches to a higher version of the machine. */
+  isMigratedBy(body: EntryBody): body is ViewBody {
+    const { machine } = this.#group.versions
+    return body.type === 'view' && machine > 0 && body.versions.machine > machine
+  }
+
+  /** @param emitted the events of the entry's migration */
+  #apply(index: Index, body: EntryBody, own: Incarnation, emitted: readonly unknown[]): Applied {
     const nowMs = Math.max(this.#group.timeMs, body.timeMs)
     const seed = body.type === 'view' ? seedAfter(this.#group.seed, body) : this.#group.seed
     const guard = body.type === 'view' ? body.guard : this.#group.guard
     const clocks = clocksAfter(this.#group.clocks, body)
     const revision = revisionBefore(this.#group, body)
     const context = this.#context({ index, nowMs, clocks, seed, revision })
+    for (const event of emitted) context.events.push(event)
     const complete = this.#runAtomically(context, guard, () => this.#perform(body, context))
     this.#group.index = index
     this.#group.timeMs = nowMs
@@ -215,28 +235,15 @@ export class ReplicatedState<State = unknown> {
     return { outcomes, events: context.events, failures: context.failures }
   }
 
-  /** Tries a migration to the program's version, and undoes it. The group upgrades only after a success (R5.33). */
-  tryMigration(): MigrationTrial {
-    const { version: target } = this.#machine
-    const { index, timeMs: nowMs, clocks, seed, revision, guard, versions } = this.#group
-    if (versions.machine === 0) return { version: target, failure: null }
-    const context = this.#context({ index: index + 1, nowMs, clocks, seed, revision })
-    let version = versions.machine
-    try {
-      this.#run(guard, () => {
-        for (; version < target; version++) {
-          const [orphan] = this.#migrate(version, context)
-          if (orphan !== undefined) throw new QuorateError('BadOption', `${orphan}. ${orphanRemedy}`)
-        }
-      })
-      return { version, failure: null }
-    } catch (error) {
-      context.fail(error)
-      return { version, failure: context.failures[0] as MachineFailure }
-    } finally {
-      this.#undo()
-      this.#finalize(context)
-    }
+  /**
+   * Tries a migration, without changing this state. If the next entry switches to the version that the trial has
+   * reached, it reuses the result (R5.43).
+   */
+  tryMigration(target: number = this.#machine.version): Pick<Migration, 'version' | 'failure'> {
+    if (this.#group.versions.machine === 0) return { version: target, failure: null }
+    this.#trial = migrate(this.#machine, this.#group, this.#application, target)
+    const { version, failure } = this.#trial
+    return { version, failure }
   }
 
   snapshot(): Uint8Array {
@@ -245,7 +252,7 @@ export class ReplicatedState<State = unknown> {
 
   /** Returns an encoder of a snapshot. Entries that are applied later do not change its bytes. */
   captureSnapshot(): ChunkEncoder {
-    return snapshotEncoder(this.#machine, this.#group, this.#group.keys.save(), this.#application.save())
+    return snapshotEncoder(this.#machine, this.#group, this.#application)
   }
 
   /** Replaces this state by that of a snapshot. If it throws, the state is as before. */
@@ -262,25 +269,13 @@ export class ReplicatedState<State = unknown> {
     this.#run(group.guard, () => this.#application.restore(application, machine))
     this.#application.finalize()
     this.#group = group
+    this.#trial = null
     this.#history?.restart(this)
   }
 
   /** Returns 53 bits that are equal for equal states. The cost grows with the changes since the last digest. */
   digest(): number {
-    const [keys, application] = [this.#group.keys.fingerprint(), this.#application.fingerprint()]
-    return digestOf(allOf(snapshotEncoder(this.#machine, this.#group, keys, application)))
-  }
-
-  #begin(): void {
-    const { name } = this.#machine
-    try {
-      this.#run(this.#group.guard, () => this.#application.begin(this.#machine))
-      this.#application.finalize()
-    } catch (cause) {
-      const code = cause instanceof QuorateError ? cause.code : 'MachineFailed'
-      const message = `initial() of machine '${name}' failed: ${messageOf(cause)}. Fix it and start again`
-      throw new QuorateError(code, message, { cause })
-    }
+    return digestOf(allOf(digestEncoder(this.#machine, this.#group, this.#application)))
   }
 
   #checkVersions({ versions }: ViewBody): void {
@@ -422,41 +417,21 @@ export class ReplicatedState<State = unknown> {
 
   #raiseVersion(version: number, context: EntryContext): void {
     const from = this.#group.versions.machine
-    if (from === 0) {
-      this.#application.begin(findVersion(this.#machine, version))
-      return
-    }
-    const orphans: string[] = []
-    for (let step = from; step < version; step++) orphans.push(...this.#migrate(step, context))
-    this.#history?.called(context, encodeCommand('migrate', { from, to: version }))
-    // These have begun after the trial. The switch is committed now, and refusing it would stop every replica.
-    for (const orphan of orphans) context.fail(new DroppedAtSwitch(orphan))
-  }
-
-  /** Migrates to the next version. Drops the timers and effects for which it has no function, and describes them. */
-  #migrate(from: number, context: EntryContext): readonly string[] {
-    const next = findVersion(this.#machine, from + 1)
     context.beginPhase('migration')
-    this.#application.migrate(next, context)
-    const { timers, effects } = this.#group
-    const orphans: string[] = []
-    const lacks = `which version ${next.version} lacks`
-    for (const timer of timers.all()) {
-      const name = String(decodeTimer(timer).name)
-      if (next.functions.timers.has(name)) continue
-      timers.cancel(timer.key)
-      orphans.push(`the pending timer '${timer.key}' needs timers.${name}, ${lacks}`)
-    }
-    for (const effect of effects.all()) {
-      const { key, name, isStopped } = effect
-      if (isReserved(name) || next.functions.effects.has(name)) continue
-      effects.drop(effect)
-      if (!isStopped) orphans.push(`the pending effect '${key}' needs effects.${name}, ${lacks}`)
-    }
-    return orphans
+    if (from === 0) this.#application.begin(findVersion(this.#machine, version))
+    else this.#history?.called(context, encodeCommand('migrate', { from, to: version }))
   }
 
-  #failure(cause: unknown, context: EntryContext): QuorateError {
+  /** Returns the migration with which the entry at `index` switches to `version`. */
+  #migration(index: Index, version: number): Migration {
+    if (this.#trial?.version === version) return this.#trial
+    const migration = migrate(this.#machine, this.#group, this.#application, version)
+    const { failure } = migration
+    if (failure !== null) throw this.#failure(failure.error, { index, lastCall: failure.name })
+    return migration
+  }
+
+  #failure(cause: unknown, context: Pick<EntryContext, 'index' | 'lastCall'>): QuorateError {
     if (cause instanceof QuorateError && cause.code === 'UnknownReducer') return cause
     return new QuorateError(
       'MachineFailed',

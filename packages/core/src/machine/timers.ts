@@ -5,6 +5,7 @@
 
 import { CommandBatch, type CommandSource } from './commands.ts'
 import { type CronSchedule, type CronTimes, fireCron, isSearchDue, restartCron } from './cron/cron.ts'
+import { HashedMap } from './hashed-map.ts'
 import { Journal } from './journal.ts'
 import { BTree } from './sorted-tree.ts'
 
@@ -27,7 +28,7 @@ export type CronTimer = Timer & { readonly cron: CronSchedule }
 
 export class Timers {
   readonly journal: Journal = new Journal()
-  readonly #byKey = new Map<string, Timer>()
+  readonly #byKey = new HashedMap(saveTimer)
   /** The timers on cluster time, and those on the time of day. Each queue is in the order of firing. */
   readonly #queues = {
     cluster: new BTree<Timer, undefined>(undefined, compareTimers),
@@ -62,6 +63,10 @@ export class Timers {
   /** Returns the timers on cluster time, then those on the time of day, each in order. */
   all(): readonly Timer[] {
     return [...this.#queues.cluster.keysArray(), ...this.#queues.day.keysArray()]
+  }
+
+  fingerprint(): unknown {
+    return this.#byKey.fingerprint()
   }
 
   /** Returns up to `max` cron timers whose list of next times must be extended. */
@@ -162,11 +167,8 @@ export class Timers {
   #set(key: string, timer: Timer | undefined): void {
     const before = this.#byKey.get(key)
     if (before !== undefined) this.#queueOf(before).delete(before)
-    if (timer === undefined) this.#byKey.delete(key)
-    else {
-      this.#byKey.set(key, timer)
-      this.#queueOf(timer).set(timer, undefined)
-    }
+    this.#byKey.put(key, timer)
+    if (timer !== undefined) this.#queueOf(timer).set(timer, undefined)
     if (timer?.cron != null && isSearchDue(timer.cron)) this.#searches.add(key)
     else this.#searches.delete(key)
   }
@@ -241,4 +243,22 @@ const withCron = (timer: Timer, cron: CronSchedule): Timer => ({
 function compareTimers(a: Timer, b: Timer): number {
   // Do not subtract equal times: if both are infinite, the difference is NaN.
   return a.atMs === b.atMs ? a.sequence - b.sequence : a.atMs - b.atMs
+}
+
+/** An array, because there may be 100,000 timers, and objects would repeat the names of the properties. */
+export type SavedTimer = readonly [
+  key: string,
+  atMs: number,
+  isTimeOfDay: boolean,
+  sequence: number,
+  command: Uint8Array,
+  cron: CronSchedule | null,
+]
+
+export function saveTimer({ key, atMs, isTimeOfDay, sequence, command, cron }: Timer): SavedTimer {
+  return [key, atMs, isTimeOfDay, sequence, command, cron]
+}
+
+export function restoreTimer([key, atMs, isTimeOfDay, sequence, command, cron]: SavedTimer): Timer {
+  return { key, atMs, isTimeOfDay, sequence, command, cron }
 }

@@ -254,15 +254,36 @@ for (const [name, problem] of [
     assert.match(String(failure?.error), /ctx\.cancel or ctx\.stop/)
     assert.equal(replicated.snapshot(), before)
   })
-
-  test(`a '${name}' that begins after the trial is dropped at the switch, and stops no replica`, () => {
-    const replicated = withPending(defineMachine(idle), name)
-    const { failures } = replicated.apply(3, view(participants(2)), own)
-    assert.match(String(failures[0]?.error), problem)
-    replicated.apply(4, tick(2000), own)
-    assert.equal([replicated.versions.machine, replicated.nextTimerMs, replicated.effects.size], [2, null, 0])
-  })
 }
+
+test('the switch has the same result with and without a trial, although time has passed', () => {
+  const timed = defineMachine({
+    ...idle,
+    timers: { ring() {} },
+    migrate(_, { now, revision, id, emit, schedule }) {
+      schedule('later', { afterMs: 5 }, 'ring')
+      emit('migrated')
+      return { log: [`${now} ${revision} ${id()}`] }
+    },
+  })
+  const [tried, untried] = [true, false].map((hasTrial) => {
+    const replicated = withPending(timed, 'ring')
+    if (hasTrial) replicated.tryMigration()
+    const { events } = replicated.apply(3, view({ ...participants(2), timeMs: 9000 }), own)
+    return { events, log: replicated.state.log, snapshot: replicated.snapshot() }
+  })
+  assert.equal(tried, untried)
+  assert.equal(tried?.events, ['migrated'])
+})
+
+test('the result of a trial is dropped when another entry is applied', () => {
+  const replicated = withPending(defineMachine({ ...idle, timers: { ring() {} } }), 'ring')
+  replicated.tryMigration()
+  replicated.apply(3, tick(1e6), own)
+  const { state } = replicated
+  replicated.apply(4, view(participants(2)), own)
+  assert.equal([replicated.state, replicated.nextTimerMs], [state, null])
+})
 
 test('migrate can end the timers and effects that the new version lacks', () => {
   const tidy = defineMachine({

@@ -2,7 +2,14 @@
 // The group runs one of these definitions at a time (docs/protocol.md, "Versions").
 
 import { inspect } from 'node:util'
-import { badOption } from '../errors.ts'
+import { badOption, messageOf, QuorateError } from '../errors.ts'
+import {
+  type AgreedVersions,
+  describeNames,
+  diffNames,
+  type Names,
+  newVersionAdvice,
+} from '../model/versions.ts'
 import type { Machine } from './define-machine.ts'
 
 /** Returns the versions that a program with this machine can run, the oldest first. */
@@ -25,6 +32,57 @@ export function findVersion(machine: Machine, version: number): Machine {
 export function migratesFrom(machine: Machine, version: number): boolean {
   if (version >= machine.version || machine.previous === undefined) return false
   return machine.functions.migrate !== undefined || migratesFrom(machine.previous, version)
+}
+
+const knownNames = new WeakMap<Machine, Names>()
+
+/**
+ * Returns the names that belong to this version (R5.42). Calls `initial`, which defines the indexes.
+ *
+ * @throws {QuorateError} `MachineFailed`: `initial` threw an error
+ */
+export function listNames(machine: Machine): Names {
+  const { reducers, timers, effects } = machine.functions
+  const named = (kind: string, names: Iterable<string>) => [...names].map((name) => `${kind} '${name}'`)
+  const names =
+    knownNames.get(machine) ??
+    [
+      ...named('command', reducers.keys()),
+      ...named('timer', timers.keys()),
+      ...named('effect', effects.keys()),
+      ...named(
+        'index',
+        callInitial(machine, () => machine.open().listIndexes()),
+      ),
+    ].sort()
+  knownNames.set(machine, names)
+  return names
+}
+
+/** Runs `call`, which calls the machine's `initial`, and explains its errors. */
+export function callInitial<T>({ name }: Machine, call: () => T): T {
+  try {
+    return call()
+  } catch (cause) {
+    const code = cause instanceof QuorateError ? cause.code : 'MachineFailed'
+    const message = `initial() of machine '${name}' failed: ${messageOf(cause)}. Fix it and start again`
+    throw new QuorateError(code, message, { cause })
+  }
+}
+
+/**
+ * Checks that the program has the stored names for the stored version, which it must be able to run (R5.42).
+ *
+ * @throws {QuorateError} `MachineChanged`
+ */
+export function checkNames(machine: Machine, { machine: version, names }: AgreedVersions): void {
+  const difference = version === 0 ? undefined : diffNames(names, listNames(findVersion(machine, version)))
+  if (difference === undefined) return
+  throw new QuorateError(
+    'MachineChanged',
+    `The stored data has another definition of version ${version} of machine '${machine.name}': this program ` +
+      `${describeNames(difference)}. Restore ${newVersionAdvice(version)}`,
+  )
 }
 
 export const isMachine = (value: unknown): value is Machine =>

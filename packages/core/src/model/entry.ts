@@ -4,6 +4,7 @@ import { digestOf, join53, mix } from '../digest.ts'
 import type { Ballot } from './ballot.ts'
 import type { GroupId, VoterSet } from './group.ts'
 import type { Departed, Incarnation, Member, Process, Role, StoreId } from './identity.ts'
+import type { AgreedVersions } from './versions.ts'
 
 declare const chainBrand: unique symbol
 
@@ -37,12 +38,6 @@ export interface ViewMember extends Member {
   readonly incarnation: Incarnation | 0
 }
 
-/** The versions that a group has agreed to run (R5.33). */
-export interface Versions {
-  readonly protocol: number
-  readonly machine: number
-}
-
 /** The wall clock of a voter's node. */
 export interface VoterClock {
   readonly nodeid: number
@@ -61,7 +56,7 @@ export interface ViewBody {
   readonly members: readonly ViewMember[]
   /** Processes that the coordinator has seen leave, and why (R4.9). */
   readonly left: readonly Departed<Process>[]
-  readonly versions: Versions
+  readonly versions: AgreedVersions
   /** Cluster time in milliseconds. */
   readonly timeMs: number
   /** The clocks of all voters of the group. `aheadMs` is `null` for absent voters. */

@@ -11,9 +11,17 @@ export interface EpochRecord {
   readonly participants: readonly Participant[]
 }
 
+/**
+ * Identifies how this release computes the digest of a state. Raise it if the same state gets another digest: only
+ * digests of equal formats are compared (R13.7).
+ */
+export const digestFormat = 1
+
 /** Digest of the state after the entry at `index`. */
 export interface StateDigest {
   readonly index: Index
+  /** `digestFormat` of the release that computed the digest. */
+  readonly format: number
   readonly digest: number
 }
 
@@ -46,6 +54,6 @@ export interface StorageRecord {
    * until the voters have confirmed the state.
    */
   readonly source: StoreId
-  /** Last digest of the state, or `null` if none was taken. */
+  /** The digest that a replay of the log must reach (R13.6), or `null` if none was taken. */
   readonly digest: StateDigest | null
 }

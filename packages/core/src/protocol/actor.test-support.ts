@@ -1,16 +1,20 @@
 // One process of an ensemble: an engine with its machine and disk. It carries out the engine's outputs.
 
 import { describeBallot } from '../model/ballot.ts'
-import type { Entry, EntryBody, Index, Versions, VoterClock } from '../model/entry.ts'
+import type { Entry, EntryBody, Index, VoterClock } from '../model/entry.ts'
 import type { Incarnation, Member } from '../model/identity.ts'
 import type { StorageRecord } from '../model/storage-record.ts'
 import { clocksAfter } from '../model/time-of-day.ts'
+import { type AgreedVersions, noVersions } from '../model/versions.ts'
 import type { Message } from '../wire/messages.ts'
 import type { Engine } from './engine.ts'
 import type { AppliedInput, Input } from './input.ts'
-import { emptyLogStart, type LogStart, noVersions } from './log.ts'
+import { emptyLogStart, type LogStart } from './log.ts'
 import type { Notice, Output, PersistOutput } from './output.ts'
 import type { StoredState } from './state.ts'
+
+/** A state that contains this word cannot be migrated. */
+export const unmigratable = 'unmigratable'
 
 export class Actor {
   /** An id below 100 is also the node id. Process 102 is another process on node 2. */
@@ -22,6 +26,9 @@ export class Actor {
   slow = false
   /** If true, the process remains a member but does nothing. */
   hung = false
+  /** If true, the process hangs when it begins a trial migration. */
+  hangsInTrial = false
+  trials = 0
   readonly notices: Notice[] = []
   readonly readable: number[] = []
   /** The machine's state (a list of words) when a read was last answered. */
@@ -87,6 +94,8 @@ export class Actor {
         return this.#keepState()
       case 'encode-chunk':
         return this.#chunk(output.bytes)
+      case 'try-migration':
+        return this.#try(output.version)
       case 'drop-snapshot':
         return null
       default:
@@ -107,6 +116,13 @@ export class Actor {
     }
     this.disk.sync(output.token)
     return { type: 'stored', token: output.token }
+  }
+
+  #try(target: number): Input {
+    const { index, words, versions } = this.machine
+    this.trials += 1
+    this.hung = this.hangsInTrial
+    return { type: 'trial', index, version: words.includes(unmigratable) ? versions.machine : target }
   }
 
   #keepState(): Input {
@@ -225,7 +241,7 @@ function decodeWords(commands: Uint8Array): string[] {
 export class ModelMachine {
   index: Index = 0
   words: string[] = []
-  versions: Versions = noVersions
+  versions: AgreedVersions = noVersions
   openCommandsMax = 1000
   sessions = new Map<Incarnation, Session>()
   clocks: readonly VoterClock[] = []
@@ -321,7 +337,8 @@ export function describeMessage(message: Message): string {
       return `refuse ${describeBallot(message.ballot)}: ${message.reason}`
     case 'install': {
       const participants = message.participants.map(({ pid }) => pid).join(' ')
-      return `install ${describeBallot(message.ballot)} at ${message.base} for ${participants}`
+      const trial = message.upgrade?.isTrial ? ', trial' : ''
+      return `install ${describeBallot(message.ballot)} at ${message.base} for ${participants}${trial}`
     }
     case 'propose':
       return `propose ${message.body.type}`

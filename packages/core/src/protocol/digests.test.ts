@@ -4,6 +4,7 @@ import { noBallot } from '../model/ballot.ts'
 import type { EntryBody, Participant } from '../model/entry.ts'
 import type { Incarnation, Process, StoreId } from '../model/identity.ts'
 import { defaultReplicaLimits, defaultReplicaTimeouts } from '../model/limits-and-timeouts.ts'
+import { digestFormat } from '../model/storage-record.ts'
 import { isDigestIndex, onDigest, onOwnDigest } from './digests.ts'
 import { State } from './state.ts'
 
@@ -20,7 +21,7 @@ function replica(): State {
     voters: { nodeids: [1, 2, 3], policy: 'majority' },
     storeId: 1 as StoreId,
     protocolVersions: versions,
-    machineVersions: versions,
+    machineVersions: { ...versions, names: [[]] },
     guard: false,
     wallOffsetMs: 0,
     timeouts: defaultReplicaTimeouts,
@@ -64,7 +65,14 @@ function deliverFrom(
   sentIn = group,
   source = sender.nodeid,
 ): void {
-  onDigest(state, sender, { type: 'digest', group: sentIn, index, digest, source: source as StoreId })
+  onDigest(state, sender, {
+    type: 'digest',
+    group: sentIn,
+    index,
+    format: digestFormat,
+    digest,
+    source: source as StoreId,
+  })
 }
 
 /** Delivers a digest of a node that has a copy of another node's state. */
@@ -84,11 +92,25 @@ const differences = ({ outputs }: State): unknown[] =>
 const takeDigest = (state: State, index: number, digest: number): void =>
   onOwnDigest(state, { type: 'digest', index, digest })
 
+test('digests of another format are not compared', () => {
+  const state = replica()
+  takeDigest(state, 5, 7)
+  state.outputs = []
+  for (const sender of state.epoch.participants) {
+    const source = sender.nodeid as StoreId
+    onDigest(state, sender, { type: 'digest', group, index: 5, format: digestFormat + 1, digest: 8, source })
+  }
+  assert.equal(state.outputs, [])
+})
+
 test('a replica multicasts its digest', () => {
   const state = replica()
   takeDigest(state, 5, 7)
   assert.equal(state.outputs, [
-    { type: 'send', message: { type: 'digest', group, index: 5, digest: 7, source: 1 } },
+    {
+      type: 'send',
+      message: { type: 'digest', group, index: 5, format: digestFormat, digest: 7, source: 1 },
+    },
   ])
 })
 
@@ -257,7 +279,10 @@ test('a replica that receives a different digest repeats its own once', () => {
   assert.equal(state.outputs, [])
   for (const nodeid of [4, 3, 3]) deliver(state, nodeid, 9, 2)
   assert.equal(state.outputs, [
-    { type: 'send', message: { type: 'digest', group, index: 9, digest: 1, source: 1 } },
+    {
+      type: 'send',
+      message: { type: 'digest', group, index: 9, format: digestFormat, digest: 1, source: 1 },
+    },
   ])
 })
 

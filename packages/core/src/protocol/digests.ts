@@ -4,6 +4,7 @@
 import type { EntryBody, Index, Participant } from '../model/entry.ts'
 import { allVoters, electorates, majorityOf, sameGroup, type VoterSet } from '../model/group.ts'
 import { type Incarnation, type Process, sameProcess } from '../model/identity.ts'
+import { digestFormat } from '../model/storage-record.ts'
 import type { DigestMessage } from '../wire/messages.ts'
 import type { InputOf } from './input.ts'
 import { notify, send, stop } from './output.ts'
@@ -24,7 +25,6 @@ export function isDigestIndex(index: Index, body: EntryBody, fromMs: number, toM
 
 export function onOwnDigest(state: State, { index, digest }: InputOf<'digest'>): void {
   if (state.group === null) return
-  state.lastDigest = { index, digest }
   note(state, index, state.self.incarnation, { digest, source: state.source })
   sendDigest(state, index, digest)
   compare(state, index)
@@ -33,6 +33,7 @@ export function onOwnDigest(state: State, { index, digest }: InputOf<'digest'>):
 export function onDigest(state: State, from: Process, message: DigestMessage): void {
   const { group, index, digest, source } = message
   if (state.group === null || sameProcess(from, state.self)) return
+  if (message.format !== digestFormat) return // R13.7
   // After a forced round, other members may be in another generation (R13.2).
   if (!sameGroup(group, state.group)) return
   answer(state, index, digest)
@@ -43,7 +44,8 @@ export function onDigest(state: State, from: Process, message: DigestMessage): v
 
 function sendDigest(state: State, index: Index, digest: number): void {
   const { group, view, source } = state
-  if (group !== null && view !== null) send(state, { type: 'digest', group, index, digest, source })
+  if (group !== null && view !== null)
+    send(state, { type: 'digest', group, index, format: digestFormat, digest, source })
 }
 
 /** Repeats this replica's digest once when a different one arrives: its sender may have missed ours (R13.1). */

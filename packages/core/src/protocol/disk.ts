@@ -61,8 +61,9 @@ export function onCompact(state: State, { at }: InputOf<'compact'>): void {
   persist(state)
 }
 
-/** Writes `commit`, which otherwise reaches the disk only with the next entry (R9.4, R10.10). */
-export function onSave(state: State): void {
+/** Writes `commit`, which otherwise reaches the disk only with the next entry (R9.4, R10.10), and a digest (R13.6). */
+export function onSave(state: State, { digest = state.savedDigest }: InputOf<'save'>): void {
+  state.savedDigest = digest
   state.unsaved = true
   persist(state)
 }
@@ -87,7 +88,7 @@ function sendWhatIsStored(state: State, { promised, adoption, last }: Covered): 
 }
 
 export function recordOf(state: State): StorageRecord {
-  const { storeId, group, voters, promised, epoch, blank, certain, commit, source, lastDigest } = state
+  const { storeId, group, voters, promised, epoch, blank, certain, commit, source, savedDigest } = state
   return {
     storeId,
     group,
@@ -99,7 +100,7 @@ export function recordOf(state: State): StorageRecord {
     commit,
     source,
     wallAheadMs: wallAhead(state),
-    digest: lastDigest,
+    digest: savedDigest,
   }
 }
 

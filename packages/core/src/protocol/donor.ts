@@ -47,7 +47,8 @@ function onJoinerTooNew(state: State, { nodeid }: Process): void {
   )
   const nodeids = holders.map((holder) => holder.nodeid)
   if (isQuorum(install.voters, nodeids)) return
-  reportObstacle(state, { reason: 'version', needed: state.log.versionsAt(state.commit), nodeids: [nodeid] })
+  const { protocol, machine } = state.log.versionsAt(state.commit)
+  reportObstacle(state, { reason: 'version', needed: { protocol, machine }, nodeids: [nodeid] })
 }
 
 /**

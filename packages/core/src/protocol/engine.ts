@@ -21,6 +21,8 @@ import { onPrepare } from './round/promise.ts'
 import { refuse } from './round/refuse.ts'
 import { isImpostor } from './round/strangers.ts'
 import { mayTakeOver, rankOf, resetTakeover } from './round/takeover.ts'
+import { onTrial, onTried, requestTrial } from './round/trial.ts'
+import { isUpgradeRoundDue } from './round/upgrade.ts'
 import { onDown, onQuorum, onUp, onView } from './round/view.ts'
 import { type EngineOptions, State } from './state.ts'
 import { noteAppliedTime, onWall, tickDueMs } from './time.ts'
@@ -102,9 +104,7 @@ const handlers: { readonly [Type in Input['type']]: (state: State, input: InputO
   change: onChange,
   wall: onWall,
   tune: onTune,
-  offer: (state, { machineVersion: highest }) => {
-    state.machineVersions = { ...state.machineVersions, highest }
-  },
+  trial: onTrial,
   time: onTime,
   flush,
   save: onSave,
@@ -121,6 +121,7 @@ const receivers: {
   promise: onPromise,
   refuse: onRefuse,
   install: onInstall,
+  tried: onTried,
   propose: onPropose,
   ack: (state, from, ack) => onAck(state, from, ack.ballot, ack),
   probe: onProbe,
@@ -186,10 +187,12 @@ function flush(state: State): void {
   }
   leaveIfDiskLags(state)
   dropOutdatedChange(state)
-  if (isChangeDue(state)) startRound(state)
+  if (isChangeDue(state) || isUpgradeRoundDue(state)) startRound(state)
   sendReads(state)
   sendProposals(state)
   persist(state)
+  // The trial comes last, because it may block the process for seconds.
+  requestTrial(state)
 }
 
 const never = Number.POSITIVE_INFINITY

@@ -47,6 +47,16 @@ interface Partition {
   readonly queue: { readonly from: number; readonly bytes: Uint8Array; readonly message: Message }[]
 }
 
+/** Options of a program that runs these versions of the machine. `names` are those of the highest one. */
+export function runs(
+  lowest: number,
+  highest: number,
+  names: readonly string[] = [],
+): Pick<EngineOptions, 'machineVersions'> {
+  const older = Array.from({ length: highest - lowest }, () => [])
+  return { machineVersions: { lowest, highest, names: [...older, names] } }
+}
+
 export class Ensemble {
   /** Processes by id. Process 102 is another process on node 2. */
   readonly actors = new Map<number, Actor>()
@@ -108,7 +118,7 @@ export class Ensemble {
       voters,
       storeId: (id * 1_000_000 + this.#lives) as StoreId,
       protocolVersions: { lowest: 1, highest: 1 },
-      machineVersions: { lowest: 1, highest: 1 },
+      ...runs(1, 1),
       guard: false,
       wallOffsetMs: 1000,
       timeouts: { ...defaultReplicaTimeouts, ...timeouts },

@@ -20,6 +20,7 @@ import { noteCommitted, noteUncommitted, scheduleOpenCommands } from './proposal
 import { answerReads, retryOpenReads } from './reads.ts'
 import { refuse } from './round/refuse.ts'
 import { resetTakeover } from './round/takeover.ts'
+import { mayContinueUpgrade } from './round/upgrade.ts'
 import { dropInstall, dropPartial, leaveEpoch } from './round/view.ts'
 import type { InstalledState, QueuedProposal, State } from './state.ts'
 import { advanceCommit, confirmAck, enterEpoch } from './transitions.ts'
@@ -98,6 +99,7 @@ function noteUpToDate(state: State, from: Process, ballot: Ballot): void {
   if (installed === null || installed.upToDate.has(from.nodeid)) return
   const role = participantOf(installed, from)?.role ?? 'learner'
   if (role !== 'learner') installed.upToDate.add(from.nodeid)
+  if (mayContinueUpgrade(state)) resetTakeover(state) // R5.43
 }
 
 /** Whether an ack agrees with this replica's log. If not, this replica or the sender has missed a message (R7.2). */

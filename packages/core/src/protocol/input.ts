@@ -4,6 +4,7 @@ import type { Index, Position, VoterClock } from '../model/entry.ts'
 import type { VoterSet } from '../model/group.ts'
 import type { Departed, Member, RingId } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
+import type { StateDigest } from '../model/storage-record.ts'
 import type { Received } from '../wire/messages.ts'
 
 export type Input =
@@ -57,14 +58,14 @@ export type Input =
   | { readonly type: 'wall'; readonly offsetMs: number }
   /** The limits or timeouts have changed. `chunkBytesMax` and `chunksInFlightMax` cannot change. */
   | ({ readonly type: 'tune' } & ReplicaBounds)
-  /** From its next PROMISE on, this replica offers to run machine versions up to this one (R5.33). */
-  | { readonly type: 'offer'; readonly machineVersion: number }
+  /** The result of the output `try-migration`: the state at `index` can be migrated up to `version`. */
+  | { readonly type: 'trial'; readonly index: Index; readonly version: number }
   /** The engine's deadline has been reached. */
   | { readonly type: 'time' }
   /** No further input is waiting, so the engine sends and stores what it has collected. */
   | { readonly type: 'flush' }
-  /** The storage must learn `commit` now, because the replica is closing, or its metadata has changed. */
-  | { readonly type: 'save' }
+  /** The storage must learn `commit` now, and the digest of the applied state if there is one (R13.6). */
+  | { readonly type: 'save'; readonly digest?: StateDigest | null }
 
 export type InputOf<Type extends Input['type']> = Extract<Input, { readonly type: Type }>
 

@@ -9,19 +9,16 @@ import {
   type EntryBody,
   type Index,
   type Position,
-  type Versions,
   type ViewBody,
 } from '../model/entry.ts'
+import { type AgreedVersions, noVersions } from '../model/versions.ts'
 import { isView } from '../wire/entry-bytes.ts'
 
 /** The position after which the kept entries begin. */
 export interface LogStart extends Position {
   /** Versions agreed at this position. */
-  readonly versions: Versions
+  readonly versions: AgreedVersions
 }
-
-/** The versions before the first VIEW entry. */
-export const noVersions: Versions = { protocol: 0, machine: 0 }
 
 export const emptyLogStart: LogStart = { ...beginning, versions: noVersions }
 
@@ -36,7 +33,7 @@ export class Log {
   readonly #entries: Fifo<Entry>
   #bytes: number
   /** The versions in the kept VIEW entries. */
-  readonly #agreed: { readonly index: Index; readonly versions: Versions }[] = []
+  readonly #agreed: { readonly index: Index; readonly versions: AgreedVersions }[] = []
   /** The block that receives the next short payload, and how much of it is taken. */
   #block = new Uint8Array(0)
   #blockUsed = 0
@@ -115,7 +112,7 @@ export class Log {
   }
 
   /** Returns the versions in the last VIEW entry up to `index`. */
-  versionsAt(index: Index): Versions {
+  versionsAt(index: Index): AgreedVersions {
     return this.#agreed.findLast((agreed) => agreed.index <= index)?.versions ?? this.#start.versions
   }
 

@@ -1,8 +1,9 @@
 // The outputs of the engine: what its driver must do, in the given order.
 
 import type { Ballot } from '../model/ballot.ts'
-import type { Entry, Index, Position, Versions } from '../model/entry.ts'
+import type { Entry, Index, Position } from '../model/entry.ts'
 import type { StorageRecord } from '../model/storage-record.ts'
+import type { NameDifference, Versions } from '../model/versions.ts'
 import type { Message } from '../wire/messages.ts'
 import type { State } from './state.ts'
 
@@ -37,6 +38,14 @@ export interface RestoreChunkOutput {
   readonly bytes: Uint8Array
 }
 
+/** Members whose programs cannot run the `needed` versions. */
+export interface Unable {
+  readonly needed: Versions
+  readonly nodeids: readonly number[]
+  /** Present if a program has the needed version of the machine, but with other names (R5.42). */
+  readonly names?: NameDifference
+}
+
 /** Why no epoch can begin in this view. */
 export type Obstacle =
   /**
@@ -66,7 +75,7 @@ export type Obstacle =
   /** Members have committed different entries at this index: the transport has broken its guarantees. */
   | { readonly reason: 'broken-order'; readonly index: Index }
   /** These nodes cannot run the agreed versions or, in a new group, the versions that other members need. */
-  | { readonly reason: 'version'; readonly needed: Versions; readonly nodeids: readonly number[] }
+  | ({ readonly reason: 'version' } & Unable)
   /** The operator chose the log of a node that is not here. */
   | { readonly reason: 'no-such-log'; readonly nodeid: number }
   /** A forced round failed: none of these voters is here, so the new epoch could commit nothing. */
@@ -84,7 +93,9 @@ export type Notice =
   /** An epoch was installed although fewer than a majority of the voters are intact (R5.20). */
   | { readonly notice: 'intact-minority'; readonly intact: readonly number[] }
   /** The coordinator ignores these nodes, because they cannot run the agreed versions (R5.33). */
-  | { readonly notice: 'left-out'; readonly nodeids: readonly number[]; readonly needed: Versions }
+  | ({ readonly notice: 'left-out' } & Unable)
+  /** The group keeps its version, because these nodes have other names for the next one than the rest (R5.42). */
+  | ({ readonly notice: 'upgrade-blocked' } & Unable)
   /** Too many writes wait for the disk. The replica takes part in no epoch until all of them are stored. */
   | { readonly notice: 'slow-disk'; readonly entries: number; readonly bytes: number }
   /** This node's wall clock is wrong (R11.10). `text` explains what to do. */
@@ -134,6 +145,8 @@ export type Output =
   | { readonly type: 'encode-chunk'; readonly bytes: number }
   /** Release the kept state and its chunks. */
   | { readonly type: 'drop-snapshot' }
+  /** Try to migrate the machine's state to `version`, without changing it. Report it with the input `trial`. */
+  | { readonly type: 'try-migration'; readonly version: number }
   /** Archive the stored state, and start with an empty one. Then report the input `applied`. */
   | { readonly type: 'archive' }
   /** These requests are being sent for the first time. They have the numbers `first`, `first` + 1 and so on. */

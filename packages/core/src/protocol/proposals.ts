@@ -4,6 +4,7 @@ import type { CommandsBody, Entry, EntryBody, Index, ProposedBody } from '../mod
 import { encodeBody } from '../wire/entry-bytes.ts'
 import type { AppliedInput, InputOf } from './input.ts'
 import { send } from './output.ts'
+import { isTrialEpoch } from './round/upgrade.ts'
 import type { InstalledState, OpenCommand, State } from './state.ts'
 import { estimateTime, isTimely, mayTick, reportClock, toMessageTime } from './time.ts'
 
@@ -47,6 +48,7 @@ export const waitsForTime = (state: State, installed: InstalledState): boolean =
 /** Sends a due TICK, a due CLOCK, and commands. Called at each flush. */
 export function sendProposals(state: State): void {
   if (!state.active || state.installed === null || waitsForTime(state, state.installed)) return
+  if (isTrialEpoch(state.installed)) return // R5.43
   if (state.tickDue) sendTick(state, state.installed)
   if (state.clockDue && mayTick(state)) sendClock(state, state.installed)
   while (state.proposalsInFlight < state.limits.proposalsInFlightMax && hasRoom(state)) {

@@ -159,7 +159,7 @@ test('a joiner drops a partly received snapshot once it has received the entries
   const ensemble = withNode3Behind()
   const { state } = ensemble.actor(3)
   const at = { index: 5, chain: ensemble.actor(1).state.log.chainAt(5) as Chain }
-  const versions = { protocol: 1, machine: 1 }
+  const versions = { protocol: 1, machine: 1, names: [] }
   const { self, source } = ensemble.actor(1).state
   const donor = self.incarnation
   state.partial = { at, versions, source, donor, bytes: 50, digest: new RunningDigest(), stalls: 0 }

@@ -2,17 +2,20 @@
 
 import type { RunningDigest } from '../digest.ts'
 import { type Ballot, noBallot } from '../model/ballot.ts'
-import type { Entry, Index, Position, ProposedBody, Unchained, Versions, VoterClock } from '../model/entry.ts'
+import type { Entry, Index, Position, ProposedBody, Unchained, VoterClock } from '../model/entry.ts'
 import { type GroupId, roleUnder, type VoterSet } from '../model/group.ts'
 import type { Departed, Incarnation, Member, Process, RingId, Role, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '../model/limits-and-timeouts.ts'
 import type { EpochRecord, StateDigest, StorageRecord } from '../model/storage-record.ts'
+import type { AgreedVersions } from '../model/versions.ts'
 import type {
   DigestMessage,
   Install,
+  MachineVersions,
   PartialSnapshot,
   PromiseMessage,
   QuorumNotification,
+  Trial,
   VersionRange,
 } from '../wire/messages.ts'
 import type { Force, VoterChange } from './input.ts'
@@ -84,6 +87,8 @@ export interface InstalledState {
   readonly acks: Map<number, Position>
   /** Nodes whose voter or standby has sent an ACK in this epoch, and so has caught up (R5.38). */
   readonly upToDate: Set<number>
+  /** Voter nodes that have sent TRIED in this epoch (R5.43). */
+  readonly tried: Set<number>
   /** Highest index that this replica has acked, but at least the base. */
   sentAck: Index
   /** For each voter node, the `number` of this replica's last PROBE that the node has answered. */
@@ -136,7 +141,7 @@ export type ReportedDigest = Pick<DigestMessage, 'digest' | 'source'>
 /** A snapshot that this replica has received in part. It outlives rounds and views (R8.12). */
 export interface PartialState {
   readonly at: Position
-  readonly versions: Versions
+  readonly versions: AgreedVersions
   source: StoreId
   bytes: number
   readonly digest: RunningDigest
@@ -149,7 +154,7 @@ export interface PartialState {
 /** The snapshot that this replica sends to joiners. */
 export interface DonorState {
   readonly at: Position
-  readonly versions: Versions
+  readonly versions: AgreedVersions
   readonly source: StoreId
   /** The chunks encoded so far. Each has `chunkBytesMax` bytes, and the last one may be shorter. */
   readonly chunks: Uint8Array[]
@@ -213,7 +218,7 @@ export interface EngineOptions extends ReplicaBounds {
   /** A new store id, for a replica without a stored one. */
   readonly storeId: StoreId
   readonly protocolVersions: VersionRange
-  readonly machineVersions: VersionRange
+  readonly machineVersions: MachineVersions
   /** Whether the determinism guard is on in the epochs that this replica coordinates. */
   readonly guard: boolean
   /** See the input `wall`, which reports later changes. */
@@ -237,7 +242,7 @@ export class State {
   self: Process
   readonly mayVote: boolean
   readonly protocolVersions: VersionRange
-  machineVersions: VersionRange
+  readonly machineVersions: MachineVersions
   readonly guard: boolean
   timeouts: ReplicaTimeouts
   limits: ReplicaLimits
@@ -323,6 +328,8 @@ export class State {
   force: Force | null = null
   /** The order to change the voters, until this replica adopts an epoch with other voters (R5.39). */
   change: ChangeState | null = null
+  /** The last trial migration in this view, or `null` (R5.43). */
+  trial: Trial | null = null
   /** When the postponed round begins, or `null` if there is none (R5.7). */
   delayedRoundMs: number | null = null
   /** Number of rounds in this view that were caused by late PROMISEs and by REFUSEs of an INSTALL (R5.7). */
@@ -392,7 +399,8 @@ export class State {
   // Digests
   /** Digests by index and reporting process, this one included. */
   readonly digests: Map<Index, Map<Incarnation, ReportedDigest>> = new Map()
-  lastDigest: StateDigest | null
+  /** The digest that the storage has, or gets with the next write (R13.6). */
+  savedDigest: StateDigest | null
   /** Indexes for which this replica has repeated its digest (R13.1). */
   readonly digestsRepeated: Set<Index> = new Set()
   /** Highest index at which this replica's digest was confirmed. */
@@ -432,7 +440,7 @@ export class State {
     this.written = this.log.last
     this.applied = stored?.applied ?? 0
     this.source = record?.source ?? this.storeId
-    this.lastDigest = record?.digest ?? null
+    this.savedDigest = record?.digest ?? null
     this.highestBallotNumber = this.promised.number
     this.collectionMs = timeouts.collectionMs
     this.wallOffsetMs = options.wallOffsetMs

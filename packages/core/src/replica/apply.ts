@@ -5,8 +5,8 @@ import type { CommandOutcome } from '../machine/answers.ts'
 import type { Applied, ReplicatedState } from '../machine/replicated-state.ts'
 import type { Entry, EntryBody, Index } from '../model/entry.ts'
 import type { Incarnation } from '../model/identity.ts'
+import { digestFormat } from '../model/storage-record.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { StorageRecord } from '../ports/storage.ts'
 import { isDigestIndex } from '../protocol/digests.ts'
 import type { AppliedInput, InputOf } from '../protocol/input.ts'
 import type { LoadedState, Replayed } from './loop.ts'
@@ -86,6 +86,8 @@ export async function replay(
   signal?: AbortSignal,
 ): Promise<Replayed> {
   const { start, entries, record } = stored
+  const saved = record.digest?.format === digestFormat ? record.digest : null // R13.7
+  let changedAt: Index | null = null
   restoreStored(replicated, stored)
   const { versions } = replicated
   checkProtocolVersion(versions, 'snapshot')
@@ -96,27 +98,12 @@ export async function replay(
   while (replicated.index < record.commit) {
     const { body, payload } = entries[replicated.index - start.index] as Entry
     applier.apply(replicated.index + 1, body)
+    if (replicated.index === saved?.index && replicated.digest() !== saved.digest) changedAt = saved.index
     bytes += payload.length
     if (clock.monotonicMs() - beganMs < sliceMs) continue
     await turn()
     signal?.throwIfAborted()
     beganMs = clock.monotonicMs()
   }
-  checkReplayedState(applier.digests, record)
-  return { replicated, versions, bytes, digests: applier.digests }
-}
-
-/**
- * Warns if the replayed state differs from that before the restart. The replica opens nevertheless, because the
- * difference can be harmless: a new release of Quorate may encode the same state differently.
- */
-function checkReplayedState(digests: readonly InputOf<'digest'>[], { digest: before }: StorageRecord): void {
-  const now = digests.find(({ index }) => index === before?.index)
-  if (before === null || now === undefined || now.digest === before.digest) return
-  process.emitWarning(
-    `Replaying the stored log gives another state than before the restart, at entry ${before.index}. Confirmed results may ` +
-      'have changed. If a reducer was changed without a new version of the machine, return to the previous ' +
-      'program. Then release the changed reducer in the next version, with the old definition as previous',
-    { code: 'QUORATE_HISTORY_CHANGED' },
-  )
+  return { replicated, versions, bytes, digests: applier.digests, changedAt }
 }

@@ -3,8 +3,9 @@
 import { inspect } from 'node:util'
 import { messageOf, type Outcome, QuorateError, Rejection } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
-import { DroppedAtSwitch, explain, type MachineFailure } from '../machine/machine-failure.ts'
+import { explain, type MachineFailure } from '../machine/machine-failure.ts'
 import type { Index } from '../model/entry.ts'
+import { newVersionAdvice, type Versions } from '../model/versions.ts'
 import type { GiveUpReason } from './call-options.ts'
 import { describeObstacle, nodes } from './describe.ts'
 import type { Participation } from './participation.ts'
@@ -34,8 +35,6 @@ export function commandFailed(failure: MachineFailure | null): QuorateError {
 
 export function describeMachineFailure(index: Index, { phase, name, error }: MachineFailure): string {
   const why = explain(error)
-  if (error instanceof DroppedAtSwitch)
-    return `The group has switched to a new version at entry ${index}, but ${why}. It was dropped. Do its work by other means`
   if (phase === 'migration')
     return `The state cannot be migrated: ${why}. The group keeps its version. Start a program whose migrate works`
   const what = { timers: `The timer '${name}'`, effects: `The function 'done' of the effect '${name}'` }[
@@ -67,6 +66,17 @@ export function lostByDivergence(): QuorateError {
     'The state of this replica differed from that of a majority of the voters, so it starts over. Once it is up to ' +
       'date, look at the state to see whether the command was applied',
     { outcome: 'unknown' },
+  )
+}
+
+/** The error of a replica whose replay gave another state at entry `index` than it had before (R13.6). */
+export function historyChanged(versions: Versions, index: Index): QuorateError {
+  return new QuorateError(
+    'MachineChanged',
+    `Replaying the stored log up to entry ${index} gives another state than this replica had, so confirmed results ` +
+      `would change. The storage is unchanged. If you changed a reducer, restore ${newVersionAdvice(versions.machine)}. ` +
+      'Otherwise, look for a reducer that is not deterministic. If the old code is lost, stop all nodes, take a ' +
+      `backup, and accept the new history: start this node once with --accept-history ${index} (in openReplica: acceptHistory)`,
   )
 }
 

@@ -1,6 +1,7 @@
 // Descriptions of obstacles and warnings for operators: what is wrong, and what to do.
 
-import type { Obstacle } from '../protocol/output.ts'
+import { describeNames, newVersionAdvice } from '../model/versions.ts'
+import type { Obstacle, Unable } from '../protocol/output.ts'
 import type { Warning } from './events.ts'
 
 type ObstacleTexts = {
@@ -18,6 +19,18 @@ const areMissing = (nodeids: readonly number[]): string =>
   `${nodes(nodeids)} ${nodeids.length === 1 ? 'is' : 'are'} missing`
 
 const them = (nodeids: readonly number[]): string => (nodeids.length === 1 ? 'it' : 'them')
+
+function describeUnable({ needed: { machine, protocol }, nodeids, names }: Unable): string {
+  if (names === undefined)
+    return (
+      `${nodes(nodeids)} cannot run machine version ${machine} with protocol version ${protocol}: ` +
+      'start a program there that supports these versions'
+    )
+  return (
+    `the definition of machine version ${machine} on ${nodes(nodeids)} ${describeNames(names)}: ` +
+    `restore ${newVersionAdvice(machine)}`
+  )
+}
 
 const obstacleTexts: ObstacleTexts = {
   'no-quorum': ({ missing }, force) =>
@@ -52,9 +65,7 @@ const obstacleTexts: ObstacleTexts = {
   'broken-order': ({ index }) =>
     `two different entries were committed at index ${index}, which the transport must prevent: keep all storages, ` +
     'and report the bug',
-  version: ({ needed, nodeids }) =>
-    `${nodes(nodeids)} cannot run machine version ${needed.machine} with protocol version ${needed.protocol}: ` +
-    'start a program there that supports these versions',
+  version: describeUnable,
   'no-such-log': ({ nodeid }) =>
     `the operator's 'force' order names the log of node ${nodeid}, which is not in the view: start the node, or name another`,
   'no-voter': ({ voters }) =>
@@ -85,9 +96,10 @@ const impureReducer =
 const warningTexts: WarningTexts = {
   'intact-minority': ({ intact }) =>
     `Voters have lost their state, perhaps with entries that nobody else had. The group continues with the state of ${nodes(intact)}. Check that nothing is missing.`,
-  'left-out': ({ nodeids, needed }) =>
-    `The group runs machine version ${needed.machine} with protocol version ${needed.protocol}. The program on ` +
-    `${nodes(nodeids)} does not support them. Start a program there that does.`,
+  'left-out': (unable) => `A member is left out of the group, because ${describeUnable(unable)}.`,
+  'upgrade-blocked': ({ needed, nodeids, names = { added: [], removed: [] } }) =>
+    `The group keeps its version, because the definition of machine version ${needed.machine} on ${nodes(nodeids)} ` +
+    `${describeNames(names)}. Start the same program on all nodes.`,
   'slow-disk': ({ entries, bytes }) =>
     `The disk is ${entries} entries (${bytes} bytes) behind the group. This replica takes no part until the disk has caught up.`,
   'fencing-refused': ({ fenced }) =>

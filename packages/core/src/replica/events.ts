@@ -16,6 +16,7 @@ import { givenUp, notAFunction } from './call-errors.ts'
 import { checkCallOptions, onGiveUp, throwIfAborted } from './call-options.ts'
 import { systemClock } from './clock.ts'
 import { describeWarning } from './describe.ts'
+import type { BlockingWork } from './loop.ts'
 import type { SilentDisk, SlowConsumer, VotersDiffer } from './supervision.ts'
 
 /** The replica that leads the group: see `replica.whileLeading`. */
@@ -133,6 +134,11 @@ export interface ReplicaEventMap {
     readonly snapshot: Index | null
     readonly durationMs: number
   }
+  /**
+   * The replica blocks the event loop for as long as its state is large: it migrates the state, or restores a snapshot.
+   * Listeners run afterwards. To act before, subscribe to the diagnostics channel `quorate:busy`.
+   */
+  readonly busy: { readonly work: BlockingWork }
   /** The group has migrated its state to another version of the machine, while this replica took part. */
   readonly migrated: { readonly from: number; readonly to: number }
   /** An attempt of an effect has failed in this process. The effect's rules say whether another one follows. */
@@ -179,6 +185,7 @@ const eventNames = namesOf<ReplicaEventMap>({
   metadata: true,
   'catching-up': true,
   transfer: true,
+  busy: true,
   migrated: true,
   'effect-failed': true,
   current: true,

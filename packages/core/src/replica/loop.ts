@@ -6,8 +6,10 @@ import { isReadable } from '../machine/commands.ts'
 import type { ChunkDecoder } from '../machine/data/chunk-decoder.ts'
 import type { MachineFailure } from '../machine/machine-failure.ts'
 import type { ReplicatedState } from '../machine/replicated-state.ts'
-import type { Chain, EntryBody, Index, Versions } from '../model/entry.ts'
+import type { Chain, EntryBody, Index } from '../model/entry.ts'
 import type { Member } from '../model/identity.ts'
+import { digestFormat } from '../model/storage-record.ts'
+import type { AgreedVersions } from '../model/versions.ts'
 import type { CancelTimer, Clock } from '../ports/clock.ts'
 import type { StorageWrite, Stored } from '../ports/storage.ts'
 import type { Delivery, TransportEvent, View } from '../ports/transport.ts'
@@ -36,16 +38,20 @@ export interface LoadedState extends Omit<Stored, 'owner' | 'snapshot'> {
   readonly snapshot: { readonly index: Index; readonly bytes: number; readonly decoder: ChunkDecoder } | null
   /** The state after the committed entries. If it is missing, the loop applies these entries itself. */
   readonly replayed?: Replayed
+  /** Why the replayed state cannot be migrated to the program's version, if it cannot. */
+  readonly migrationFailure?: MachineFailure | null
 }
 
 /** The machine's state at the last entry that is known to be committed, as `replay` returns it. */
 export interface Replayed {
   readonly replicated: ReplicatedState
   /** Versions at the snapshot. */
-  readonly versions: Versions
+  readonly versions: AgreedVersions
   /** Size of the entries that were applied after the snapshot. */
   readonly bytes: number
   readonly digests: readonly InputOf<'digest'>[]
+  /** Index of the stored digest if the replay gave another state there (R13.6); otherwise `null`. */
+  readonly changedAt: Index | null
 }
 
 export interface LoopStorage {
@@ -68,6 +74,9 @@ export interface LoopPorts {
   wake(isUrgent: boolean): void
 }
 
+/** A migration or its trial, or the restoring of a donor's snapshot, which builds the indexes of all tables. */
+export type BlockingWork = 'migration' | 'restore'
+
 /** Receives what the loop reports. The methods may add inputs to the loop, which processes them afterwards. */
 export interface LoopListener {
   /** These requests were sent. Later calls identify them by consecutive numbers, which begin with `first`. */
@@ -83,6 +92,8 @@ export interface LoopListener {
   /** A function of the machine threw an error at this entry. Its changes were undone. */
   machineFailed(index: Index, failure: MachineFailure): void
   applied(index: Index): void
+  /** Work follows that takes as long as the state is large, and cannot be interrupted. */
+  busy(work: BlockingWork): void
   notice(notice: Notice): void
   /** The loop has stopped: the protocol or the machine cannot continue, or the disk has failed. */
   stopped(reason: StopOutput['reason'] | 'machine' | 'storage', cause: Error): void
@@ -101,7 +112,8 @@ type Handlers<Union extends { readonly type: string }> = {
   readonly [Type in Union['type']]: (each: Extract<Union, { type: Type }>) => void
 }
 
-const wallReadingsEveryMs = 1000
+/** Interval at which the loop reads the wall clock (R11.4), and saves the digest of a changed state (R13.6). */
+const everySecondMs = 1000
 
 export class Loop {
   readonly engine: Engine
@@ -142,6 +154,7 @@ export class Loop {
         if (chunk !== null) this.#inputs.push(chunk)
       }),
     'drop-snapshot': () => this.#outgoing.drop(),
+    'try-migration': ({ version }) => this.#tryMigration(version),
     archive: () => this.#archive(),
     numbered: ({ first, requests }) => this.#listener.numbered(first, requests),
     expired: ({ numbers }) => this.#listener.expired(numbers),
@@ -155,6 +168,8 @@ export class Loop {
   compaction: Compaction | null
   /** Result of applying the stored log; `null` once it was reported. */
   #replayed: Replayed | null
+  /** Reported at the first view, when the application has added its listeners. */
+  #migrationFailure: MachineFailure | null
   #storage: LoopStorage | null
   /** The snapshot that this replica sends to joiners. */
   readonly #outgoing = new OutgoingSnapshot()
@@ -167,7 +182,11 @@ export class Loop {
   #stopped = false
   #timer: CancelTimer | undefined
   #timerMs = Number.POSITIVE_INFINITY
-  #wallTimer: CancelTimer | undefined
+  #everySecondTimer: CancelTimer | undefined
+  /** Index of the last digest that this loop has saved. */
+  #savedIndex: Index = 0
+  /** The time for the next input; `null` if the clock must be read again. */
+  #nowMs: number | null = null
 
   /**
    * @param makeState creates the machine's state before the first entry
@@ -181,6 +200,7 @@ export class Loop {
   ) {
     this.#makeState = makeState
     this.#replayed = ports.storage?.stored?.replayed ?? null
+    this.#migrationFailure = ports.storage?.stored?.migrationFailure ?? null
     this.replicated = this.#replayed?.replicated ?? makeState()
     this.#ports = ports
     this.#storage = ports.storage
@@ -204,7 +224,7 @@ export class Loop {
     if (this.replicated.index > 0) this.#reportReplayed(this.#replayed)
     this.#replayed = null
     this.input({ type: 'up', self })
-    this.#watchWallClock()
+    this.#repeatEverySecond()
   }
 
   event(event: TransportEvent): void {
@@ -231,19 +251,25 @@ export class Loop {
     this.input({ type: 'flush' })
   }
 
+  /** Stores `commit` and the digest of the state, unless no entry was applied since the last time (R13.6). */
+  save(): void {
+    const { index } = this.replicated
+    if (this.#stopped || this.#storage === null || index === this.#savedIndex) return
+    this.#savedIndex = index
+    this.input({ type: 'save', digest: { index, format: digestFormat, digest: this.replicated.digest() } })
+  }
+
   stop(): void {
     this.#stopped = true
     this.#inputs.length = 0
     this.#timer?.()
-    this.#wallTimer?.()
+    this.#everySecondTimer?.()
   }
 
   #view({ members, left, ring, nodeids, quorate }: View): void {
-    // A new view may raise the group's version. So the engine must know to which version the state can be migrated.
-    const { version, failure } = this.replicated.tryMigration()
-    if (version !== this.engine.state.machineVersions.highest)
-      this.input({ type: 'offer', machineVersion: version })
-    if (failure !== null) this.#listener.machineFailed(this.replicated.index, failure)
+    if (this.#migrationFailure !== null)
+      this.#listener.machineFailed(this.replicated.index, this.#migrationFailure)
+    this.#migrationFailure = null
     this.input({ type: 'view', members, left, ring, nodeids })
     if (quorate !== null) this.input({ type: 'quorum', ring, quorate })
   }
@@ -263,13 +289,14 @@ export class Loop {
     if (this.#stopped) return
     this.#busy = true
     // The clock is read once for all inputs. Reading it costs as much as a small input.
-    const nowMs = this.#ports.clock.monotonicMs()
+    this.#nowMs = null
     try {
       this.#perform(first)
       for (let input = this.#inputs.shift(); input !== undefined; input = this.#inputs.shift()) {
         // After any input except `stored`, the engine may hold back messages or writes until `flush`.
         if (input.type !== 'stored') this.#unflushed = input.type !== 'flush'
-        this.#perform(this.engine.step(input, nowMs))
+        this.#nowMs ??= this.#ports.clock.monotonicMs()
+        this.#perform(this.engine.step(input, this.#nowMs))
       }
     } finally {
       this.#busy = false
@@ -332,6 +359,7 @@ export class Loop {
     try {
       for (const { body, payload } of entries) {
         index += 1
+        if (this.replicated.isMigratedBy(body)) this.#beginBlocking('migration')
         const { events, failures } = applier.apply(index, body)
         if (body.type === 'commands') this.appliedCommands += body.count
         this.compaction?.applied(payload.length, this.replicated.versions.machine)
@@ -343,6 +371,21 @@ export class Loop {
       return
     }
     this.#report(applier, index)
+  }
+
+  #tryMigration(target: number): void {
+    this.#beginBlocking('migration')
+    const { index } = this.replicated
+    const { version, failure } = this.replicated.tryMigration(target)
+    // The result comes first, so that no waiting `flush` asks for the same trial again.
+    this.#inputs.unshift({ type: 'trial', index, version })
+    if (failure !== null) this.#listener.machineFailed(index, failure)
+  }
+
+  #beginBlocking(work: BlockingWork): void {
+    // With the old time, timeouts that start after the work would expire immediately.
+    this.#nowMs = null
+    this.#listener.busy(work)
   }
 
   #reportReplayed(replayed: Replayed | null): void {
@@ -390,6 +433,7 @@ export class Loop {
   #restore(index: Index): void {
     const applier = this.#applier()
     const incoming = this.#incoming as IncomingSnapshot
+    this.#beginBlocking('restore')
     try {
       applier.restore(incoming)
     } catch (error) {
@@ -409,6 +453,7 @@ export class Loop {
 
   #archive(): void {
     this.replicated = this.#makeState()
+    this.#savedIndex = 0
     this.#storage = this.#storage && archiveOnFirstWrite(this.#storage)
     this.compaction?.cancel()
     this.compaction = this.#makeCompaction()
@@ -430,14 +475,15 @@ export class Loop {
     this.#listener.stopped(reason, cause)
   }
 
-  /** Reads the wall clock regularly, because the system does not report when somebody sets it. */
-  #watchWallClock(): void {
+  #repeatEverySecond(): void {
     if (this.#stopped) return
-    const read = (): void => {
+    const run = (): void => {
+      // The system does not report when somebody sets the wall clock.
       this.input({ type: 'wall', offsetMs: this.#wallOffsetMs() })
-      this.#watchWallClock()
+      this.save()
+      this.#repeatEverySecond()
     }
-    this.#wallTimer = this.#ports.clock.setTimer(wallReadingsEveryMs, read, false)
+    this.#everySecondTimer = this.#ports.clock.setTimer(everySecondMs, run, false)
   }
 
   #wallOffsetMs(): number {

@@ -7,9 +7,10 @@ import type { Machine } from '../machine/define-machine.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
 import type { GroupMember } from '../machine/sessions.ts'
 import { type Ballot, noBallot } from '../model/ballot.ts'
-import type { Index, Position, Versions } from '../model/entry.ts'
+import type { Index, Position } from '../model/entry.ts'
 import { checkGroupName, type QuorumPolicy, type VoterSet } from '../model/group.ts'
 import type { StoreId } from '../model/identity.ts'
+import type { Versions } from '../model/versions.ts'
 import type { StorageOwner, StorageRecord, Stored } from '../ports/storage.ts'
 import { replay } from './apply.ts'
 import { systemClock } from './clock.ts'
@@ -46,8 +47,14 @@ export async function stateAtEnd(machine: Machine, stored: Stored, signal?: Abor
   const found = await loadSnapshot(stored)
   const commit = found.start.index + found.entries.length
   const whole = { ...found, record: { ...found.record, commit } }
-  const { replicated } = await replay(new ReplicatedState(machine), whole, systemClock, signal)
-  const { index, timeMs, versions, members } = replicated
+  const { replicated, changedAt } = await replay(new ReplicatedState(machine), whole, systemClock, signal)
+  // This is no error here, because a replay is the way to debug such a machine.
+  if (changedAt !== null)
+    process.emitWarning(`At entry ${changedAt}, this machine gives another state than the replica had`, {
+      code: 'QUORATE_HISTORY_CHANGED',
+    })
+  const { index, timeMs, members } = replicated
+  const versions = { protocol: replicated.versions.protocol, machine: replicated.versions.machine }
   return { index, state: replicated.state, digest: replicated.digest(), timeMs, versions, members }
 }
 
@@ -63,9 +70,10 @@ export function upTo(stored: Stored, index: Index): Stored {
   if (index < oldest) badOption(`index ${index} is too old: the oldest state available is ${oldest}`)
   if (index > newest) badOption(`index ${index} is beyond the log: its last entry is ${newest}`)
   const [certain, commit] = [Math.min(record.certain, index), Math.min(record.commit, index)]
+  const digest = (record.digest?.index ?? 0) <= index ? record.digest : null
   return {
     ...stored,
-    record: { ...record, certain, commit },
+    record: { ...record, certain, commit, digest },
     entries: entries.slice(0, index - start.index),
   }
 }

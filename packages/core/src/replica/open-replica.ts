@@ -5,9 +5,11 @@ import { QuorateError } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
+import { checkNames } from '../machine/versions.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Channel, FailureDetection } from '../ports/transport.ts'
 import { replay } from './apply.ts'
+import { historyChanged } from './call-errors.ts'
 import { onAbort } from './call-options.ts'
 import type { LoopStorage } from './loop.ts'
 import {
@@ -40,7 +42,7 @@ import { openingAborted, takeVote } from './vote-lock.ts'
  *
  * @throws {QuorateError} `BadOption`: an option is not valid, or the storage belongs to another group, node or machine;
  * `Aborted`: the signal fired; `VersionTooNew`, `VersionTooOld`, `UnknownReducer`: this program cannot use the stored
- * data; `MachineFailed`: the machine has a bug
+ * data; `MachineChanged`: the machine was changed without a new version; `MachineFailed`: the machine has a bug
  * @throws {Error} the storage cannot be read, the group cannot be joined, or the cluster's configuration cannot be read
  */
 export async function openReplica<M extends Machine>(options: ReplicaOptions<M>): Promise<Replica<M>> {
@@ -78,7 +80,7 @@ function takeStorage(storage: Storage | undefined): void {
 
 async function openStorage(
   storage: Storage,
-  { group, machine, guard, history, clock, signal }: CompleteOptions,
+  { group, machine, guard, history, clock, signal, acceptHistory }: CompleteOptions,
   nodeid: number,
 ): Promise<LoopStorage> {
   const owner = { group, nodeid, machine: machine.name }
@@ -89,7 +91,13 @@ async function openStorage(
   checkStoredVersions(found, machine)
   const replaying = replay(new ReplicatedState(machine, { guard, history }), found, clock, signal)
   const replayed = await unlessAborted(signal, 'while the stored log was applied', replaying)
-  return withOwner(storage, { ...found, replayed }, owner)
+  const { replicated, changedAt } = replayed
+  // The last VIEW entry may be in the snapshot.
+  checkNames(machine, replicated.versions)
+  if (changedAt !== null && changedAt !== acceptHistory) throw historyChanged(replicated.versions, changedAt)
+  // This trial delays no other replica. It reveals a faulty `migrate` on the first node of a rolling upgrade.
+  const { failure } = replicated.tryMigration()
+  return withOwner(storage, { ...found, replayed, migrationFailure: failure }, owner)
 }
 
 type BeforeJoin = Omit<RuntimeOptions, 'channel' | 'failureDetection'>

@@ -187,7 +187,7 @@ test('openReplica refuses a stored command for which the machine has no reducer'
   await first.close()
   const other = defineMachine({ name: 'counter', version: 1, initial: () => ({}), reducers: {} })
   const opened = await openReplica({ ...options, machine: other, storage: disk.open() }).catch(String)
-  assert.match(String(opened), /version 1 of machine 'counter' lacks in this program/)
+  assert.match(String(opened), /this program lacks command 'add'/)
 })
 
 // Without the option `voters`, a new group takes its voters from the cluster's configuration. An existing group keeps

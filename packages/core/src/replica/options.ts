@@ -86,6 +86,12 @@ export interface ReplicaOptions<M extends Machine = Machine> {
    * that began its present epoch. Default: `true`, unless NODE_ENV is `production`.
    */
   readonly guard?: boolean | undefined
+  /**
+   * Opens the replica although a replay of its stored log gives another state than before the restart. This can change
+   * confirmed results, so use it only if the old reducers are lost. The value is the index that the error
+   * `MachineChanged` names. It does not accept any later change.
+   */
+  readonly acceptHistory?: number | undefined
   /** Cancels the opening. It has no effect once the replica is open. */
   readonly signal?: AbortSignal | undefined
 }
@@ -103,6 +109,7 @@ export interface CompleteOptions extends ReplicaBounds {
   readonly overload: Overload
   readonly history: HistoryLog | null
   readonly guard: boolean
+  readonly acceptHistory: number | undefined
   readonly signal: AbortSignal | undefined
 }
 
@@ -121,6 +128,7 @@ const optionNames = namesOf<ReplicaOptions>({
   timeouts: true,
   history: true,
   guard: true,
+  acceptHistory: true,
   signal: true,
 })
 
@@ -138,6 +146,7 @@ export async function completeOptions(options: ReplicaOptions): Promise<Complete
     signal,
     voters,
     votersMax: options.votersMax,
+    acceptHistory: options.acceptHistory,
     ...changeBounds(options, machine, voters.nodeids),
     group: checkGroupName(options.group),
     storage: options.storage ?? null,
@@ -166,9 +175,11 @@ export function checkOptions(options: ReplicaOptions): void {
   checkChoice('openReplica: overload', overload, ['wait', 'reject'])
   checkChoice('openReplica: guard', guard, [true, false])
   checkSignal(options.signal)
-  const { votersMax = 1 } = options
-  if (!Number.isSafeInteger(votersMax) || votersMax < 1)
-    refuse(`votersMax must be a whole number of at least 1 (got ${inspect(votersMax)})`)
+  for (const name of ['votersMax', 'acceptHistory'] as const) {
+    const { [name]: value = 1 } = options
+    if (!Number.isSafeInteger(value) || value < 1)
+      refuse(`${name} must be a whole number of at least 1 (got ${inspect(value)})`)
+  }
 }
 
 function voterSet(voters: readonly number[], { policy = 'majority', storage }: ReplicaOptions): VoterSet {

@@ -17,6 +17,8 @@ interface ParticipationOptions {
   publish<Name extends ReplicaEventName>(name: Name, event: ReplicaEventMap[Name]): void
   /** Returns what donors have sent since the engine was created. */
   fetched(): Fetched
+  /** Returns whether the epoch prepares an upgrade of the machine, so that another epoch follows soon (R5.43). */
+  isUpgrading(): boolean
   /** Called when reads must fail, because the replica has not been `primary` for `noQuorumMs`. */
   quorumLost(): void
   /** Called when the replica takes part in an epoch and is up to date. */
@@ -146,7 +148,8 @@ export class Participation {
     if (this.#behind) this.#options.publish('current', { index, snapshot: this.#snapshot })
     this.#behind = false
     this.#snapshot = null
-    for (const answer of this.#waiters) answer()
+    // The callers of `ready` expect the new version if this is the last program to be upgraded.
+    if (!this.#options.isUpgrading()) for (const answer of this.#waiters) answer()
     this.#options.quorumFound()
   }
 

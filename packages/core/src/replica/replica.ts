@@ -451,7 +451,8 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
   }
 
   /**
-   * Waits until this replica is up to date and the group can commit its commands.
+   * Waits until this replica is up to date and the group can commit its commands. If its start lets the group switch
+   * to a new version of the machine, also waits until the migration has succeeded or failed.
    *
    * @throws {QuorateError} `Deadline`, `Aborted`
    */

@@ -16,7 +16,6 @@ import { forbidInMachine } from '../machine/determinism/guard.ts'
 import type { MachineFailure } from '../machine/machine-failure.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
-import { lowestVersion } from '../machine/versions.ts'
 import { describeBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
 import { allVoters, isQuorum, sameNodes, sameVoters, unite, type VoterSet } from '../model/group.ts'
@@ -48,7 +47,7 @@ import { type CompleteOptions, completeForce, type ForceOrder } from './options.
 import { Participation } from './participation.ts'
 import { Reads } from './reads.ts'
 import { Reporter } from './reporter.ts'
-import { archiveOnFirstWrite, protocolVersions } from './stored-state.ts'
+import { archiveOnFirstWrite, machineVersions, protocolVersions } from './stored-state.ts'
 import { Submissions } from './submissions.ts'
 import { ConsumerWatch, DiskWatch, Divergences } from './supervision.ts'
 import { VoterChanges } from './voter-changes.ts'
@@ -212,6 +211,7 @@ export class ReplicaRuntime {
       timeouts: () => this.bounds.timeouts,
       publish: (name, event) => this.events.publish(name, event),
       fetched: () => this.loop.engine.state.fetched,
+      isUpgrading: () => this.loop.engine.state.installed?.install.upgrade != null,
       quorumLost: () => {
         this.reads.fail(noQuorum(this.participation))
         this.#cancelStandstillWarning()
@@ -321,7 +321,7 @@ export class ReplicaRuntime {
     this.bounds = tuneBounds(changes, options.machine, voters, bounds, options)
     const changed = changedNames(bounds, this.bounds)
     if (changed.length === 0) return
-    this.loop.input({ type: 'tune', ...engineBounds(this.bounds, this.#commandBytesMax) })
+    this.loop.input({ type: 'tune', ...this.#engineBounds })
     this.submissions.admitQueued()
     this.participation.restartGraceTimer()
     this.events.publish('tuned', { changed, ...this.bounds })
@@ -339,7 +339,7 @@ export class ReplicaRuntime {
   async #close(): Promise<void> {
     if (this.ended === null && this.performer.isActive) await this.performer.leave()
     try {
-      this.loop.input({ type: 'save' })
+      this.loop.save()
     } catch {
       // The storage throws if it was closed before its replica. Then nothing more can be stored.
     }
@@ -483,17 +483,23 @@ export class ReplicaRuntime {
     const { channel, machine, guard, voters, votersMax, role } = this.options
     const { self, messageBytesMax } = channel
     return {
-      ...engineBounds(this.bounds, this.#commandBytesMax),
+      ...this.#engineBounds,
       self: { ...self, incarnation: random53() as Incarnation },
       mayVote: role !== 'learner',
       storeId: random53() as StoreId,
       voters,
       votersMax,
       protocolVersions,
-      machineVersions: { lowest: lowestVersion(machine), highest: machine.version },
+      machineVersions: machineVersions(machine),
       guard,
       messageBytesMax,
     }
+  }
+
+  /** The bounds, with room in each message for the names, which each chunk of a snapshot contains. */
+  get #engineBounds(): ReplicaBounds {
+    const nameBytes = Buffer.byteLength(JSON.stringify(machineVersions(this.options.machine).names))
+    return engineBounds(this.bounds, this.#commandBytesMax - nameBytes)
   }
 
   /** Bytes of the largest command that fits into one message. */
@@ -518,6 +524,7 @@ export class ReplicaRuntime {
       emitted: (index, events) => this.machineEvents.emit(index, events),
       machineFailed: (index, failure) => this.#machineFailed(index, failure),
       applied: (index) => this.#applied(index),
+      busy: (work) => this.events.publish('busy', { work }),
       notice: (notice) => this.#noticed(notice),
       stopped: (reason, cause) => this.#loopStopped(reason, cause),
     }

@@ -1,9 +1,10 @@
 import type { QuorateError } from '../errors.ts'
 import type { DrainEnd } from '../machine/nodes.ts'
 import { describeBallot } from '../model/ballot.ts'
-import type { Index, Versions } from '../model/entry.ts'
+import type { Index } from '../model/entry.ts'
 import { unite, type VoterSet } from '../model/group.ts'
 import type { Member, Role } from '../model/identity.ts'
+import type { Versions } from '../model/versions.ts'
 import type { Consumer } from '../ports/transport.ts'
 import type { Obstacle } from '../protocol/output.ts'
 import { hasWrongClock } from '../protocol/time.ts'
@@ -120,7 +121,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     timeMs,
     nowMs: loop.clusterTimeMs,
     hasWrongClock: hasWrongClock(loop.engine.state),
-    versions,
+    versions: { protocol: versions.protocol, machine: versions.machine },
     ended,
     self: { nodeid: self.nodeid, pid: self.pid },
     applied: index,

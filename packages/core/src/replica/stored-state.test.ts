@@ -8,6 +8,7 @@ import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { defineMachine } from '../machine/define-machine.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
+import { listNames } from '../machine/versions.ts'
 import { chainAfter, type Entry, emptyChain, type ViewBody } from '../model/entry.ts'
 import type { Incarnation } from '../model/identity.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -127,33 +128,6 @@ test('a replay applies only committed entries, and takes a digest at each VIEW e
     digests.map(({ index }) => index),
     views,
   )
-})
-
-test('a warning is emitted if a changed reducer computes another state from the stored log', async () => {
-  const disk = await usedDisk(5)
-  // A restart adds a VIEW entry, and the replica stores the digest of its state at this entry. A replay computes the
-  // digest again, and compares the two.
-  await using replica = await open(disk, network())
-  await replica.submit.add(1)
-  await replica.close()
-  const changed = defineMachine({
-    name: 'replayed',
-    version: 1,
-    initial: () => ({ value: 0 }),
-    reducers: {
-      add(state, by: number) {
-        state.value += 2 * by
-      },
-    },
-  })
-  const warnings: unknown[] = []
-  const note = ({ code }: Error & { code?: string }): void => void warnings.push(code)
-  process.on('warning', note)
-  const stored = await loadedFrom(disk)
-  for (const each of [machine, changed]) await replay(new ReplicatedState(each), stored, systemClock)
-  await new Promise(setImmediate)
-  process.off('warning', note)
-  assert.equal(warnings, ['QUORATE_HISTORY_CHANGED'])
 })
 
 test('the signal ends a replay, and the storage is closed', async () => {
@@ -308,7 +282,7 @@ function viewEntry(protocol: number, machine: number): Entry {
     timeMs: 0,
     clocks: [],
     guard: true,
-    versions: { protocol, machine },
+    versions: { protocol, machine, names: listNames(counter) },
   }
   const payload = encodeBody(body)
   return { body, payload, chain: chainAfter(emptyChain, payload) }

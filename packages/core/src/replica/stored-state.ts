@@ -6,10 +6,13 @@ import { ChunkDecoder } from '../machine/data/chunk-decoder.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import { checkVersion } from '../machine/group-state.ts'
 import type { ReplicatedState } from '../machine/replicated-state.ts'
-import type { Index, Versions, ViewBody } from '../model/entry.ts'
+import { checkNames, listNames, listVersions, lowestVersion } from '../machine/versions.ts'
+import type { Index, ViewBody } from '../model/entry.ts'
+import type { Versions } from '../model/versions.ts'
 import type { Storage, StorageOwner, Stored } from '../ports/storage.ts'
 import type { StoredState } from '../protocol/state.ts'
 import { isView } from '../wire/entry-bytes.ts'
+import type { MachineVersions } from '../wire/messages.ts'
 import type { LoadedState, LoopStorage } from './loop.ts'
 import { refuse } from './options.ts'
 
@@ -104,6 +107,12 @@ export function archiveOnFirstWrite({ write }: LoopStorage): LoopStorage {
 /** Versions of the protocol that this program supports. */
 export const protocolVersions = { lowest: 1, highest: 1 }
 
+/** Returns the versions of the machine that this program supports. */
+export function machineVersions(machine: Machine): MachineVersions {
+  const names = listVersions(machine).map(listNames)
+  return { lowest: lowestVersion(machine), highest: machine.version, names }
+}
+
 /**
  * Checks that this program supports the versions in the last VIEW entry of the log (R5.34). Call this before anything
  * is applied.
@@ -114,6 +123,7 @@ export function checkStoredVersions({ entries, start, record }: LoadedState, mac
     const { versions } = view.body as ViewBody
     checkProtocolVersion(versions, 'log')
     checkVersion(machine, versions.machine, 'The stored log')
+    checkNames(machine, versions)
   }
   // `replay` decodes the entries up to `commit`. The others are decoded here, to find damage before the replica runs.
   for (const entry of entries.slice(Math.max(0, record.commit - start.index))) void entry.body

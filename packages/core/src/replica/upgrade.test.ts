@@ -301,4 +301,56 @@ test('a group keeps its version while the state cannot be migrated, and a warnin
   await raised.close()
 })
 
+test('a rolling upgrade migrates once on each replica, and no command comes between the trial and the switch', async () => {
+  let migrations = 0
+  const picky = defineMachine({
+    ...older.definition,
+    version: 2,
+    previous: older,
+    migrate({ value }) {
+      migrations += 1
+      if (value < 0) throw new RangeError('a negative value')
+      return { value }
+    },
+  })
+  const network = new MemoryNetwork({ nodes })
+  const open = <M extends Machine>(machine: M, nodeid: number) =>
+    openReplica({ machine, group: 'tally', voters: nodes, transport: network.node(nodeid) })
+  const [first, second, old] = await Promise.all([open(picky, 1), open(picky, 2), open(older, 3)])
+  await first.previous.submit.add(1)
+  await old.close()
+  await first.previous.submit.add(1)
+  assert.is(migrations, 0)
+  // This command is submitted when a trial has seen a state that can be migrated.
+  const late = second.once('busy').then(() => refusal(second.previous.submit.add(-10)))
+  const third = await open(picky, 3)
+  assert.match(await late, /^VersionTooNew, unapplied/)
+  assert.is(await second.submit.add(-10), -8)
+  const replicas = [first, second, third]
+  await until(() => replicas.every(({ state }) => state.value === -8), 'all have applied the command')
+  assert.equal([migrations, replicas.map(({ version }) => version)], [3, [2, 2, 2]])
+  await Promise.all(replicas.map((replica) => replica.close()))
+})
+
+test('a faulty migrate is reported on the first upgraded node', async () => {
+  const faulty = defineMachine({
+    ...older.definition,
+    version: 2,
+    previous: older,
+    migrate: () => JSON.parse('{'),
+  })
+  const network = new MemoryNetwork({ nodes: [1, 2] })
+  const disk = new MemoryDisk()
+  const options = { group: 'tally', voters: [1, 2] }
+  const open = <M extends Machine>(machine: M) =>
+    openReplica({ ...options, machine, transport: network.node(1), storage: disk.open() })
+  await using second = await openReplica({ ...options, machine: older, transport: network.node(2) })
+  const old = await open(older)
+  await old.submit.add(1)
+  await old.close()
+  await using upgraded = await open(faulty)
+  assert.is((await upgraded.once('warning')).notice, 'machine-failed')
+  assert.is(await second.submit.add(1), 2)
+})
+
 test.run()

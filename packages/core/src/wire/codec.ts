@@ -45,6 +45,11 @@ export const flag: Codec<boolean> = {
   decode: (raw) => (typeof raw === 'boolean' ? raw : undefined),
 }
 
+export const string: Codec<string> = {
+  encode: (value) => value,
+  decode: (raw) => (typeof raw === 'string' ? raw : undefined),
+}
+
 /** One of `names`, encoded as its position in the list. New names must be added at the end. */
 export function oneOf<T extends string>(...names: readonly T[]): Codec<T> {
   return {

@@ -2,12 +2,25 @@
 // read PREPARE, PROMISE and REFUSE (R4.2), and stored entries and records.
 
 import type { Ballot } from '../model/ballot.ts'
-import type { Chain, Index, Participant, Position, Versions, ViewMember, VoterClock } from '../model/entry.ts'
+import type { Chain, Index, Participant, Position, ViewMember, VoterClock } from '../model/entry.ts'
 import type { GroupId, VoterSet } from '../model/group.ts'
 import type { Departed, Incarnation, Process, RingId, Role, StoreId } from '../model/identity.ts'
 import type { EpochRecord } from '../model/storage-record.ts'
-import { type Codec, flag, integer, list, nullable, oneOf, struct, uint32, uint64, where } from './codec.ts'
-import type { QuorumNotification, VersionRange } from './messages.ts'
+import type { AgreedVersions } from '../model/versions.ts'
+import {
+  type Codec,
+  flag,
+  integer,
+  list,
+  nullable,
+  oneOf,
+  string,
+  struct,
+  uint32,
+  uint64,
+  where,
+} from './codec.ts'
+import type { MachineVersions, QuorumNotification, VersionRange } from './messages.ts'
 
 /** At most half of the largest safe integer, so that adding to an index stays exact. */
 export const index: Codec<Index> = integer(0, 2 ** 52)
@@ -78,10 +91,20 @@ export const voterClocks: Codec<readonly VoterClock[]> = list(
 
 export const epoch: Codec<EpochRecord> = struct({ ballot, participants })
 export const quorum: Codec<QuorumNotification> = struct({ quorate: flag, ring })
-export const versions: Codec<Versions> = struct({ protocol: integer(), machine: integer() })
+export const versions: Codec<AgreedVersions> = struct({
+  protocol: integer(),
+  machine: integer(),
+  names: list(string),
+})
 
 export const versionRange: Codec<VersionRange> = where(
   struct({ lowest: integer(), highest: integer() }),
   'the lowest version must not be above the highest',
   ({ lowest, highest }) => lowest <= highest,
+)
+
+export const machineVersions: Codec<MachineVersions> = where(
+  struct({ lowest: integer(), highest: integer(), names: list(list(string)) }),
+  'each version of the machine must have one list of names',
+  ({ lowest, highest, names }) => lowest <= highest && names.length === highest - lowest + 1,
 )

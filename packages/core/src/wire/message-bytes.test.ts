@@ -102,7 +102,7 @@ test('every single flipped bit after the magic bytes is detected', () => {
 
 test('an unknown version and an unknown kind are reported as such, not as damage', () => {
   assert.is(faultOf(repairChecksum(encoded('ack').with(8, 2))), 'version')
-  for (const kind of [0, 14, 255]) assert.is(faultOf(repairChecksum(encoded('ack').with(9, kind))), 'kind')
+  for (const kind of [0, 15, 255]) assert.is(faultOf(repairChecksum(encoded('ack').with(9, kind))), 'kind')
 })
 
 test('a header without incarnation, or with numbers above 53 bits, is damaged', () => {
@@ -112,7 +112,7 @@ test('a header without incarnation, or with numbers above 53 bits, is damaged', 
 })
 
 test('additional fields at the end of PREPARE, PROMISE and REFUSE are ignored', () => {
-  const later = [7, null, true, 1.5, 2n ** 63n, [[], [1, [2]]]]
+  const later = [7, 'text', null, true, 1.5, 2n ** 63n, [[], [1, [2]]]]
   for (const name of ['prepare', 'promise', 'promise-blank', 'refuse', 'refuse-room']) {
     const decoded = decodeMessage(altered(name, (fields) => [...fields, ...later]))
     assert.equal(decoded, { ok: true, ...sender, message: samples[name] })
@@ -200,18 +200,9 @@ test('-0 is decoded as 0, so that equal messages have equal bytes', () => {
   assert.ok(Object.is(decoded.message.index, 0))
 })
 
-test('strings, maps, binaries and extensions are refused, even where later versions may add fields', () => {
+test('maps, binaries and extensions are refused, even where later versions may add fields', () => {
   const prepare = encoded('prepare')
-  const others = [
-    'text',
-    { a: 1 },
-    Uint8Array.of(1),
-    new Date(0),
-    new Map(),
-    new Set([1]),
-    /a/,
-    new Error('e'),
-  ]
+  const others = [{ a: 1 }, Uint8Array.of(1), new Date(0), new Map(), new Set([1]), /a/, new Error('e')]
   const packr = new Packr({ moreTypes: true })
   for (const other of others) {
     const rest = packr.pack([...fieldsOf(prepare), other])

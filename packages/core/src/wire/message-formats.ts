@@ -124,9 +124,10 @@ const formats: { readonly [T in Message['type']]: Format<Extract<Message, { read
     timeMs: field.time,
     quorum: nullable(field.quorum),
     protocolVersions: field.versionRange,
-    machineVersions: field.versionRange,
+    machineVersions: field.machineVersions,
     agreed: field.versions,
     agreedAtCommit: field.versions,
+    trial: nullable(struct({ index: field.index, chain: field.chain, version: integer() })),
     wallMs: field.time,
   }),
 
@@ -155,7 +156,10 @@ const formats: { readonly [T in Message['type']]: Format<Extract<Message, { read
     versions: field.versions,
     guard: flag,
     forced: flag,
+    upgrade: nullable(struct({ version: integer(1), isTrial: flag })),
   }),
+
+  tried: fixed(14, 'tried', { ballot: field.ballot }),
 
   propose: {
     kind: 5,
@@ -181,6 +185,7 @@ const formats: { readonly [T in Message['type']]: Format<Extract<Message, { read
   digest: fixed(11, 'digest', {
     group: field.group,
     index: field.index,
+    format: integer(),
     digest: integer(),
     source: field.storeId,
   }),

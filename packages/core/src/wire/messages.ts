@@ -1,10 +1,11 @@
 // The messages of the protocol, which are all multicast in the group (docs/protocol.md, section 4).
 
 import type { Ballot } from '../model/ballot.ts'
-import type { Chain, Index, Position, ProposedBody, Unchained, Versions, ViewBody } from '../model/entry.ts'
+import type { Chain, Index, Position, ProposedBody, Unchained, ViewBody } from '../model/entry.ts'
 import type { GroupId, VoterSet } from '../model/group.ts'
 import type { Incarnation, Process, RingId, Role, StoreId } from '../model/identity.ts'
-import type { EpochRecord } from '../model/storage-record.ts'
+import type { EpochRecord, StateDigest } from '../model/storage-record.ts'
+import type { AgreedVersions, Names } from '../model/versions.ts'
 
 /** Begins a round, and asks for PROMISEs. */
 export interface Prepare {
@@ -27,6 +28,18 @@ export interface QuorumNotification {
 export interface VersionRange {
   readonly lowest: number
   readonly highest: number
+}
+
+/** The versions of the machine that a program can run. */
+export interface MachineVersions extends VersionRange {
+  /** The names of each version, from `lowest` to `highest` (R5.42). */
+  readonly names: readonly Names[]
+}
+
+/** The result of a trial migration of the state at this position (R5.43). */
+export interface Trial extends Position {
+  /** Highest version of the machine that the migration reached. If it failed, this is below the requested version. */
+  readonly version: number
 }
 
 /** Answer to PREPARE: what the replica had when it delivered the PREPARE (R5.8). */
@@ -58,10 +71,12 @@ export interface PromiseMessage {
   readonly timeMs: number
   readonly quorum: QuorumNotification | null
   readonly protocolVersions: VersionRange
-  readonly machineVersions: VersionRange
+  readonly machineVersions: MachineVersions
   /** Versions agreed at the end of the log; `noVersions` if there are none (R5.33). */
-  readonly agreed: Versions
-  readonly agreedAtCommit: Versions
+  readonly agreed: AgreedVersions
+  readonly agreedAtCommit: AgreedVersions
+  /** The sender's last trial in this view, or `null`. */
+  readonly trial: Trial | null
   /** Wall clock of the sender's node, in milliseconds since 1970. */
   readonly wallMs: number
 }
@@ -107,6 +122,21 @@ export interface Install extends Omit<ViewBody, 'type'> {
   /** Time since the coordinator sent its PREPARE, in milliseconds. */
   readonly roundMs: number
   readonly forced: boolean
+  /** The upgrade that this epoch prepares, or `null`. */
+  readonly upgrade: Upgrade | null
+}
+
+/** A higher version of the machine that all participants can run (R5.43). */
+export interface Upgrade {
+  readonly version: number
+  /** True if the participants try the migration in this epoch. Otherwise the group waits for voters to catch up. */
+  readonly isTrial: boolean
+}
+
+/** The sender has finished the trial of the epoch `ballot`. Its next PROMISE has the result (R5.43). */
+export interface Tried {
+  readonly type: 'tried'
+  readonly ballot: Ballot
 }
 
 /** Proposes an entry for the epoch `ballot`. */
@@ -181,7 +211,7 @@ export interface SnapshotMessage {
   readonly commit: Index
   readonly snapshot: Position
   /** Versions agreed at the snapshot's position. */
-  readonly versions: Versions
+  readonly versions: AgreedVersions
   /** Store in which the state originated (R13.5). */
   readonly source: StoreId
   readonly offset: number
@@ -198,11 +228,9 @@ export interface Mismatch extends Position {
 }
 
 /** Digest of the sender's state after the entry at `index`, for comparison (R13.1). */
-export interface DigestMessage {
+export interface DigestMessage extends StateDigest {
   readonly type: 'digest'
   readonly group: GroupId
-  readonly index: Index
-  readonly digest: number
   /** Store in which the state originated (R13.5). */
   readonly source: StoreId
 }
@@ -212,6 +240,7 @@ export type Message =
   | PromiseMessage
   | Refuse
   | Install
+  | Tried
   | Propose
   | Ack
   | Probe

@@ -63,13 +63,13 @@ test('an array whose length exceeds the remaining bytes is refused before memory
   assert.equal(unpack(arrayOf(3, 0, 0, 0))?.fields, [0, 0, 0])
 })
 
-test('MessagePack types other than nil, booleans, integers, 64-bit floats and arrays are refused', () => {
+test('MessagePack types other than nil, booleans, integers, 64-bit floats, strings and arrays are refused', () => {
   const accepted = new Set([
-    0xc0, 0xc2, 0xc3, 0xcb, 0xcc, 0xcd, 0xce, 0xcf, 0xd0, 0xd1, 0xd2, 0xd3, 0xdc, 0xdd,
+    0xc0, 0xc2, 0xc3, 0xcb, 0xcc, 0xcd, 0xce, 0xcf, 0xd0, 0xd1, 0xd2, 0xd3, 0xd9, 0xda, 0xdb, 0xdc, 0xdd,
   ])
   for (let token = 0; token < 256; token++) {
     const isAccepted =
-      token <= 0x7f || token >= 0xe0 || (token >= 0x90 && token <= 0x9f) || accepted.has(token)
+      token <= 0x7f || token >= 0xe0 || (token >= 0x90 && token <= 0xbf) || accepted.has(token)
     const bytes = new Uint8Array(64)
     bytes[0] = token
     assert.is(unpack(bytes) !== undefined, isAccepted, `token ${token.toString(16)}`)

@@ -32,10 +32,11 @@ export function unpack(bytes: Uint8Array, room = 0): Unpacked | undefined {
 /** Maximum depth of nested arrays. A PROMISE needs four. */
 const nestingMax = 8
 
+const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 const scratch = new DataView(new ArrayBuffer(8))
 
 /**
- * Reads nil, booleans, integers, 64-bit floats and arrays. Refuses all other types of MessagePack: a few bytes of some
+ * Reads nil, booleans, integers, 64-bit floats, strings and arrays. Refuses all other types of MessagePack: a few bytes of some
  * types, such as extensions, can take any amount of time or memory to decode.
  */
 class FieldReader {
@@ -61,7 +62,15 @@ class FieldReader {
     if (token >= 0x90 && token <= 0x9f) return this.#array(token & 0x0f, nesting)
     if (token === 0xdc) return this.#array(this.#uint(2), nesting)
     if (token === 0xdd) return this.#array(this.#uint(4), nesting)
+    if (token >= 0xa0 && token <= 0xbf) return this.#string(token & 0x1f)
+    if (token >= 0xd9 && token <= 0xdb) return this.#string(this.#uint(1 << (token - 0xd9)))
     return this.#scalar(token)
+  }
+
+  #string(length: number): string {
+    const from = this.at
+    this.at += length
+    return utf8.decode(this.#bytes.subarray(from, this.at))
   }
 
   #array(length: number, nesting: number): unknown[] | undefined {

@@ -15,7 +15,7 @@ const record: Codec<StorageRecord> = growingStruct({
   commit: field.index,
   wallAheadMs: nullable(integer(Number.MIN_SAFE_INTEGER)),
   source: field.storeId,
-  digest: nullable(struct({ index: field.index, digest: integer() })),
+  digest: nullable(struct({ index: field.index, format: integer(), digest: integer() })),
 })
 
 /** @throws {RangeError} if `value` contains a number that `decodeRecord` would not accept */

@@ -5,6 +5,7 @@ import { type Ballot, noBallot } from '../model/ballot.ts'
 import type { Chain, CommandsBody, EntryBody, Participant, ViewBody } from '../model/entry.ts'
 import type { GroupId, VoterSet } from '../model/group.ts'
 import type { Incarnation, StoreId } from '../model/identity.ts'
+import { noVersions } from '../model/versions.ts'
 import { encodeBody } from './entry-bytes.ts'
 import type { Sender } from './message-bytes.ts'
 import type { EntriesMessage, Message, PromiseMessage, Propose, Refuse } from './messages.ts'
@@ -49,6 +50,8 @@ const clocks = [
   { nodeid: largestUint32, aheadMs: null },
 ]
 
+const names = ["command 'grüßen'", "index 'reservations.byHolderAndDate'"]
+
 const viewBody: ViewBody = {
   type: 'view',
   ballot,
@@ -57,7 +60,7 @@ const viewBody: ViewBody = {
   participants,
   members,
   left,
-  versions: { protocol: 1, machine: 7 },
+  versions: { protocol: 1, machine: 7, names },
   timeMs: 1_760_000_000_000,
   clocks,
   guard: true,
@@ -100,9 +103,10 @@ const promise: PromiseMessage = {
   timeMs: 1_790_000_000_123,
   quorum: { quorate: true, ring },
   protocolVersions: { lowest: 1, highest: 2 },
-  machineVersions: { lowest: 3, highest: 3 },
-  agreed: { protocol: 1, machine: 3 },
-  agreedAtCommit: { protocol: 1, machine: 2 },
+  machineVersions: { lowest: 2, highest: 3, names: [[], names] },
+  agreed: { protocol: 1, machine: 3, names },
+  agreedAtCommit: { protocol: 1, machine: 2, names: [] },
+  trial: { index: 1000, chain: chain(0), version: 3 },
   wallMs: largestTime,
 }
 
@@ -128,7 +132,7 @@ const snapshotPosition = { index: largestIndex, chain: chain(largest) }
 
 /** Messages by name. The first word of a name is the message's type. */
 export const samples: Readonly<Record<string, Message>> = {
-  digest: { type: 'digest', group, index: largestIndex, digest: largest, source: 7 as StoreId },
+  digest: { type: 'digest', group, index: largestIndex, format: 1, digest: largest, source: 7 as StoreId },
   prepare: { type: 'prepare', ballot, ring, collectionTimeoutMs: 250, group, voters },
   'prepare-without-group': {
     type: 'prepare',
@@ -155,8 +159,9 @@ export const samples: Readonly<Record<string, Message>> = {
     chains: [chain(0)],
     timeMs: 0,
     quorum: null,
-    agreed: { protocol: 0, machine: 0 },
-    agreedAtCommit: { protocol: 0, machine: 0 },
+    agreed: noVersions,
+    agreedAtCommit: noVersions,
+    trial: null,
     wallMs: 0,
   },
   refuse,
@@ -180,10 +185,12 @@ export const samples: Readonly<Record<string, Message>> = {
     timeMs: 1_760_000_000_000,
     roundMs: 50,
     clocks,
-    versions: { protocol: 1, machine: largest },
+    versions: { protocol: 1, machine: largest, names },
     guard: true,
     forced: true,
+    upgrade: { version: 2, isTrial: true },
   },
+  tried: { type: 'tried', ballot },
   'propose-commands': propose(commandsBody),
   'propose-tick': propose({ type: 'tick', timeMs: 0 }),
   'propose-clock': propose({ type: 'clock', timeMs: 0, nodeid: 1, aheadMs: 0 }),
@@ -233,7 +240,7 @@ export const samples: Readonly<Record<string, Message>> = {
     ballot,
     commit: largestIndex,
     snapshot: snapshotPosition,
-    versions: { protocol: 1, machine: 2 },
+    versions: { protocol: 1, machine: 2, names },
     source: 7 as StoreId,
     offset: largest,
     bytes: Uint8Array.of(0xdd, 0xff, 0x00),
@@ -244,7 +251,7 @@ export const samples: Readonly<Record<string, Message>> = {
     ballot,
     commit: 6,
     snapshot: { index: 5, chain: chain(1) },
-    versions: { protocol: 1, machine: 2 },
+    versions: { protocol: 1, machine: 2, names },
     source: 1 as StoreId,
     offset: 7,
     bytes: Uint8Array.of(0x00),

@@ -203,7 +203,7 @@ export class MachineStage<M extends AnyMachine> {
       participants: members.map((member) => ({ ...member, role: 'voter', storeId: 0 })),
       members,
       left: left.map((nodeid) => ({ ...memberOf(nodeid), reason })),
-      versions: { protocol: 1, machine: this.#version },
+      versions: { protocol: 1, machine: this.#version, names: [] },
       timeMs: this.#nowMs,
       clocks: [{ nodeid: first, aheadMs: this.#clocksAheadMs }],
       guard: true,

@@ -9,6 +9,7 @@ import type { Incarnation, Process } from '../../model/identity.ts'
 import { type CommandSource, encodeCommand } from '../commands.ts'
 import { decode } from '../data/decode.ts'
 import { encode } from '../data/encode.ts'
+import { HashedMap } from '../hashed-map.ts'
 import { Journal } from '../journal.ts'
 import { Nodes, noNodes, type SavedNodes } from '../nodes.ts'
 import type { GroupMember } from '../sessions.ts'
@@ -139,7 +140,7 @@ export class Effects {
   readonly journal: Journal = new Journal()
   /** The default lifetime of leases, and the nodes that get no effects. */
   readonly nodes: Nodes
-  readonly #byKey = new Map<string, Effect>()
+  readonly #byKey = new HashedMap<Effect>()
   readonly #performers = new Map<Incarnation, Performer>()
   readonly #waiting = new WaitingEffects()
   /** Number of effects that are performed now, for each process and effect name. */
@@ -193,8 +194,16 @@ export class Effects {
   }
 
   save(): SavedEffects {
+    return this.#saveWith(this.all())
+  }
+
+  fingerprint(): unknown {
+    return this.#saveWith(this.#byKey.fingerprint())
+  }
+
+  #saveWith<T>(effects: T): Omit<SavedEffects, 'effects'> & { readonly effects: T } {
     const performers = [...this.#performers.values()].sort((a, b) => a.incarnation - b.incarnation)
-    return { started: this.#started, effects: this.all(), performers, nodes: this.nodes.save() }
+    return { started: this.#started, effects, performers, nodes: this.nodes.save() }
   }
 
   /** Starts an effect. Returns false if its key is in use. */
@@ -428,11 +437,8 @@ export class Effects {
   #put(key: string, effect: Effect | undefined): void {
     const before = this.#byKey.get(key)
     if (before !== undefined) this.#index(before, false)
-    if (effect === undefined) this.#byKey.delete(key)
-    else {
-      this.#byKey.set(key, effect)
-      this.#index(effect, true)
-    }
+    this.#byKey.put(key, effect)
+    if (effect !== undefined) this.#index(effect, true)
   }
 
   /** Adds an effect to the indexes of waiting and performed effects, or removes it from them. */

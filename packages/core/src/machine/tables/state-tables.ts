@@ -89,6 +89,17 @@ export class StateTables {
     })
   }
 
+  /** Returns the indexes of the tables in `state`, such as `jobs.status`. */
+  listIndexes(state: unknown): string[] {
+    const indexes: string[] = []
+    this.#mapTables(state, (table, place) => {
+      for (const name of Object.keys(internalsOf(table).tree.indexFunctions ?? {}))
+        indexes.push(`${place}.${name}`)
+      return table
+    })
+    return indexes
+  }
+
   /** Makes all changes so far final, and releases the readers' state if it is outdated. */
   finalize(): void {
     this.journal.finalize()

@@ -2,18 +2,12 @@
 // INSTALL.
 
 import { noBallot, sameBallot } from '../../model/ballot.ts'
-import {
-  beginning,
-  type Participant,
-  type Position,
-  type Versions,
-  type ViewMember,
-} from '../../model/entry.ts'
+import { beginning, type Participant, type Position, type ViewMember } from '../../model/entry.ts'
 import { allVoters, type GroupId, isQuorum, type VoterSet } from '../../model/group.ts'
 import type { Member, Process } from '../../model/identity.ts'
+import { type AgreedVersions, noVersions } from '../../model/versions.ts'
 import type { Install, PromiseMessage, Refuse } from '../../wire/messages.ts'
 import type { Force } from '../input.ts'
-import { noVersions } from '../log.ts'
 import { notify, type Obstacle, reportObstacle, send } from '../output.ts'
 import { type Answer, memberKey, type RoundState, type State, type ViewState } from '../state.ts'
 import { firstTime, newestTime, shownClocks, toMessageTime } from '../time.ts'
@@ -24,7 +18,8 @@ import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } 
 import { learnUncounted } from './refuse.ts'
 import { claimantsOf, countable, groupOf, isStranger, mayNeverHaveBegun } from './strangers.ts'
 import { raiseCollectionTimeout } from './takeover.ts'
-import { agreedAt, canRun, commonVersions, leastVersions } from './versions.ts'
+import { nextVersions } from './upgrade.ts'
+import { agreedAt, canRun, commonNames, commonVersion, unableFor } from './versions.ts'
 
 /** Minimum number of collection timeouts between an INSTALL and a postponed round (R5.7). */
 const causedRoundCollections = 10
@@ -169,8 +164,7 @@ function install(deciding: Deciding, answers: readonly Answer[], leftOut: Obstac
   const able = ableAt(state, base, answers)
   // Decide again without the members that cannot run the agreed versions (R5.33).
   if (able.length < answers.length) {
-    const unable = answers.filter((answer) => !able.includes(answer))
-    install(deciding, able, versionObstacle(agreedAt(base, answers), unable))
+    install(deciding, able, versionObstacle(agreedAt(base, answers), answers))
     return
   }
   if (!verdict.isComplete) notify(state, { notice: 'intact-minority', intact: verdict.intact })
@@ -222,28 +216,28 @@ function ableAt(state: State, base: Position, answers: readonly Answer[]): reado
   const needed = agreedAt(base, answers)
   const unable = answers.filter(({ promise }) => !canRun(promise, needed))
   if (unable.length === 0) return answers
-  notify(state, { notice: 'left-out', nodeids: unable.map(({ from }) => from.nodeid), needed })
+  notify(state, { notice: 'left-out', ...unableFor(needed, unable) })
   return answers.filter((answer) => !unable.includes(answer))
 }
 
-function versionObstacle(needed: Versions, unable: readonly Answer[]): Obstacle {
-  return { reason: 'version', needed, nodeids: unable.map(({ from }) => from.nodeid) }
+function versionObstacle(needed: AgreedVersions, answers: readonly Answer[]): Obstacle {
+  return { reason: 'version', ...unableFor(needed, answers) }
 }
 
 /** @param voters the voter set of the new epoch */
 function installAt(deciding: Deciding, answers: readonly Answer[], base: Position, voters: VoterSet): void {
   const { state } = deciding
-  const agreed = agreedAt(base, answers)
-  const everyVoter = votingIn(voters, answers).length === allVoters(voters).length
   // A version of 0 means that nothing is agreed yet, as in a new group.
-  const versions = everyVoter || agreed.machine === 0 ? commonVersions(answers) : agreed
-  if (answers.every(({ promise }) => canRun(promise, versions))) {
-    sendInstall(deciding, answers, base, { voters, versions })
+  if (agreedAt(base, answers).machine > 0) {
+    sendInstall(deciding, answers, base, { voters, ...nextVersions(state, answers, base, voters) })
     return
   }
-  const needed = leastVersions(answers)
-  const tooOld = answers.filter(({ promise }) => !canRun(promise, needed))
-  reportObstacle(state, versionObstacle(needed, tooOld))
+  const machine = commonVersion(answers, 'machineVersions')
+  const protocol = commonVersion(answers, 'protocolVersions')
+  const versions = { protocol, machine, names: commonNames(answers, machine) }
+  if (answers.every(({ promise }) => canRun(promise, versions)))
+    sendInstall(deciding, answers, base, { voters, versions, upgrade: null })
+  else reportObstacle(state, versionObstacle(versions, answers))
 }
 
 /** Returns the end of the chosen log. If the PROMISEs do not decide it, reports why, and returns `null`. */
@@ -261,7 +255,7 @@ function sendInstall(
   { state, round, view, group, voters: before }: Deciding,
   answers: readonly Answer[],
   base: Position,
-  { voters, versions }: Pick<Install, 'voters' | 'versions'>,
+  { voters, versions, upgrade }: Pick<Install, 'voters' | 'versions' | 'upgrade'>,
 ): void {
   const timeMs = toMessageTime((base.index === 0 ? firstTime : newestTime)(state, before, answers))
   const message: Install = {
@@ -281,6 +275,7 @@ function sendInstall(
     versions,
     guard: state.guard,
     forced: round.force !== null,
+    upgrade,
   }
   round.install = message
   if (state.change !== null && voters.next !== undefined) state.change.isInstalled = true

@@ -4,7 +4,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { VoterSet } from '../../model/group.ts'
 import type { Install } from '../../wire/messages.ts'
-import { Ensemble } from '../ensemble.test-support.ts'
+import { Ensemble, runs } from '../ensemble.test-support.ts'
 import type { RoundState } from '../state.ts'
 import { testRule } from '../test-rule.test-support.ts'
 
@@ -95,7 +95,7 @@ test('a forced round can begin a new group although a voter is missing', () => {
   ensemble.submit(2, 'word')
   ensemble.deliver()
   assert.is(ensemble.words(1), 'word')
-  assert.equal(ensemble.actor(1).machine.versions, { protocol: 1, machine: 1 })
+  assert.equal(ensemble.actor(1).machine.versions, { protocol: 1, machine: 1, names: [] })
 })
 
 /** Nodes 1 and 2 continue in a new generation with other voters, while nodes 3 and 4 are absent. */
@@ -285,14 +285,13 @@ test('a replica without a group ignores the voter set of a forced INSTALL from a
   for (const id of [1, 2, 3]) assert.ok(ensemble.actor(id).state.active, `node ${id}`)
 })
 
-test('a forced round raises the agreed versions if every voter participates', () => {
+test('the agreed versions are raised after a forced round if every voter participates', () => {
   const ensemble = new Ensemble({ voters: [1, 2] })
-  const runs = (highest: number) => ({ machineVersions: { lowest: 1, highest } })
-  ensemble.start(1, runs(2))
-  ensemble.start(2, runs(1))
+  ensemble.start(1, runs(1, 2))
+  ensemble.start(2, runs(1, 1))
   ensemble.view([1, 2])
   ensemble.deliver()
-  ensemble.start(2, runs(2), ensemble.crash(2))
+  ensemble.start(2, runs(1, 2), ensemble.crash(2))
   ensemble.view([1, 2])
   ensemble.force(1, {})
   ensemble.pass(1000)
@@ -332,8 +331,7 @@ test('an operator can make a lone learner the only voter, after reopening it as 
 
 test('a forced round does not take a log that no member can run, and reports the needed versions', () => {
   const ensemble = Ensemble.running({ voters: [1, 2] }, 1, 2)
-  const runs = (version: number) => ({ machineVersions: { lowest: version, highest: version } })
-  for (const id of [1, 2]) ensemble.start(id, runs(7), ensemble.crash(id))
+  for (const id of [1, 2]) ensemble.start(id, runs(7, 7), ensemble.crash(id))
   ensemble.view([1], [2])
   ensemble.force(1, { missing: [2] })
   ensemble.pass(1000)

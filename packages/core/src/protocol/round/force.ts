@@ -85,7 +85,7 @@ function startOver(state: State, { group, voters }: Claim): void {
   dropPartial(state)
   forgetDigests(state)
   state.agreedIndex = 0
-  state.lastDigest = null
+  state.savedDigest = null
   dropSnapshot(state)
   state.outputs.push({ type: 'archive' })
   notify(state, { notice: 'archived' })

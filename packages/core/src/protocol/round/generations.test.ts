@@ -4,6 +4,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { GroupId } from '../../model/group.ts'
+import { digestFormat } from '../../model/storage-record.ts'
 import type { Install, Message } from '../../wire/messages.ts'
 import { Ensemble } from '../ensemble.test-support.ts'
 import type { RoundState } from '../state.ts'
@@ -247,7 +248,7 @@ test('a replica does not stop if its digest differs from those of the earlier ge
   // These digests were in flight during the forced round.
   for (const id of [2, 3]) {
     const { source } = ensemble.actor(id).state
-    ensemble.inject(1, id, { type: 'digest', group, index: 2, digest: 7, source })
+    ensemble.inject(1, id, { type: 'digest', group, index: 2, format: digestFormat, digest: 7, source })
   }
   ensemble.view([1, 2, 3])
   ensemble.pass(1000)

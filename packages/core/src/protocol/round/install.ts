@@ -125,6 +125,7 @@ function accept(state: State, install: Install): void {
     install,
     acks: new Map(),
     upToDate: new Set(),
+    tried: new Set(),
     sentAck: 0,
     seen: new Map(),
     probes: new Map(),

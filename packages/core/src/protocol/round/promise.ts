@@ -96,6 +96,7 @@ function describe(state: State, ballot: Ballot): PendingPromise {
     machineVersions: state.machineVersions,
     agreed: log.versionsAt(log.last),
     agreedAtCommit: log.versionsAt(commit),
+    trial: state.trial,
   }
 }
 

@@ -1,13 +1,13 @@
 // Sends REFUSE, unless this replica knows that it does not count in this view (docs/protocol.md, R5.6 and R5.13).
 
 import { type Ballot, compareBallots } from '../../model/ballot.ts'
-import type { Versions } from '../../model/entry.ts'
 import type { Process } from '../../model/identity.ts'
+import type { AgreedVersions } from '../../model/versions.ts'
 import type { PromiseMessage, RefuseReason } from '../../wire/messages.ts'
 import { type Obstacle, reportObstacle, send } from '../output.ts'
 import type { PromiseState, State } from '../state.ts'
 import { isLater, isStranger } from './strangers.ts'
-import { canRun } from './versions.ts'
+import { canRun, unableFor } from './versions.ts'
 
 export function refuse(state: State, ballot: Ballot, reason: RefuseReason): void {
   if (state.uncounted !== null) return
@@ -37,9 +37,9 @@ export function learnUncounted(
 }
 
 /** Returns whether this replica can run the versions that the group uses. If not, also reports that (R5.33). */
-export function checkVersions(state: State, needed: Versions): boolean {
+export function checkVersions(state: State, needed: AgreedVersions): boolean {
   if (canRun(state, needed)) return true
-  noteLeftOut(state, { reason: 'version', needed, nodeids: [state.self.nodeid] })
+  noteLeftOut(state, { reason: 'version', ...unableFor(needed, [{ from: state.self, promise: state }]) })
   return false
 }
 

@@ -4,6 +4,7 @@ import { allVoters } from '../../model/group.ts'
 import { compareMembers, type Member } from '../../model/identity.ts'
 import { memberKey, type State } from '../state.ts'
 import { mayEndChange } from './change.ts'
+import { mayContinueUpgrade } from './upgrade.ts'
 
 // Parts of the takeover timeout, as multiples of the collection timeout (R5.5).
 
@@ -44,11 +45,12 @@ export function raiseCollectionTimeout(state: State, ms: number): void {
 }
 
 /**
- * True for a member without an epoch, or in a joint epoch that can end (R5.40). False while it waits for its disk, or
- * does not count in this view (R5.6).
+ * True for a member without an epoch, or in an epoch that has done its part of a change or an upgrade (R5.40, R5.43).
+ * False while the member waits for its disk, or does not count in this view (R5.6).
  */
 export function mayTakeOver(state: State): boolean {
   const { view, active, promise, lagging, joiner, uncounted } = state
   const waitsForDisk = (promise?.pending ?? null) !== null || lagging || joiner?.waitsForDisk === true
-  return view !== null && (!active || mayEndChange(state)) && !waitsForDisk && uncounted === null
+  const needsRound = !active || mayEndChange(state) || mayContinueUpgrade(state)
+  return view !== null && needsRound && !waitsForDisk && uncounted === null
 }

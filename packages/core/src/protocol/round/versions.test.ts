@@ -4,11 +4,10 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Chain } from '../../model/entry.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
-import { Ensemble } from '../ensemble.test-support.ts'
+import { Ensemble, runs } from '../ensemble.test-support.ts'
 import { agreedAt } from './versions.ts'
 
 const test = suite('versions')
-const runs = (lowest: number, highest: number) => ({ machineVersions: { lowest, highest } })
 const agreed = (ensemble: Ensemble, id: number): number => {
   const { log } = ensemble.actor(id).state
   return log.versionsAt(log.last).machine
@@ -178,8 +177,8 @@ test('a replica that was wrongly left out can ask for rounds again once it accep
   const { role, storeId, group, voters, epoch, commit } = ensemble.actor(2).state
   // A false PROMISE, as another process of node 2 could send it.
   const made = { role, storeId, blank: false, group, voters, epoch: { ...epoch, ballot }, commit }
-  const agreed = { protocol: 1, machine: 9 }
-  ensemble.inject(3, 2, { type: 'promise', ballot, ...made, agreed } as PromiseMessage)
+  const agreed = { protocol: 1, machine: 9, names: [] }
+  ensemble.inject(3, 2, { type: 'promise', ballot, ...made, agreed } as unknown as PromiseMessage)
   assert.is(ensemble.actor(3).state.uncounted, 'left-out')
   ensemble.deliver()
   assert.ok(ensemble.actor(3).state.active)

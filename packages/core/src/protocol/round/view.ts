@@ -56,6 +56,7 @@ function endView(state: State): void {
   dropInstall(state)
   state.round = null
   state.force = null
+  state.trial = null
   state.promise = null
   state.collectionMs = state.timeouts.collectionMs
   state.lastCoordinator = null

@@ -300,6 +300,7 @@ export const replicaEventKinds = [
   'program replaced',
   'program downgraded',
   'program too old for its storage',
+  'trial of a migration failed',
   'version raised by an entry',
   'node left out: cannot run the agreed versions',
   'obstacle: version',

@@ -31,7 +31,7 @@ const view: EntryBody = {
   participants: [{ nodeid: 1, pid: 100, incarnation: origin, role: 'learner', storeId: 0 }],
   members: [{ nodeid: 1, pid: 100, incarnation: origin }],
   left: [],
-  versions: { protocol: 1, machine: 1 },
+  versions: { protocol: 1, machine: 1, names: [] },
   timeMs: 1000,
   clocks: [],
   guard: true,

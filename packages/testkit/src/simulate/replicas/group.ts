@@ -6,8 +6,8 @@ import {
   type Index,
   type LoopEngineOptions,
   listVersions,
-  lowestVersion,
   type Machine,
+  machineVersions,
   Loop as ProductionLoop,
   type ReplicatedState,
   type StoreId,
@@ -76,6 +76,8 @@ export class Group {
 export interface Workload {
   /** True if the group runs with the determinism guard. */
   readonly guard: boolean
+  /** True if a failed trial of a migration is no violation. Default: false. */
+  readonly migrationsMayFail?: boolean
   /** Creates the replicated state for the replica on this node. */
   makeState(machine: Machine, nodeid: number): ReplicatedState
   act(replica: Replica, random: Random): void
@@ -107,7 +109,7 @@ export function engineOptions(
     votersMax: setting.listsStandbys ? setting.voters.nodeids.length : undefined,
     storeId: (random.bits53() || 1) as StoreId,
     protocolVersions: { lowest: 1, highest: 1 },
-    machineVersions: { lowest: lowestVersion(machine), highest: machine.version },
+    machineVersions: machineVersions(machine),
     guard: workload.guard,
     ...openingBounds(setting, random),
     messageBytesMax: Number.POSITIVE_INFINITY,

@@ -50,6 +50,7 @@ const timerOneIn = 6
 export class TestWorkload implements Workload {
   /** The determinism guard is off for speed. */
   readonly guard = false
+  readonly migrationsMayFail = true
   readonly #group: Group
   readonly #places = new Map<Incarnation, number>()
 
@@ -64,6 +65,19 @@ export class TestWorkload implements Workload {
   act(replica: Replica, random: Random): void {
     if (!replica.isStarted) return
     for (let count = random.below(atOnceMax); count >= 0; count--) this.#actOnce(replica, random)
+  }
+
+  /** After a failed trial, changes the state, and causes a new view in which the group tries again (R5.43). */
+  actAtRest(): boolean {
+    const { replicas, programs, world } = this.#group
+    const hasFailed = ({ state }: Replica) =>
+      state.active && state.trial !== null && state.trial.version < programs.newest.version
+    const failed = [...replicas.values()].find(hasFailed)
+    if (failed === undefined) return false
+    this.#write(failed, 'write')
+    failed.settle()
+    world.cause('ringAlone', failed.nodeid)
+    return true
   }
 
   ask(replica: Replica): void {
@@ -142,6 +156,7 @@ interface TestState {
 }
 
 const timerMs = 50
+const unmigratableOneIn = 3
 /** These limits are so low that runs reach them. */
 const limits = { sessionTimeoutMs: 1500, sessionsMax: 8, openCommandsMax: 3 }
 
@@ -171,11 +186,11 @@ function defineVersion(version: number): Machine<TestState> {
     }),
     limits: { ...limits, openCommandsMax: limits.openCommandsMax + version },
     ...(previous && {
-      migrate: (old: TestState) => ({
-        ...old,
-        migrations: old.migrations + 1,
-        mix: old.mix ^ previous.version,
-      }),
+      migrate(old: TestState) {
+        // Any command can turn a state that can be migrated into one that cannot.
+        if (old.count % unmigratableOneIn === 1) throw new Error('This state cannot be migrated')
+        return { ...old, migrations: old.migrations + 1, mix: old.mix ^ previous.version }
+      },
     }),
     onMembership(state, { joined, left }) {
       state.joined += joined.length

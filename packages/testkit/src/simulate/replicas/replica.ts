@@ -139,15 +139,18 @@ export class Replica implements Subject, LoopListener {
 
   replayed(): void {}
 
+  busy(): void {}
+
   emitted(index: Index, events: readonly unknown[]): void {
     this.#group.workload.emitted(this, index, events)
   }
 
   machineFailed(index: Index, { phase, name, error }: MachineFailure): void {
     if (error instanceof Violation) throw error
-    if (phase === 'migration')
+    if (phase !== 'migration') throw new Violation('machine', `'${name}' failed at entry ${index}: ${error}`)
+    if (!this.#group.workload.migrationsMayFail)
       throw new Violation('upgrade', `'${name}' failed with the state of entry ${index}: ${error}`)
-    throw new Violation('machine', `'${name}' failed at entry ${index}: ${error}`)
+    this.#group.census.count('trial of a migration failed')
   }
 
   applied(index: Index): void {

@@ -61,6 +61,7 @@ export function startStranger(group: Group, place: Place): Subject {
     replayed() {},
     emitted() {},
     machineFailed() {},
+    busy() {},
     applied: (index) =>
       joins?.invariants.applied(nodeid, loop.engine.state, index, () => loop.replicated.digest()),
     notice(notice) {

@@ -1,0 +1,54 @@
+import { encode } from './data/encode.ts'
+import { EntryHash } from './tables/table-tree.ts'
+
+/**
+ * A map of immutable values with a hash of all of them. A replica takes a digest every second (R13.6), so the hash must
+ * cost time only for the values that have changed.
+ */
+export class HashedMap<Value> {
+  readonly #values = new Map<string, Value>()
+  readonly #hash = new EntryHash()
+  /** For each key that has changed since the last `fingerprint`, the value that `#hash` contains. */
+  readonly #hashed = new Map<string, Value | undefined>()
+  readonly #save: (value: Value) => unknown
+
+  /** @param save returns the form of a value that snapshots contain. It must include the key */
+  constructor(save: (value: Value) => unknown = (value) => value) {
+    this.#save = save
+  }
+
+  get size(): number {
+    return this.#values.size
+  }
+
+  has(key: string): boolean {
+    return this.#values.has(key)
+  }
+
+  get(key: string): Value | undefined {
+    return this.#values.get(key)
+  }
+
+  values(): Iterable<Value> {
+    return this.#values.values()
+  }
+
+  /** Sets a value, or deletes it if `value` is `undefined`. */
+  put(key: string, value: Value | undefined): void {
+    if (!this.#hashed.has(key)) this.#hashed.set(key, this.#values.get(key))
+    else if (this.#hashed.get(key) === value) this.#hashed.delete(key)
+    if (value === undefined) this.#values.delete(key)
+    else this.#values.set(key, value)
+  }
+
+  /** Returns numbers that are equal for maps with equal values, whatever their history. */
+  fingerprint(): readonly number[] {
+    for (const [key, before] of this.#hashed) {
+      const now = this.#values.get(key)
+      if (before !== undefined) this.#hash.remove(encode(this.#save(before)))
+      if (now !== undefined) this.#hash.add(encode(this.#save(now)))
+    }
+    this.#hashed.clear()
+    return [this.size, this.#hash.low, this.#hash.high]
+  }
+}

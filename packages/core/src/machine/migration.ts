@@ -1,0 +1,93 @@
+// Migrates a replicated state to a later version of its machine. A migration works on copies, and depends only on the
+// state before it. So a trial has exactly the result of the switch, and the switch can reuse it (R5.43).
+
+import { badOption } from '../errors.ts'
+import type { ApplicationState } from './application-state.ts'
+import { EntryContext } from './context.ts'
+import type { Machine } from './define-machine.ts'
+import { runGuarded } from './determinism/guard.ts'
+import { Effects, isReserved } from './effects/effects.ts'
+import type { GroupState } from './group-state.ts'
+import type { MachineFailure } from './machine-failure.ts'
+import { decodeTimer, Timers } from './timers.ts'
+import { findVersion } from './versions.ts'
+
+/** The state after a migration, before the VIEW entry that switches to it. */
+export interface Migration {
+  /** Highest version that the migration has reached. */
+  readonly version: number
+  /** Why the step from `version` to the next one failed; `null` if no step failed. */
+  readonly failure: MachineFailure | null
+  readonly application: ApplicationState
+  readonly group: GroupState
+  /** Events that `migrate` has emitted. */
+  readonly events: readonly unknown[]
+}
+
+/** Migrates version by version, up to `target` or until a step fails. Does not change its arguments. */
+export function migrate(
+  machine: Machine,
+  group: GroupState,
+  application: ApplicationState,
+  target: number,
+): Migration {
+  let done: Migration = { version: group.versions.machine, failure: null, application, group, events: [] }
+  while (done.version < target && done.failure === null)
+    done = step(done, findVersion(machine, done.version + 1))
+  return done
+}
+
+function step(before: Migration, next: Machine): Migration {
+  const { group } = before
+  const application = next.open()
+  const timers = new Timers(group.timers.all(), group.timers.scheduled)
+  const effects = new Effects(group.effects.save())
+  const context = new EntryContext({
+    ...group,
+    index: group.index + 1,
+    nowMs: group.timeMs,
+    timers,
+    effects,
+    application,
+  })
+  context.beginPhase('migration')
+  try {
+    const run = (): void => application.migrateFrom(before.application.state, context)
+    if (group.guard) runGuarded(run)
+    else run()
+    checkPendingWork(next, timers, effects)
+  } catch (error) {
+    context.fail(error)
+    return { ...before, failure: context.failures[0] as MachineFailure }
+  } finally {
+    context.endCall()
+  }
+  application.finalize()
+  timers.journal.finalize()
+  effects.journal.finalize()
+  return {
+    version: next.version,
+    failure: null,
+    application,
+    group: { ...group, timers, effects, revision: context.revisionMax },
+    events: [...before.events, ...context.events],
+  }
+}
+
+/** Throws if `next` has no function for a pending timer or effect. Drops such an effect if it was stopped. */
+function checkPendingWork({ functions, version }: Machine, timers: Timers, effects: Effects): void {
+  const lacks =
+    `which version ${version} lacks. ` +
+    'Keep the function in the new version, or end what needs it in migrate, with ctx.cancel or ctx.stop'
+  for (const timer of timers.all()) {
+    const name = String(decodeTimer(timer).name)
+    if (!functions.timers.has(name))
+      badOption(`the pending timer '${timer.key}' needs timers.${name}, ${lacks}`)
+  }
+  for (const effect of effects.all()) {
+    const { key, name, isStopped } = effect
+    if (isReserved(name) || functions.effects.has(name)) continue
+    if (!isStopped) badOption(`the pending effect '${key}' needs effects.${name}, ${lacks}`)
+    effects.drop(effect)
+  }
+}

@@ -1,0 +1,33 @@
+// A participant's trial of a migration (docs/protocol.md, R5.43).
+
+import type { Chain } from '../../model/entry.ts'
+import type { Process } from '../../model/identity.ts'
+import type { Tried } from '../../wire/messages.ts'
+import { epochOfVoter } from '../counting.ts'
+import type { InputOf } from '../input.ts'
+import { send } from '../output.ts'
+import type { State } from '../state.ts'
+import { resetTakeover } from './takeover.ts'
+
+/** Asks the machine for a trial once it has applied the VIEW entry of a trial epoch. */
+export function requestTrial(state: State): void {
+  const { active, installed, applied, trial } = state
+  if (!active || installed === null) return
+  const { upgrade, base } = installed.install
+  if (upgrade?.isTrial !== true || applied <= base || (trial?.index ?? 0) > base) return
+  state.outputs.push({ type: 'try-migration', version: upgrade.version })
+}
+
+export function onTrial(state: State, { index, version }: InputOf<'trial'>): void {
+  state.trial = { index, chain: state.log.chainAt(index) as Chain, version }
+  // The timer may have expired while the trial blocked the process.
+  resetTakeover(state)
+  if (state.active && state.role === 'voter') send(state, { type: 'tried', ballot: state.epoch.ballot })
+}
+
+export function onTried(state: State, from: Process, { ballot }: Tried): void {
+  const installed = epochOfVoter(state, from, ballot)
+  if (installed === null || installed.tried.has(from.nodeid)) return
+  installed.tried.add(from.nodeid)
+  resetTakeover(state)
+}

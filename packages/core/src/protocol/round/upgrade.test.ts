@@ -1,0 +1,179 @@
+// The names of a version, and the trial that precedes a higher version (R5.42, R5.43).
+
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { unmigratable } from '../actor.test-support.ts'
+import { count, Ensemble, type Protocol, runs } from '../ensemble.test-support.ts'
+import { testRule } from '../test-rule.test-support.ts'
+
+const test = suite('upgrade')
+const all = [1, 2, 3]
+const ofEach = <T>(ensemble: Ensemble, select: (actor: ReturnType<Ensemble['actor']>) => T): T[] =>
+  all.map((id) => select(ensemble.actor(id)))
+const versions = (ensemble: Ensemble) => ofEach(ensemble, ({ machine }) => machine.versions.machine)
+const trials = (ensemble: Ensemble) => ofEach(ensemble, (actor) => actor.trials)
+const installs = (ensemble: Ensemble) => ensemble.takeTranscript().filter((line) => line.includes('install'))
+
+/** Nodes 1 and 2 run versions 1 and 2. Node 3 runs only version 1. */
+function almostUpgraded(protocol?: Protocol): Ensemble {
+  const ensemble = new Ensemble({ voters: all, protocol })
+  for (const id of all) ensemble.start(id, runs(1, id === 3 ? 1 : 2))
+  ensemble.view(all)
+  ensemble.deliver()
+  return ensemble
+}
+
+/** Restarts node 3 with version 2. */
+function upgradeLast(ensemble: Ensemble, names?: readonly string[]): void {
+  ensemble.start(3, runs(1, 2, names), ensemble.crash(3))
+  ensemble.takeTranscript()
+  ensemble.view(all)
+}
+
+testRule(
+  test,
+  'the voters catch up, try the migration once, and switch',
+  'trial-before-catching-up',
+  (protocol) => {
+    const ensemble = almostUpgraded(protocol)
+    ensemble.view([1, 2], [3])
+    ensemble.submit(1, 'word')
+    ensemble.deliver()
+    assert.equal(trials(ensemble), [0, 0, 0])
+    upgradeLast(ensemble)
+    ensemble.pass(60_000)
+    assert.equal(installs(ensemble), [
+      '1: install 3.1 at 3 for 1 2 3',
+      '1: install 4.1 at 4 for 1 2 3, trial',
+      '1: install 5.1 at 5 for 1 2 3',
+    ])
+    assert.equal(
+      [versions(ensemble), trials(ensemble)],
+      [
+        [2, 2, 2],
+        [1, 1, 1],
+      ],
+    )
+  },
+)
+
+testRule(test, 'commands wait during the trial', 'proposals-during-trial', (protocol) => {
+  const ensemble = almostUpgraded(protocol)
+  upgradeLast(ensemble)
+  ensemble.deliverUntil(({ type }) => type === 'tried')
+  ensemble.submit(2, 'word')
+  ensemble.deliver()
+  assert.equal([versions(ensemble), trials(ensemble), ensemble.words(1)], [[2, 2, 2], [1, 1, 1], 'word'])
+})
+
+testRule(test, 'no command comes between the trial and the switch', 'outdated-trial-counted', (protocol) => {
+  const ensemble = almostUpgraded(protocol)
+  upgradeLast(ensemble)
+  ensemble.deliverUntil(({ type }) => type === 'tried')
+  ensemble.submit(2, unmigratable)
+  ensemble.deliver()
+  const { log } = ensemble.actor(1).state
+  const ofCommands = log.slice(0, log.last).findIndex(({ body }) => body.type === 'commands') + 1
+  assert.equal([log.versionsAt(ofCommands).machine, versions(ensemble)], [2, [2, 2, 2]])
+})
+
+test('after a failed trial, the group continues with its version, and tries again only in the next view', () => {
+  const ensemble = almostUpgraded()
+  ensemble.submit(1, unmigratable)
+  ensemble.deliver()
+  upgradeLast(ensemble)
+  ensemble.submit(3, 'later')
+  ensemble.pass(60_000)
+  assert.equal(
+    [versions(ensemble), trials(ensemble)],
+    [
+      [1, 1, 1],
+      [1, 1, 1],
+    ],
+  )
+  assert.is(ensemble.words(2), `${unmigratable} later`)
+  ensemble.view(all)
+  ensemble.pass(60_000)
+  assert.equal(
+    [versions(ensemble), trials(ensemble)],
+    [
+      [1, 1, 1],
+      [2, 2, 2],
+    ],
+  )
+})
+
+test('a trial that fails on one node prevents the switch', () => {
+  const ensemble = almostUpgraded()
+  upgradeLast(ensemble)
+  ensemble.actor(3).machine.words.push(unmigratable)
+  ensemble.pass(60_000)
+  assert.equal(
+    [versions(ensemble), trials(ensemble)],
+    [
+      [1, 1, 1],
+      [1, 1, 1],
+    ],
+  )
+})
+
+for (const hung of all)
+  test(`the group switches if node ${hung} hangs in its trial`, () => {
+    const ensemble = almostUpgraded()
+    upgradeLast(ensemble)
+    ensemble.actor(hung).hangsInTrial = true
+    const other = hung === 2 ? 3 : 2
+    ensemble.submit(other, 'word')
+    ensemble.pass(2000)
+    assert.equal([ensemble.words(other), ensemble.actor(other).machine.versions.machine], ['word', 2])
+  })
+
+test('no round begins while a majority is still in its trial', () => {
+  const ensemble = almostUpgraded()
+  upgradeLast(ensemble)
+  for (const id of [2, 3]) ensemble.actor(id).hangsInTrial = true
+  ensemble.pass(600_000)
+  assert.equal(trials(ensemble), [1, 1, 1])
+  assert.is(count(ensemble.takeTranscript(), '1: prepare'), 1)
+})
+
+const refund = "command 'refund'"
+const addsRefund = { added: [refund], removed: [] }
+
+for (const changed of [1, 3])
+  testRule(test, `node ${changed} is left out if it has other names`, 'other-names-counted', (protocol) => {
+    const ensemble = Ensemble.running({ voters: all, protocol }, ...all)
+    ensemble.start(changed, runs(1, 1, [refund]), ensemble.crash(changed))
+    ensemble.view(all)
+    ensemble.submit(changed, 'refund')
+    ensemble.submit(2, 'buy')
+    ensemble.pass(60_000)
+    assert.is(ensemble.words(2), 'buy')
+    const needed = { protocol: 1, machine: 1 }
+    const obstacle = { reason: 'version', needed, nodeids: [changed], names: addsRefund }
+    assert.equal(ensemble.actor(changed).state.obstacle, obstacle)
+  })
+
+test('a group does not begin with different names, and the report blames the minority', () => {
+  const ensemble = new Ensemble({ voters: all })
+  for (const id of all) ensemble.start(id, runs(1, 1, id === 1 ? [refund] : []))
+  ensemble.view(all)
+  ensemble.deliver()
+  const { group, obstacle } = ensemble.actor(1).state
+  const needed = { protocol: 1, machine: 1 }
+  assert.equal([group, obstacle], [null, { reason: 'version', needed, nodeids: [1], names: addsRefund }])
+})
+
+test('the group keeps its version while the programs have different names for the next one', () => {
+  const ensemble = almostUpgraded()
+  upgradeLast(ensemble, [refund])
+  ensemble.submit(3, 'word')
+  ensemble.pass(60_000)
+  assert.equal([versions(ensemble), trials(ensemble), ensemble.words(1)], [[1, 1, 1], [0, 0, 0], 'word'])
+  assert.equal(
+    ensemble.actor(1).notices.filter(({ notice }) => notice === 'upgrade-blocked'),
+    [{ notice: 'upgrade-blocked', needed: { protocol: 1, machine: 2 }, nodeids: [3], names: addsRefund }],
+  )
+})
+
+test.run()

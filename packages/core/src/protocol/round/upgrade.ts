@@ -1,0 +1,81 @@
+// Raises the version of the machine (docs/protocol.md, "Upgrading the machine"). An upgrade is up to three ordinary
+// rounds: the voters catch up, then they try the migration while the log does not grow, and then the group switches.
+
+import { type Position, samePosition } from '../../model/entry.ts'
+import { allVoters, isQuorum, type VoterSet } from '../../model/group.ts'
+import type { AgreedVersions } from '../../model/versions.ts'
+import type { Install } from '../../wire/messages.ts'
+import { reachedByEnough } from '../counting.ts'
+import { notify } from '../output.ts'
+import type { Answer, InstalledState, State } from '../state.ts'
+import { shownChain } from './choose-log.ts'
+import { votingIn } from './primary.ts'
+import { agreedAt, commonNames, commonVersion, unableFor } from './versions.ts'
+
+/**
+ * Returns the versions of the next epoch of a group that has begun, and the upgrade that this epoch prepares.
+ *
+ * @param answers those of the participants, which can all run the versions agreed at `base`
+ * @param voters the voter set of the new epoch
+ */
+export function nextVersions(
+  state: State,
+  answers: readonly Answer[],
+  base: Position,
+  voters: VoterSet,
+): Pick<Install, 'versions' | 'upgrade'> {
+  const voting = votingIn(voters, answers)
+  const everyVoter = voting.length === allVoters(voters).length
+  const agreed = agreedAt(base, answers)
+  const protocol = everyVoter ? commonVersion(answers, 'protocolVersions') : agreed.protocol
+  const versions = { ...agreed, protocol }
+  const target = targetOf(state, answers, versions)
+  if (target === null) return { versions, upgrade: null }
+  // A forced or joint epoch leaves the trial and the switch to a later round.
+  const isOrdinary = state.round?.force === null && voters.next === undefined
+  const tried = voting.filter(({ promise: { trial } }) => trial !== null && samePosition(trial, base))
+  if (
+    isOrdinary &&
+    isQuorum(
+      voters,
+      tried.map(({ from }) => from.nodeid),
+    )
+  )
+    return { versions: target, upgrade: null }
+  if (!everyVoter) return { versions, upgrade: null }
+  const haveBase = voting.every(({ promise }) => shownChain(promise, base.index) === base.chain)
+  return { versions, upgrade: { version: target.machine, isTrial: isOrdinary && haveBase } }
+}
+
+/** Returns higher versions that all participants can run, and for which no trial has failed; otherwise `null`. */
+function targetOf(state: State, answers: readonly Answer[], agreed: AgreedVersions): AgreedVersions | null {
+  const reached = answers.flatMap(({ promise }) => promise.trial?.version ?? [])
+  const machine = Math.min(commonVersion(answers, 'machineVersions'), ...reached)
+  if (machine <= agreed.machine) return null
+  const target = { ...agreed, machine, names: commonNames(answers, machine) }
+  const unable = unableFor(target, answers)
+  if (unable.nodeids.length === 0) return target
+  notify(state, { notice: 'upgrade-blocked', ...unable }) // R5.42
+  return null
+}
+
+export const isTrialEpoch = ({ install }: InstalledState): boolean => install.upgrade?.isTrial === true
+
+/** Whether the coordinator must start the next round of an upgrade, because every voter has caught up, or has tried. */
+export function isUpgradeRoundDue({ active, installed, round }: State): boolean {
+  if (!active || installed?.install.upgrade == null || round?.install == null) return false
+  return hasEveryVoter(installed, isTrialEpoch(installed) ? installed.tried : installed.upToDate)
+}
+
+/**
+ * Whether the next round of an upgrade can succeed, so that the takeover timers run. After a trial, a majority
+ * suffices: a voter that hangs must not keep the log from growing.
+ */
+export function mayContinueUpgrade({ installed }: State): boolean {
+  if (installed?.install.upgrade == null) return false
+  if (!isTrialEpoch(installed)) return hasEveryVoter(installed, installed.upToDate)
+  return reachedByEnough(installed.install, (nodeid) => Number(installed.tried.has(nodeid))) > 0
+}
+
+const hasEveryVoter = ({ install }: InstalledState, nodeids: ReadonlySet<number>): boolean =>
+  allVoters(install.voters).every((nodeid) => nodeids.has(nodeid))
