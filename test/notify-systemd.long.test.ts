@@ -144,6 +144,31 @@ test('while the event loop runs, WATCHDOG is sent twice per interval. Until READ
   equal([...new Set(await until(context, /^WATCHDOG/))], ['WATCHDOG=1'])
 })
 
+test('the watchdog is raised before a migration blocks the event loop, and lowered afterwards', async (context) => {
+  const lines: string[] = []
+  const next = defineMachine({
+    ...machine.definition,
+    version: 2,
+    previous: machine,
+    migrate: (old) => {
+      lines.push(...context.socket.received().flat(), 'migrate')
+      return old
+    },
+  })
+  const open = (nodeid: number) =>
+    openReplica({ machine: next, group: 'empty', transport: context.network.node(nodeid), voters: [1, 2], guard: false })
+  await using first = await open(1)
+  const old = await context.open(2)
+  notify(first, { ...context.environment, WATCHDOG_USEC: '10000000' })
+  await until(context, /^READY=1$/)
+  await old.close()
+  await using second = await open(2)
+  await second.ready()
+  lines.push(...(await until(context, /^WATCHDOG_USEC=10000000$/)))
+  const before = lines.slice(0, lines.indexOf('migrate'))
+  equal(before.slice(-2), ['STATUS=migrating the state', 'WATCHDOG_USEC=600000000'])
+})
+
 test('if WATCHDOG_PID names another process, no WATCHDOG is sent and a warning is emitted', async (context) => {
   const environment = { ...context.environment, WATCHDOG_USEC: '20000', WATCHDOG_PID: '1' }
   await using first = await context.open(1)

@@ -1,4 +1,5 @@
-import type { Replica, ReplicaEventName, ReplicaStatus } from '@quorate/core'
+import { channel } from 'node:diagnostics_channel'
+import type { Replica, ReplicaEventMap, ReplicaEventName, ReplicaStatus } from '@quorate/core'
 import { sendUnixDatagram } from '@quorate/corosync-ffi'
 
 /** The parts of a replica that `notifySystemd` needs. */
@@ -24,6 +25,12 @@ const statusEvents: readonly ReplicaEventName[] = [
   'stopped',
 ]
 
+/** Its subscribers run before a replica blocks the event loop, unlike the listeners of `replica.on`. */
+const busyChannel = channel('quorate:busy')
+
+/** Longest time for which a migration, or the restoring of a snapshot, may block the event loop: ten minutes. */
+const busyUsecMax = 600_000_000
+
 /**
  * Tells systemd about the state of a replica:
  *
@@ -34,7 +41,7 @@ const statusEvents: readonly ReplicaEventName[] = [
  * The watchdog messages come from the event loop, so systemd ends a process whose event loop is blocked. The messages
  * also end when the replica has stopped by itself, since the service is useless without it. Until the replica is ready,
  * each message extends the start timeout. Without this, systemd would end the service on the first host to boot, while
- * it waits for a majority.
+ * it waits for a majority. A migration or the restoring of a snapshot may block the event loop for up to ten minutes.
  *
  * Outside of a unit with `Type=notify`, this does nothing.
  *
@@ -67,13 +74,19 @@ class Notifier implements SystemdNotifier {
     this.#send = send
     if (usec !== null) this.#startWatchdog(usec)
     this.#unsubscribe = statusEvents.map((name) => replica.on(name, () => this.#sendStatus()))
-    replica.on('stopped', () => clearInterval(this.#watchdog))
+    const onBusy = (event: unknown): void => this.#allowBlocking(event as ReplicaEventMap['busy'], usec)
+    busyChannel.subscribe(onBusy)
+    const endWatchdog = (): void => {
+      clearInterval(this.#watchdog)
+      busyChannel.unsubscribe(onBusy)
+    }
+    replica.on('stopped', endWatchdog)
     this.#sendStatus()
     // If the replica had already ended before this call, there is no event, but `ready` rejects.
     replica.ready().then(
       () => this.#sendReady(),
       () => {
-        clearInterval(this.#watchdog)
+        endWatchdog()
         this.#sendStatus()
       },
     )
@@ -92,6 +105,21 @@ class Notifier implements SystemdNotifier {
       this.#send({ WATCHDOG: 1, ...(this.#phase === 'starting' && { EXTEND_TIMEOUT_USEC: usec }) })
     beat()
     this.#watchdog = setInterval(beat, Math.max(1, Math.floor(usec / 2000))).unref()
+  }
+
+  /** Raises systemd's timeouts until the event loop runs again. */
+  #allowBlocking({ work }: ReplicaEventMap['busy'], usec: number | null): void {
+    if (this.#phase === 'stopping' || this.#replica.status.ended !== null) return
+    this.#lastStatus = work === 'migration' ? 'migrating the state' : 'restoring a snapshot'
+    this.#send({
+      STATUS: this.#lastStatus,
+      ...(usec !== null && { WATCHDOG_USEC: Math.max(usec, busyUsecMax) }),
+      ...(this.#phase === 'starting' && { EXTEND_TIMEOUT_USEC: busyUsecMax }),
+    })
+    setImmediate(() => {
+      if (usec !== null) this.#send({ WATCHDOG_USEC: usec })
+      this.#sendStatus()
+    })
   }
 
   #sendReady(): void {
