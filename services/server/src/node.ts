@@ -54,6 +54,8 @@ export interface NodeOptions extends AccessOptions {
   readonly policy?: ReplicaOptions['policy']
   /** If it has `onSync`, as that of `openStorage` does, the metrics show its syncs. */
   readonly storage?: (Storage & Partial<Pick<FileStorage, 'onSync'>>) | undefined
+  /** As in `openReplica`. */
+  readonly acceptHistory?: ReplicaOptions['acceptHistory']
   /** Limits of the entries and past states that /log shows. Default: `defaultHistoryLimits`. */
   readonly history?: ReplicaOptions['history']
   /**
@@ -136,6 +138,7 @@ async function open<M extends Machine>(
     voters,
     policy,
     storage,
+    acceptHistory,
     history = {},
     map,
     log = pino({ level: 'warn' }),
@@ -149,7 +152,18 @@ async function open<M extends Machine>(
   const listed = map && voters === undefined ? keep(await liveConfig({ map, ...nodeList })) : null
   const votersMax = listed === null ? undefined : readVotersMax(local)
   const replica = keep(
-    await openReplica({ machine, group, transport, voters, votersMax, policy, storage, history, signal }),
+    await openReplica({
+      machine,
+      group,
+      transport,
+      voters,
+      votersMax,
+      policy,
+      storage,
+      acceptHistory,
+      history,
+      signal,
+    }),
   )
   const timeline = keep(new Timeline(log && options.isQuiet ? log.child({}, { level: 'warn' }) : log))
   const metrics = new Registry()

@@ -68,6 +68,7 @@ interface Options extends DevOption {
   readonly port: number
   readonly storage?: string | undefined
   readonly policy?: 'majority' | 'votequorum' | undefined
+  readonly acceptHistory?: number | undefined
   readonly insecure?: true | undefined
   readonly advertise?: string | undefined
   /** Host names in lower case. */
@@ -135,6 +136,11 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
         )
         .choices(['majority', 'votequorum'] as const),
     )
+    .option(
+      '--accept-history <index>',
+      'start although changed reducers give another state for the stored log. This can change confirmed results. The error names the index',
+      wholeNumber({ min: 1 }),
+    )
     .option('--insecure', 'let everybody who reaches the port act as an operator, without a token')
     .option(
       '--allow-host <name>',
@@ -169,7 +175,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       new Option(
         '--dev',
         'run three nodes in this process, without Corosync, at --port and the next two ports. They lose their data when they end',
-      ).conflicts(['advertise', 'storage', 'policy', 'operator', 'configPrefix']),
+      ).conflicts(['advertise', 'storage', 'policy', 'acceptHistory', 'operator', 'configPrefix']),
     )
     .action((options) => run(service, options as typeof options & Own))
 }
@@ -202,6 +208,7 @@ async function runOne<M extends Machine>(
     operator: givenSocket,
     storage: path,
     policy,
+    acceptHistory,
     configPrefix: prefix,
     drainTimeout,
   }: Options,
@@ -215,6 +222,7 @@ async function runOne<M extends Machine>(
     ...access,
     map,
     policy,
+    acceptHistory,
     log,
     signal: interrupted,
     transport: cpgTransport(),
