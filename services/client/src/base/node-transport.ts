@@ -5,10 +5,9 @@ import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:h
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
 import { hostname as nameOfHost } from 'node:os'
 import { basename, isAbsolute } from 'node:path'
-import { createSecureContext, type SecureContext } from 'node:tls'
 import { urlToHttpOptions } from 'node:url'
 import { reasonOf } from './errors.ts'
-import { readSystemTrust, systemTrust } from './system-trust.ts'
+import { createClientContext } from './system-trust.ts'
 import { NoAnswer, type Reply, type Transport, type TransportOptions } from './transport.ts'
 
 /**
@@ -34,7 +33,7 @@ function findScript(): string {
   return isAbsolute(script) ? script : 'node'
 }
 
-/** @throws {TypeError} `url` is not a URL, or `cert` and `key` do not belong together */
+/** @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong together */
 export function openTransport(url: string, tls: TransportOptions): Transport {
   const { protocol, hostname, port, path: root } = urlToHttpOptions(new URL(url))
   const isSecure = protocol === 'https:'
@@ -43,7 +42,7 @@ export function openTransport(url: string, tls: TransportOptions): Transport {
   const prefix = isFile ? '' : `${root}`.replace(/\/$/, '')
   const options = { keepAlive: true, scheduling: 'lifo', timeout: idleMs } as const
   const agent = isSecure
-    ? new TlsAgent({ ...options, secureContext: createContext(tls) })
+    ? new TlsAgent({ ...options, secureContext: createClientContext(tls) })
     : new Agent(options)
   return {
     send({ method, path, headers, body }) {
@@ -59,21 +58,6 @@ export function openTransport(url: string, tls: TransportOptions): Transport {
       return { reply, abort: (reason) => void sent.destroy(reason) }
     },
     close: () => agent.destroy(),
-  }
-}
-
-function createContext({ ca, cert, key }: TransportOptions): SecureContext {
-  if (cert === undefined && key === undefined)
-    return ca ? createSecureContext({ ca: Buffer.from(ca) }) : systemTrust()
-  if (!cert || !key) throw new TypeError('A client certificate needs both `cert` and `key`')
-  const trust = ca ? { ca: Buffer.from(ca) } : readSystemTrust()
-  try {
-    return createSecureContext({ ...trust, cert: Buffer.from(cert), key: Buffer.from(key) })
-  } catch (cause) {
-    throw new TypeError(
-      `\`cert\` and \`key\` must be a certificate and its key, in PEM: ${reasonOf(cause as Error)}`,
-      { cause },
-    )
   }
 }
 

@@ -67,7 +67,7 @@ export class Node {
 
   /**
    * @param url `http://10.0.0.1:8090`, or `unix:/run/quorate/operator` for the operator's socket on this host
-   * @throws {TypeError} `url` is not a URL, or `cert` and `key` do not belong together
+   * @throws {TypeError} `url` is not a URL, `ca` has no certificate, or `cert` and `key` do not belong together
    * @throws {ServiceError} `bad-request`: `silenceMs` is out of range
    */
   constructor(url: string, { token, ca, cert, key, silenceMs = 15_000 }: NodeOptions = {}) {

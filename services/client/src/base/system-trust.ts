@@ -1,6 +1,7 @@
 // The certificate authorities that this host trusts. By default, Node.js trusts only a list that was compiled into it,
 // and so refuses the servers of a company that has its own authority.
 
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import {
@@ -9,6 +10,8 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls'
+import { reasonOf } from './errors.ts'
+import type { TransportOptions } from './transport.ts'
 
 /** Where Debian, Red Hat, SUSE and Alpine keep their certificates. */
 const usualFiles = [
@@ -42,8 +45,42 @@ export function systemTrust(): SecureContext {
   return context
 }
 
-/** Like `systemTrust`, but returns the options of the context, to which a client can add its own certificate. */
-export function readSystemTrust(): SecureContextOptions {
+/**
+ * Returns the TLS context of a client. Without `ca`, it trusts the same CAs as `systemTrust`.
+ *
+ * @throws {TypeError} `ca` has no certificate, or `cert` and `key` do not belong together
+ */
+export function createClientContext({ ca, cert, key }: TransportOptions): SecureContext {
+  const trusted = ca === undefined ? undefined : Buffer.from(ca).toString()
+  // Node.js would ignore such a value. If it is empty, the client would trust all public CAs instead.
+  if (trusted?.search(certificate) === -1)
+    throw new TypeError(`The CA must be a certificate in PEM (got ${trusted.length} characters without one)`)
+  if (cert === undefined && key === undefined)
+    return trusted === undefined ? systemTrust() : createSecureContext({ ca: trusted })
+  if (cert === undefined || key === undefined)
+    throw new TypeError('A client certificate needs both `cert` and `key`')
+  const trust = trusted === undefined ? readSystemTrust() : { ca: trusted }
+  try {
+    return createPairContext({ ...trust, cert: Buffer.from(cert), key: Buffer.from(key) })
+  } catch (cause) {
+    const message = `\`cert\` and \`key\` must be a certificate and its key, in PEM: ${reasonOf(cause as Error)}`
+    throw new TypeError(message, { cause })
+  }
+}
+
+/**
+ * Like `createSecureContext`, but also rejects a key of another type than the certificate. OpenSSL would keep that key
+ * for a second certificate, and fail each handshake.
+ */
+export function createPairContext(
+  options: SecureContextOptions & { readonly cert: Buffer; readonly key: Buffer },
+): SecureContext {
+  if (!new X509Certificate(options.cert).checkPrivateKey(createPrivateKey(options.key)))
+    throw new Error('the key belongs to another certificate')
+  return createSecureContext(options)
+}
+
+function readSystemTrust(): SecureContextOptions {
   const { SSL_CERT_FILE: named, SSL_CERT_DIR: namedFolders, NODE_EXTRA_CA_CERTS: extra } = process.env
   if (named && !existsSync(named))
     throw new Error(`SSL_CERT_FILE must name a file of certificates (got '${named}', which does not exist)`)

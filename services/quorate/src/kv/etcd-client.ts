@@ -4,9 +4,9 @@
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
 import { unescape as decodeText } from 'node:querystring'
 import { buffer } from 'node:stream/consumers'
-import { createSecureContext, type SecureContext } from 'node:tls'
+import type { SecureContext } from 'node:tls'
 import { reasonOf } from '@quorate/client/base'
-import { readSystemTrust } from '@quorate/client/system-trust'
+import { createClientContext } from '@quorate/client/system-trust'
 import { ProgramError, UsageError } from '@quorate/command-line'
 import { rpcCodes } from '@quorate/server'
 import { readEtcdProtocol } from '@quorate/store'
@@ -34,17 +34,14 @@ export class EtcdClient implements Disposable {
   #session: ClientHttp2Session | null = null
   #token: string | null = null
 
-  /** @throws {UsageError} the certificate and the key do not belong together */
+  /** @throws {UsageError} the CA has no certificate, or the certificate and the key do not belong together */
   constructor(options: EtcdOptions, signal: AbortSignal) {
     this.#options = options
     this.#signal = signal
-    const { ca, ...pair } = options.tls
     try {
-      this.#secureContext = createSecureContext({ ...(ca ? { ca } : readSystemTrust()), ...pair })
+      this.#secureContext = createClientContext(options.tls)
     } catch (error) {
-      throw new UsageError(
-        `--etcd-cert and --etcd-key must be a certificate and its key, in PEM: ${(error as Error).message}`,
-      )
+      throw new UsageError(`Cannot use --etcd-ca, --etcd-cert or --etcd-key. ${(error as Error).message}`)
     }
   }
 

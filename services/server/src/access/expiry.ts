@@ -45,17 +45,15 @@ export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[
   ]
 }
 
-function* findTlsProblems({ ownCertificate, problem }: Endpoint): Iterable<FoundProblem> {
+function* findTlsProblems({ ownFiles, problem }: Endpoint): Iterable<FoundProblem> {
   if (problem !== null)
     yield { code: 'tls-failed', message: problem, remedy: 'Look for another program that uses the port' }
-  if (ownCertificate === undefined) return
-  const { validFrom, validTo } = new X509Certificate(ownCertificate)
-  const endMs = Date.parse(validTo)
-  if (!endsSoon(Date.parse(validFrom), endMs)) return
-  const message = `The certificate of --tls-cert is valid only until ${formatTime(endMs)}`
-  yield {
-    code: 'certificate-expiring',
-    message,
-    remedy: 'Replace the file, and run "systemctl reload quorate"',
-  }
+  if (ownFiles === null) return
+  const remedy = 'Replace the files, and run "systemctl reload quorate"'
+  if (ownFiles.problem !== null) yield { code: 'certificate-rejected', message: ownFiles.problem, remedy }
+  const { validFrom, validTo } = new X509Certificate(ownFiles.pair.cert)
+  const [startMs, endMs] = [Date.parse(validFrom), Date.parse(validTo)]
+  if (Date.now() >= startMs && !endsSoon(startMs, endMs)) return
+  const message = `The certificate of --tls-cert is valid only from ${formatTime(startMs)} until ${formatTime(endMs)}`
+  yield { code: 'certificate-expiring', message, remedy }
 }

@@ -89,9 +89,9 @@ export class Endpoint {
     return Boolean(this.#settings.tls)
   }
 
-  /** The certificate that the operator has given this node, in PEM; `undefined` if there is none. */
-  get ownCertificate(): string | Buffer | undefined {
-    return this.#settings.tls?.pair.cert
+  /** The certificate and key that the operator has given this node; `null` if there are none. */
+  get ownFiles(): Tls | null {
+    return this.#settings.tls ?? null
   }
 
   /** Whether clients on other hosts must use TLS. */
