@@ -39,6 +39,8 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'token-used': 'Another host has used this join token.',
   'too-large': 'The keys and values of the request exceed `store.requestBytesMax`.',
   'too-late': 'The command reached the log after its `Quorate-Deadline`.',
+  'too-many-actions':
+    'A fencer or an operator with prefixes has added 1 MB to the audit of this node within a minute.',
   'too-many-backups': 'The operator already reads four backups from this node.',
   'too-many-credentials': 'The identity has too many tokens and certificates. Revoke some.',
   'too-many-handlers': 'This node has too many handlers of jobs. Ask another node.',

@@ -24,6 +24,7 @@ import { backupRoute } from './backup.ts'
 import { batchRoute, restrictBatches } from './batches/route.ts'
 import { Backlog } from './bounds/backlog.ts'
 import { boundClients } from './bounds/bound-clients.ts'
+import { limitErrors } from './bounds/log-limits.ts'
 import type { Turns } from './bounds/turns.ts'
 import { drainRoutes } from './drains.ts'
 import { answerFailures, answerUnparsable, endLines, jsonLine, RequestError } from './failures.ts'
@@ -96,9 +97,11 @@ export async function openApp<M extends Machine>(
     unreadMs = 60_000,
   } = options
   const app = serverOf(node.nodeid, log).withTypeProvider<ZodTypeProvider>()
+  const requestLog = limitErrors(app.log)
+  app.setChildLoggerFactory(() => requestLog)
   const port = new Port(app.server, {
     arrived: () => turns.noteConnection(),
-    failed: (err) => app.log.error({ err }, 'This node cannot accept a connection'),
+    failed: (error) => requestLog.error(error, 'This node cannot accept a connection'),
   })
   const endpoint = new Endpoint(node.replica, port, {
     ...options,
@@ -127,7 +130,7 @@ export async function openApp<M extends Machine>(
   app.addHook('onClose', async () => admission.close())
   authenticate(app, admission, names)
   enforcePrefixes(app)
-  auditRoutes(app)
+  auditRoutes(app, node.calls.audit)
   markStale(app)
   readRequests(app)
   endLines(app)
@@ -138,7 +141,7 @@ export async function openApp<M extends Machine>(
     admission,
     turns,
     backlog,
-    log: app.log,
+    log: requestLog,
     unreadMs,
     checkConnection,
   })

@@ -2,7 +2,7 @@ export type { Identity } from '@quorate/client'
 export { main } from '@quorate/command-line'
 // These two modules add fields to the types of Fastify, which the published declarations would otherwise lack.
 export type {} from './access/audit.ts'
-export { writeAudit } from './access/audit.ts'
+export { describeRequest, writeAudit } from './access/audit.ts'
 export type {} from './access/authenticate.ts'
 export type { Identities, TokenOptions } from './access/identities.ts'
 export { checkUnrestricted, type PrefixRule, Scope } from './access/prefixes.ts'

@@ -13,6 +13,7 @@ import type { FileStorage } from '@quorate/storage'
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
+import { Audit } from './access/audit.ts'
 import { watchCredentials } from './access/expiry.ts'
 import { Identities } from './access/identities.ts'
 import { type AccessOptions, openApp, type ServiceRoutes } from './app.ts'
@@ -186,7 +187,7 @@ async function open<M extends Machine>(
   await settings.addForReplica()
   status.problems.add(() => settings.findProblems(), { scope: 'node' })
   const polls = new Polls(limits, () => replica.status.primary)
-  const calls = new Calls(limits)
+  const calls = new Calls(limits, new Audit(log))
   const majority = keep(
     new Majority(
       replica,

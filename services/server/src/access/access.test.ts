@@ -8,8 +8,9 @@ import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { errorsMax } from '../bounds/log-limits.ts'
 import { type CounterGroup, openCounters } from '../counter.test-support.ts'
-import { refusalsMax } from './audit.ts'
+import { actionBytesMax, rejectionsMax } from './audit.ts'
 import { roles } from './rules.ts'
 import { hashToken } from './tokens.ts'
 
@@ -264,15 +265,43 @@ test('padding in the URL does not hide from the audit what an operator changes',
   logged.length = 0
   const url = `/drains/-?${'&'.repeat(2_000)}name=3`
   is((await manage(group, 'DELETE', url)).statusCode, 200)
-  is(logged.map((line) => JSON.parse(line).audit).find(Boolean).url, url)
+  const audit = logged.map((line) => JSON.parse(line).audit).find(Boolean)
+  equal([audit.url, audit.params], [url.slice(0, 1_000), { nodeid: 3 }])
 })
 
 test('a reader cannot fill the log with refused requests', async () => {
   await using group = await openCounters({ insecure: false, log })
   await group.createToken('noisy', { role: 'reader', token: tokenOf('noisy') })
-  for (let count = 0; count < 3 * refusalsMax; count++)
+  for (let count = 0; count < 3 * rejectionsMax; count++)
     await group.node(1).app.inject({ method: 'PUT', url: '/drains/1', headers: by('noisy') })
-  is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, refusalsMax + 1)
+  is(logged.filter((line) => JSON.parse(line).audit?.identity === 'noisy').length, rejectionsMax + 1)
+})
+
+test('a fencer that fills its part of the audit is rejected, but an operator is not', async () => {
+  await using group = await openCounters({ insecure: false, log })
+  const url = `/fenced?${'&'.repeat(2_000)}`
+  for (const [role, isLimited] of [
+    ['fencer', true],
+    ['operator', false],
+  ] as const) {
+    await group.createToken(role, { role, token: tokenOf(role) })
+    logged.length = 0
+    let actions = 0
+    for (let count = 0; count < 300; count++) {
+      const request = { method: 'POST', url, headers: by(role), payload: { node: 2, atMs: 1 } } as const
+      if ((await group.node(1).app.inject(request)).statusCode !== 429) actions++
+    }
+    const lines = logged.filter((line) => line.includes('"audit"'))
+    equal([actions < 300, lines.join('').length < 1.1 * actionBytesMax], [isLimited, isLimited])
+    is(lines.length, 2 * actions + (isLimited ? rejectionsMax + 1 : 0))
+  }
+})
+
+test('a bug in a route cannot fill the log', async () => {
+  await using group = await openCounters({ log })
+  logged.length = 0
+  for (let count = 0; count < 2 * errorsMax; count++) await group.node(1).app.inject('/broken')
+  is(logged.filter((line) => JSON.parse(line).level === 50).length, errorsMax + 1)
 })
 
 test('without a majority, a node goes by what it last knew, and still lets tokens expire', async () => {

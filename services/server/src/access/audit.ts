@@ -1,7 +1,11 @@
-// The audit: lines in the service's log that say who changed what. Unlike /log, no amount of other commands pushes
-// them out.
+// The audit: lines in the service's log that say who changed what. All protocols of a node share one `Audit`.
+//
+// No limit drops a line of an action that runs. A request that is over the limit is rejected instead.
 
+import type { Identity } from '@quorate/client'
 import type { FastifyBaseLogger, FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
+import { MinuteSums } from '../bounds/log-limits.ts'
+import { RequestError } from '../failures.ts'
 import { usesOperatorSocket } from './authenticate.ts'
 
 declare module 'fastify' {
@@ -14,57 +18,113 @@ declare module 'fastify' {
   }
 }
 
-/** Writes a line of the audit. Programs find these lines by their field `audit`. */
+/** Writes a line of the audit, without any limit. Use it only for events that no weak client can cause. */
 export const writeAudit = (log: FastifyBaseLogger, identity: string, text: string, facts: object): void =>
   log.info({ audit: { identity, ...facts } }, `Audit: '${identity}' ${text}`)
 
+/** A request as the audit shows it. */
+export interface AuditedRequest {
+  readonly identity: Identity
+  /** IP address of the client, or `socket`. */
+  readonly from: string
+  /** HTTP method, or `gRPC`. */
+  readonly method: string
+  readonly url: string
+}
+
+/** Maximum number of requests of one identity that are logged in a minute, if they are rejected before their action. */
+export const rejectionsMax = 10
+
+/** Bytes that the actions of one identity may log in a minute. Operators without prefixes have no limit. */
+export const actionBytesMax = 1_000_000
+
+/** With these limits, a line stays below 48 kB. The journal splits longer lines, which breaks their JSON. */
+const urlLengthMax = 1_000
+const fieldLengthMax = 2_000
+
+/** Approximate size of the fields that every line has, such as its time. */
+const lineBytes = 200
+
+export class Audit {
+  readonly #log: FastifyBaseLogger | null
+  readonly #rejections = new MinuteSums()
+  readonly #actionBytes = new MinuteSums()
+
+  constructor(log: FastifyBaseLogger | null) {
+    this.#log = log
+  }
+
+  /**
+   * Logs an action before it runs, so that it leaves a trace even if the process dies. Returns the function that logs
+   * its HTTP status.
+   *
+   * @param facts further fields of the line, whose values have passed `pick`
+   * @throws {RequestError} `too-many-actions`. The action must not run
+   */
+  start(request: AuditedRequest, facts: object): (status: number) => void {
+    const { name, role, prefixes } = request.identity
+    const isLimited = role !== 'operator' || prefixes !== null
+    if (isLimited && this.#actionBytes.add(name, 0) >= actionBytesMax) {
+      const message = `'${name}' has added ${actionBytesMax} bytes to the audit of this node within a minute. Retry in a minute`
+      throw new RequestError(429, 'too-many-actions', message, { headers: { 'retry-after': '60' } })
+    }
+    this.#actionBytes.add(name, this.#write(request, 'requests', facts))
+    return (status) => void this.#actionBytes.add(name, this.#writeStatus(request, status))
+  }
+
+  /** Logs a request that was rejected before its action. */
+  reject(request: AuditedRequest, status: number): void {
+    const { name } = request.identity
+    const count = this.#rejections.add(name, 1)
+    if (count <= rejectionsMax) this.#writeStatus(request, status)
+    if (count === rejectionsMax + 1 && this.#log !== null)
+      writeAudit(this.#log, name, 'has further rejected requests, which are omitted for up to a minute', {
+        omitted: 'rejections',
+      })
+  }
+
+  #writeStatus(request: AuditedRequest, status: number): number {
+    return this.#write(request, `gets the status ${status} for`, { status })
+  }
+
+  /** Returns the approximate size of the line in bytes. */
+  #write({ identity, from, method, url: whole }: AuditedRequest, verb: string, more: object): number {
+    if (this.#log === null) return 0
+    const url = whole.slice(0, urlLengthMax)
+    const [text, facts] = [`${verb} ${method} ${url}`, { from, method, url, ...more }]
+    writeAudit(this.#log, identity.name, text, facts)
+    return lineBytes + Buffer.byteLength(JSON.stringify([text, facts]))
+  }
+}
+
 /** Call this before adding routes. */
-export function auditRoutes(app: FastifyInstance): void {
-  const admitted = new WeakSet<FastifyRequest>()
-  const mayLogRefusal = limitRefusals()
+export function auditRoutes(app: FastifyInstance, audit: Audit): void {
+  const started = new WeakMap<FastifyRequest, (status: number) => void>()
   app.addHook('onRoute', (route) => {
     const { audit: fields = isOperatorsChange(route) ? [] : null } = route
     if (fields === null) return
     // Other roles may use such a route all the time, and would fill the log.
     const isPrivileged = ['operator', 'fencer'].includes(route.config?.role ?? 'operator')
+    // Requests without an identity are left out, because anybody could fill the log with them.
     const isAudited = ({ identity }: FastifyRequest): boolean =>
       identity !== undefined && (isPrivileged || identity.role === 'operator')
-    // This line precedes the action. So the action leaves a trace even if the process dies before it answers.
     route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
       if (!isAudited(request)) return done()
-      // It has the whole URL. Otherwise, padding could push the name of what is changed out of the line.
-      write(request, 'requests', { url: request.url, body: pick(request.body, fields) })
-      admitted.add(request)
+      // Padding can push the name of what is changed out of the logged part of the URL.
+      const parsed = request.url.length > urlLengthMax && pick(request, ['params', 'query'])
+      started.set(
+        request,
+        audit.start(describeRequest(request), { ...parsed, body: pick(request.body, fields) }),
+      )
       done()
     })
-    route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode: status }, payload, done) => {
-      // Requests without an identity are left out, because anybody could fill the log with them.
-      if (isAudited(request) && (admitted.has(request) || mayLogRefusal(request)))
-        write(request, `gets the status ${status} for`, { status })
+    route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode }, payload, done) => {
+      const finish = started.get(request)
+      if (finish !== undefined) finish(statusCode)
+      else if (isAudited(request)) audit.reject(describeRequest(request), statusCode)
       done(null, payload)
     })
   })
-}
-
-/** Highest number of refused requests that the audit shows of one identity in a minute. */
-export const refusalsMax = 10
-
-/**
- * Returns a function that counts a refused request, and tells whether the audit shows it. Without a limit, a reader
- * could make the journal delete the audit, by filling it with refusals.
- */
-function limitRefusals(): (request: FastifyRequest) => boolean {
-  const counts = new Map<string, number>()
-  return ({ identity: { name }, log }) => {
-    if (counts.size === 0) setTimeout(() => counts.clear(), 60_000).unref()
-    const count = (counts.get(name) ?? 0) + 1
-    counts.set(name, count)
-    if (count === refusalsMax + 1)
-      writeAudit(log, name, 'has further refused requests, which are left out for up to a minute', {
-        omitted: 'refusals',
-      })
-    return count <= refusalsMax
-  }
 }
 
 const isOperatorsChange = ({ method, config }: RouteOptions): boolean =>
@@ -72,20 +132,14 @@ const isOperatorsChange = ({ method, config }: RouteOptions): boolean =>
   config?.role !== null &&
   [method].flat().some((each) => each !== 'GET' && each !== 'HEAD')
 
-/** A client with a low role must not be able to write long lines. */
-const urlLengthMax = 1_000
-
-function write(request: FastifyRequest, verb: string, facts: object): void {
-  const { log, identity, method } = request
-  const url = request.url.slice(0, urlLengthMax)
-  const from = usesOperatorSocket(request) ? 'socket' : request.ip
-  writeAudit(log, identity.name, `${verb} ${method} ${url}`, { from, method, url, ...facts })
+/** Returns what the audit shows of an HTTP request. */
+export function describeRequest(request: FastifyRequest): AuditedRequest {
+  const { identity, method, url } = request
+  return { identity, from: usesOperatorSocket(request) ? 'socket' : request.ip, method, url }
 }
 
-/** The journal splits lines of more than 48 kB, and programs could then not read them. */
-const fieldLengthMax = 2_000
-
-function pick(body: unknown, fields: readonly string[]): object | undefined {
+/** Returns the fields of an object that the audit shows, with long values shortened; `undefined` if there are none. */
+export function pick(body: unknown, fields: readonly string[]): object | undefined {
   const shown = fields.flatMap((field) => {
     const value = field.split('.').reduce((part, name) => Reflect.get(Object(part), name), body)
     const text = JSON.stringify(value) as string | undefined

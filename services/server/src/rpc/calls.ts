@@ -3,6 +3,9 @@
 
 import type { Identity } from '@quorate/client'
 import { QuorateError } from '@quorate/core'
+import { type Audit, type AuditedRequest, pick } from '../access/audit.ts'
+import { checkUnrestricted } from '../access/prefixes.ts'
+import { checkRole } from '../access/rules.ts'
 import { RequestError } from '../failures.ts'
 import { type HttpLimits, Quota } from '../limits.ts'
 
@@ -22,14 +25,31 @@ export const rpcCodes = {
   unauthenticated: 16,
 } as const
 
+/** HTTP statuses by the codes of gRPC. All others have 500. */
+const httpStatuses: { readonly [Code in keyof typeof rpcCodes]?: number } = {
+  cancelled: 499,
+  invalidArgument: 400,
+  notFound: 404,
+  permissionDenied: 403,
+  resourceExhausted: 429,
+  failedPrecondition: 400,
+  outOfRange: 400,
+  unimplemented: 501,
+  unavailable: 503,
+  unauthenticated: 401,
+}
+
 /** The failure of a call, as its client receives it. */
 export class RpcError extends Error {
   override readonly name = 'RpcError'
   readonly code: number
+  /** The HTTP status that corresponds to `code`. */
+  readonly status: number
 
   constructor(code: keyof typeof rpcCodes, message: string) {
     super(message)
     this.code = rpcCodes[code]
+    this.status = httpStatuses[code] ?? 500
   }
 }
 
@@ -46,8 +66,13 @@ export interface RpcCall {
    * @throws {RequestError} `too-many-streams`
    */
   hold(): AbortSignal
-  /** Adds this call to the audit. */
-  audit(facts?: object): void
+  /**
+   * Runs an action that needs an operator without prefixes, and adds it to the audit with its outcome.
+   *
+   * @param body the fields of the request that the audit shows
+   * @throws {RequestError} `forbidden`
+   */
+  asOperator<Result>(body: object, action: () => Promise<Result>): Promise<Result>
 }
 
 export type RpcMethod<Request = never, Response = unknown> = {
@@ -82,11 +107,14 @@ export interface OpenCall extends RpcCall {
 export class Calls {
   /** `null` unless the service speaks gRPC. */
   served: RpcInterface | null = null
+  /** The audit of the node, which its HTTP routes use, too. */
+  readonly audit: Audit
   readonly #quota: Quota
   readonly #held = new Set<AbortController>()
   #ended: QuorateError | null = null
 
-  constructor(limits: () => HttpLimits) {
+  constructor(limits: () => HttpLimits, audit: Audit) {
+    this.audit = audit
     this.#quota = new Quota(
       () => limits().streamsPerClientMax,
       (client, most) =>
@@ -99,12 +127,13 @@ export class Calls {
   }
 
   /** @param onHold called when the call has begun to count as one of the client's streams */
-  begin(identity: Identity, audit: RpcCall['audit'], onHold?: () => void): OpenCall {
+  begin(request: AuditedRequest, onHold?: () => void): OpenCall {
+    const { identity } = request
     let held: { readonly controller: AbortController; readonly giveBack: () => void } | null = null
     let isOver = false
     return {
       identity,
-      audit,
+      asOperator: (body, action) => this.#runAudited(request, body, action),
       hold: () => {
         if (isOver || this.#ended !== null) return AbortSignal.abort(this.#ended ?? cancelled())
         held ??= { giveBack: this.#quota.take(identity.name), controller: new AbortController() }
@@ -132,6 +161,25 @@ export class Calls {
   end(): void {
     this.#ended = new QuorateError('Closed', 'This node is shutting down', { outcome: 'unapplied' })
     this.fail(this.#ended)
+  }
+
+  async #runAudited<Result>(
+    request: AuditedRequest,
+    body: object,
+    action: () => Promise<Result>,
+  ): Promise<Result> {
+    let finish = (status: number): void => this.audit.reject(request, status)
+    try {
+      checkRole(request.identity, 'operator')
+      checkUnrestricted(request.identity, 'This call')
+      finish = this.audit.start(request, { body: pick(body, Object.keys(body)) })
+      const result = await action()
+      finish(200)
+      return result
+    } catch (error) {
+      finish(this.served?.explain(error, {})?.status ?? 500)
+      throw error
+    }
   }
 }
 

@@ -8,20 +8,12 @@ import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Sess
 import type { Socket } from 'node:net'
 import { TransientMap } from '@quorate/client/base'
 import type { FastifyBaseLogger } from 'fastify'
-import { writeAudit } from '../access/audit.ts'
 import { type Admission, anybody, readToken } from '../access/authenticate.ts'
 import { checkRole } from '../access/rules.ts'
 import type { Backlog } from '../bounds/backlog.ts'
 import { PacedSocket } from '../bounds/paced-socket.ts'
 import type { Turns } from '../bounds/turns.ts'
-import {
-  type Calls,
-  type OpenCall,
-  type RpcCall,
-  RpcError,
-  type RpcInterface,
-  type RpcMethod,
-} from './calls.ts'
+import { type Calls, type OpenCall, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
 import { Exchange } from './exchange.ts'
 
 export interface GrpcOptions {
@@ -180,22 +172,21 @@ export class GrpcServer {
     headers: IncomingHttpHeaders,
     served: RpcInterface,
   ): Promise<[RpcMethod, OpenCall]> {
-    const { calls, admission, log, checkConnection } = this.#options
+    const { calls, admission, checkConnection } = this.#options
     const { socket, session, address } = connection
     const path = headers[':path'] ?? ''
     this.#noteRefusal(connection)
     checkConnection(socket)
     const method = served.find(path)
+    const request = { from: address, method: 'gRPC', url: path }
     if (method.isPublic) {
       connection.refusals -= 1
-      return [method, calls.begin({ ...anybody, role: 'reader', prefixes: {} }, () => {})]
+      return [method, calls.begin({ ...request, identity: { ...anybody, role: 'reader', prefixes: {} } })]
     }
     const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`)
     const { identity, watch } = await admission.admit(socket, token, true)
     checkRole(identity, 'reader')
-    const audit: RpcCall['audit'] = (body) =>
-      writeAudit(log, identity.name, `requests ${path}`, { from: address, method: 'gRPC', url: path, body })
-    const call = calls.begin(identity, audit, () => exchange.exempt())
+    const call = calls.begin({ ...request, identity }, () => exchange.exempt())
     const cutOff = (error: Error): void => {
       exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
       call.end()

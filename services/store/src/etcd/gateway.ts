@@ -1,7 +1,7 @@
 // etcd's JSON gateway below /v3: each method of gRPC as a POST. https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
 
 import { Readable } from 'node:stream'
-import { allow, RequestError, type Routes, type RpcCall, RpcError, writeAudit } from '@quorate/server'
+import { allow, describeRequest, RequestError, type Routes, type RpcCall, RpcError } from '@quorate/server'
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify'
 import { requestBytesLimit } from '../machine/config.ts'
 import type { StoreNode } from '../server/key-value-store.ts'
@@ -10,20 +10,6 @@ import { fromJson, parseObjects, toJson } from './json.ts'
 import { countOperationsMax } from './kv.ts'
 import { etcdVersion } from './maintenance.ts'
 import type { EtcdMethod } from './service.ts'
-
-/** HTTP statuses by the codes of gRPC. All others have 500. */
-const statuses: Readonly<Record<number, number>> = {
-  1: 499,
-  3: 400,
-  5: 404,
-  7: 403,
-  8: 429,
-  9: 400,
-  11: 400,
-  12: 501,
-  14: 503,
-  16: 401,
-}
 
 /** Returns the paths of a method, such as `/v3/lease/grant` for `Lease/LeaseGrant`. */
 export function findPaths(service: string, method: string): string[] {
@@ -52,8 +38,8 @@ export function gatewayRoutes(
   app.removeAllContentTypeParsers()
   app.addContentTypeParser('*', { parseAs: 'string' }, async (_: unknown, body: string) => body)
   app.setErrorHandler<FastifyError>((error, request, reply) => {
-    const { code, message } = describe(error, request)
-    return reply.code(statuses[code] ?? 500).send({ error: message, code, message })
+    const { status, code, message } = describe(error, request)
+    return reply.code(status).send({ error: message, code, message })
   })
   for (const method of methods)
     for (const path of findPaths(method.service, method.name)) {
@@ -76,7 +62,8 @@ export function gatewayRoutes(
 }
 
 function describe(error: unknown, request: FastifyRequest): RpcError {
-  const { statusCode = 500, message } = error as FastifyError
+  const { statusCode = 500, code, message } = error as FastifyError
+  if (code === 'ERR_STREAM_PREMATURE_CLOSE') return new RpcError('cancelled', 'The client has disconnected')
   const known = explain(
     statusCode < 500 ? new RequestError(400, 'bad-request', message) : error,
     request.headers,
@@ -86,16 +73,13 @@ function describe(error: unknown, request: FastifyRequest): RpcError {
 }
 
 async function answer(node: StoreNode, method: EtcdMethod, request: FastifyRequest, reply: FastifyReply) {
-  const { identity, log, url, ip: from } = request
   const body = `${request.body ?? ''}`
   const { config } = node.state
   if (body.length > 1.5 * config.requestBytesMax) throw etcdError('requestTooLarge')
   // Each operation of a transaction is two objects.
   const objectsMax = 'stream' in method ? streamObjectsMax : 1 + 2 * countOperationsMax(config)
   const requests = parseObjects(body, objectsMax).map((json) => fromJson(method.input, json) as never)
-  const call = node.calls.begin(identity, (facts) =>
-    writeAudit(log, identity.name, `requests POST ${url}`, { from, method: 'POST', url, body: facts }),
-  )
+  const call = node.calls.begin(describeRequest(request))
   reply.raw.once('close', call.end)
   if (reply.raw.destroyed) call.end()
   if ('answer' in method) {
@@ -119,7 +103,7 @@ async function* streamLines(
     for await (const response of method.stream(Readable.from(requests) as AsyncIterable<never>, call))
       yield `${JSON.stringify({ result: toJson(method.output, response as object) })}\n`
   } catch (error) {
-    const { code, message } = describe(error, request)
-    yield `${JSON.stringify({ error: { grpc_code: code, http_code: statuses[code] ?? 500, code, message } })}\n`
+    const { status, code, message } = describe(error, request)
+    yield `${JSON.stringify({ error: { grpc_code: code, http_code: status, code, message } })}\n`
   }
 }

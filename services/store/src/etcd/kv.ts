@@ -97,8 +97,8 @@ export function kvMethods(etcd: Etcd): Methods {
       // The store frees the memory a second later, even if the request asks to wait for that.
       async answer(request: { readonly revision: Int64 }, call) {
         const revision = toNumber(request.revision)
-        call.audit({ revision })
-        return { header: etcd.header(await store.compact(call.identity, revision)) }
+        const current = await call.asOperator({ revision }, () => store.node.submit.compact({ revision }))
+        return { header: etcd.header(current) }
       },
     },
   }

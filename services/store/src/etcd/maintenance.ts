@@ -49,11 +49,9 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
         const isChange = action !== actions.list && alarm !== alarms.none
         if (isChange && alarm !== alarms.noSpace)
           throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
-        if (isChange) {
-          call.audit({ isRaised: action === actions.raise })
-          await store.setAlarm(call.identity, action === actions.raise)
-        }
-        const isListed = isChange ? wasFull || action === actions.raise : wasFull && action === actions.list
+        const isRaised = action === actions.raise
+        if (isChange) await call.asOperator({ isRaised }, () => node.submit.setAlarm(isRaised))
+        const isListed = isChange ? wasFull || isRaised : wasFull && action === actions.list
         const isWanted = alarm === alarms.none || alarm === alarms.noSpace
         const listed = isListed && isWanted ? [{ memberID: node.nodeid, alarm: alarms.noSpace }] : []
         return { header: header(node.state.revision), alarms: listed }
@@ -94,8 +92,8 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
     },
     Snapshot: {
       async *stream(_, call) {
-        call.audit()
-        for await (const blob of asSnapshot(await readBackup(node, call.identity))) yield { blob }
+        const backup = await call.asOperator({}, () => readBackup(node, call.identity))
+        for await (const blob of asSnapshot(backup)) yield { blob }
       },
     },
   }

@@ -1,7 +1,7 @@
 // The store as all interfaces of a node use it. It checks permissions, decides what needs the log, and reads the answers.
 
 import { type Commands, QuorateError } from '@quorate/core'
-import { checkRole, checkUnrestricted, type Identity, RequestError, type ServiceNode } from '@quorate/server'
+import { checkRole, type Identity, RequestError, type ServiceNode } from '@quorate/server'
 import { countAttached } from '../machine/changes.ts'
 import { keyBytesMax } from '../machine/config.ts'
 import { expiryOf, findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
@@ -113,17 +113,6 @@ export class KeyValueStore {
     }
   }
 
-  /** Drops the history before a revision. Returns the present revision. */
-  async compact(identity: Identity, revision: number, submit = this.node.submit): Promise<number> {
-    checkOperator(identity, 'A compaction')
-    return submit.compact({ revision })
-  }
-
-  async setAlarm(identity: Identity, isRaised: boolean): Promise<void> {
-    checkOperator(identity, 'An alarm')
-    await this.node.submit.setAlarm(isRaised)
-  }
-
   /** Does work to its end, and lets the node serve others at its pauses. */
   finish<Result>(work: Pausable<Result>): Result | Promise<Result> {
     const first = work.next()
@@ -175,12 +164,6 @@ function check(identity: Identity, transaction: Transaction): { isChange: boolea
     }
   if (isChange) checkRole(identity, 'client')
   return { isChange, isLarge }
-}
-
-/** The action concerns the keys of all clients. */
-function checkOperator(identity: Identity, subject: string): void {
-  checkRole(identity, 'operator')
-  checkUnrestricted(identity, subject)
 }
 
 function refuseLate(state: StoreState): never {

@@ -78,7 +78,7 @@ export function manyKeysRoutes(app: Routes, store: KeyValueStore): void {
     },
     async (request) => {
       const { revision } = request.query
-      await store.compact(request.identity, revision, node.submitFor(request))
+      await node.submitFor(request).compact({ revision })
       return { compacted: revision }
     },
   )

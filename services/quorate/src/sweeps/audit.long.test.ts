@@ -1,0 +1,63 @@
+// Floods every route of the OpenAPI document with padded requests, alone and in batches, and checks the log. The store
+// has the same sweep for etcd's API.
+
+import { DevGroup } from '@quorate/server'
+import { test } from 'uvu'
+import { equal } from 'uvu/assert'
+import {
+  formatTarget,
+  type Parts,
+  type Route,
+  readRoutes,
+  sampleOf,
+} from '../../../../test/support/openapi.ts'
+import { RecordingLog } from '../../../../test/support/recording-log.ts'
+import { service } from '../serve.ts'
+import { prefixesOf } from './neighbours.test-support.ts'
+
+function sample({ method, template, schema }: Route, padding: number) {
+  const parts = sampleOf(schema, '', 'app/thing') as Parts
+  return {
+    method,
+    path: formatTarget(template, parts) + '&'.repeat(padding),
+    body: JSON.stringify(parts.body),
+  }
+}
+
+test('no weak client can flood the log, or keep the changes of an operator out of it', async () => {
+  const log = new RecordingLog()
+  await using nodes = await DevGroup.open(service, {
+    insecure: false,
+    log: log.logger,
+    limits: { deadlineMs: 60_000 },
+  })
+  const routes = await readRoutes(nodes.url(1))
+  for (const role of ['reader', 'client', 'fencer', 'operator'] as const)
+    await nodes.createToken(role, { role, token: role })
+  await nodes.createToken('tenant', { role: 'operator', prefixes: prefixesOf('app/'), token: 'tenant' })
+  const headers = { 'content-type': 'application/json' }
+  const ask = async (token: string, { path, ...request }: ReturnType<typeof sample>): Promise<number> => {
+    const authorization = token && `Bearer ${token}`
+    const { body, status } = await fetch(nodes.url(1) + path, {
+      ...request,
+      headers: { ...headers, authorization },
+    })
+    await body?.cancel()
+    return status
+  }
+  log.takeOutcomes()
+  for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant'])
+    for (const route of [...routes, ...routes]) {
+      await ask(token, sample(route, 7_000))
+      const body = JSON.stringify({ calls: [{ ...sample(route, 1_500), headers }] })
+      await ask(token, { method: 'POST', path: '/batch', body })
+    }
+  log.assertBounded(['fencer', 'tenant'])
+  for (const route of routes.filter(({ role, method }) => role === 'operator' && method !== 'GET')) {
+    log.takeOutcomes()
+    const status = await ask('operator', sample(route, 7_000))
+    equal([route.template, log.takeOutcomes().at(-1)], [route.template, status])
+  }
+})
+
+test.run()
