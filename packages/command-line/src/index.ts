@@ -5,9 +5,10 @@ import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { types } from 'node:util'
 import { Command, CommanderError, InvalidArgumentError, type Option } from '@commander-js/extra-typings'
+import { print } from './text.ts'
 
 export { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings'
-export { plain, table } from './text.ts'
+export { formatFor, plain, print, table } from './text.ts'
 
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 
@@ -48,8 +49,8 @@ export interface ProgramOutput {
 }
 
 const standardOutput: ProgramOutput = {
-  out: (text) => process.stdout.write(text),
-  err: (text) => process.stderr.write(text),
+  out: (text) => print(process.stdout, text),
+  err: (text) => print(process.stderr, text),
 }
 
 /** Runs a program with the arguments of this process. Sets the exit code if the program fails. */

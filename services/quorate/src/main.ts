@@ -5,16 +5,13 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { addAbortSignal } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
+import { plain, print } from '@quorate/command-line'
 import { readIgnoredSignals } from './ignored-signals.ts'
 import { sameSignalMs } from './lock/forward-signals.ts'
-import { forTerminal } from './text.ts'
 
 const { stdout, stderr } = process
 const ending = new AbortController()
 const { signal } = ending
-/** On a terminal, ends the last line, and replaces control characters: text can come from other users. */
-const textFor = ({ isTTY }: Pick<typeof stdout, 'isTTY'>, data: string | Uint8Array): string | Uint8Array =>
-  isTTY ? forTerminal(Buffer.from(data).toString()).replace(/(?<=[^\n])$/, '\n') : data
 /** Exit code if the output could not be written. */
 let unwritten: number | undefined
 stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
@@ -41,8 +38,7 @@ for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR
 
 async function write(data: string | Uint8Array): Promise<void> {
   signal.throwIfAborted()
-  if (!stdout.write(textFor(stdout, data)))
-    await once(stdout, 'drain', { signal }).catch(() => signal.throwIfAborted())
+  if (!print(stdout, data)) await once(stdout, 'drain', { signal }).catch(() => signal.throwIfAborted())
 }
 
 // Loading takes a while. So it follows the handlers above: without them, even an ignored signal ends this process.
@@ -68,8 +64,8 @@ const code = await run(process.argv.slice(2), {
       lines.close() // Otherwise, this process would wait for further lines.
     }
   },
-  problem: (line) => stderr.write(textFor(stderr, `${line}\n`)),
-  progress: stderr.isTTY ? (text) => stderr.write(`\r\x1b[K${text}`) : undefined,
+  problem: (line) => print(stderr, `${line}\n`),
+  progress: stderr.isTTY ? (text) => stderr.write(`\r\x1b[K${plain(text)}`) : undefined,
   isStdinTerminal: process.stdin.isTTY === true,
   ignoredSignals,
   signal,

@@ -82,8 +82,7 @@ export async function finish(...args: string[]) {
 }
 
 /** Runs the program on a terminal of its own. */
-export function openTerminal(args: string) {
-  const main = fileURLToPath(new URL('main.ts', import.meta.url))
+export function openTerminal(args: string, main = fileURLToPath(new URL('main.ts', import.meta.url))) {
   const command = [process.execPath, ...process.execArgv, main, args].join(' ')
   return spawn('script', ['--quiet', '--command', command, '/dev/null'])
 }

@@ -24,11 +24,6 @@ export function decodeText(data: Uint8Array, subject: string, advice: string): s
   throw new Error(`${subject} must be UTF-8 text. ${advice}`)
 }
 
-/** Makes text of several lines safe to print on a terminal. Keeps line ends, tabs and colours. */
-export const forTerminal = (text: string): string =>
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: colours begin with the control character ESC.
-  text.replace(/(?!\x1b\[[\d;]*m)[^\P{Cc}\n\r\t]/gu, '\u{fffd}')
-
 /** Returns the beginning of a value on one line. */
 export function brief(value: string): string {
   const line = value.trim().replaceAll(/\s+/g, ' ')

@@ -7,6 +7,7 @@ import { Cmap, CorosyncError, liveConfig, nodeList } from '@quorate/cmap-config'
 import {
   type Command,
   createProgram,
+  formatFor,
   main,
   Option,
   readEnvironment,
@@ -19,7 +20,7 @@ import { type Machine, QuorateError, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import { notifySystemd } from '@quorate/systemd'
-import { type Logger, pino } from 'pino'
+import { destination, type Logger, pino } from 'pino'
 import type { AccessOptions, ServiceRoutes } from './app.ts'
 import { limitGarbage } from './bounds/garbage.ts'
 import type { DefinedService } from './derived/define-service.ts'
@@ -300,8 +301,15 @@ async function runThree<M extends Machine>(
 /** Logs as text with `--dev` or if stdout is a terminal, and otherwise one JSON object per line. */
 async function openLog({ dev }: DevOption): Promise<Logger> {
   if (!dev && !process.stdout.isTTY) return pino()
-  const { default: pretty } = await import('pino-pretty')
-  return pino(pretty({ sync: true, ignore: 'pid,hostname,reqId,audit,event', translateTime: 'SYS:HH:MM:ss' }))
+  const { prettyFactory } = await import('pino-pretty')
+  const format = prettyFactory({
+    colorize: false,
+    ignore: 'pid,hostname,reqId,audit,event',
+    translateTime: 'SYS:HH:MM:ss',
+  })
+  const output = destination({ sync: true })
+  // Lines quote the names and messages of clients.
+  return pino({}, { write: (line) => void output.write(formatFor(process.stdout, format(line))) })
 }
 
 /** Files that are read again while the service runs. */
@@ -320,15 +328,14 @@ function openFiles({ advertise, tlsCert: cert, tlsKey: key }: Options): Files {
 }
 
 function reload({ tls }: Files, log: Logger): void {
+  if (tls === null) return
   try {
-    tls?.reload()
+    tls.reload()
+    log.info('Reloaded the certificate of --tls-cert')
   } catch (error) {
-    keepOld(error as Error, log)
+    log.error((error as Error).message)
   }
 }
-
-const keepOld = ({ message }: Error, log: Logger): void =>
-  log.warn(`${message}. The old content stays in use`)
 
 /** A signal that follows another one within this time, in milliseconds, counts as a copy of it. */
 const sameSignalMs = 500

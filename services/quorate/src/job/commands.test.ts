@@ -120,11 +120,11 @@ test('show prints a job in the format of `job apply`, without control characters
   )
 })
 
-test('the output of a job can colour a terminal, but not control it', async () => {
-  await done('add', 'noisy', '--', String.raw`printf '\033[31mred\033[0m\t\033]0;title\007\302\2332J'`)
-  const output = '\x1b[31mred\x1b[0m\t\x1b]0;title\x07\x9b2J'
+test('the output of a job cannot control a terminal', async () => {
+  await done('add', 'noisy', '--', String.raw`printf '\033[8mhidden\r\t\033]0;title\007\302\2332J\r\n'`)
+  const output = '\x1b[8mhidden\r\t\x1b]0;title\x07\x9b2J\r'
   is(await done('run', 'noisy', '--wait'), output)
-  const shown = '\x1b[31mred\x1b[0m\t\ufffd]0;title\ufffd\ufffd2J\r\n'
+  const shown = '\ufffd[8mhidden\ufffd\t\ufffd]0;title\ufffd\ufffd2J\r\n'
   is(await text(openTerminal('job logs noisy').stdout), shown)
 })
 

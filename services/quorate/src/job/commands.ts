@@ -6,7 +6,6 @@ import {
   InvalidArgumentError,
   Option,
   ProgramError,
-  plain,
   UsageError,
   wholeNumber,
 } from '@quorate/command-line'
@@ -141,7 +140,7 @@ export function jobCommands(program: Command, io: Io): void {
       withClient(JobClient, self, io, async (client) => {
         const runs = await client.run(name)
         if (!wait)
-          return io.out(json ? JSON.stringify({ job: name, runs }) : plain(`${name}: run ${runs.join(', ')}`))
+          return io.out(json ? JSON.stringify({ job: name, runs }) : `${name}: run ${runs.join(', ')}`)
         const codes = []
         for (const run of runs) codes.push(await follow(client, run, io))
         if (codes.some((code) => code !== 0)) throw new ProgramError(Math.max(...codes))
@@ -187,7 +186,7 @@ export function jobCommands(program: Command, io: Io): void {
       .action((job, { json }, self) =>
         withClient(JobClient, self, io, async (client) => {
           const result = await make(client, job)
-          await io.out(json ? JSON.stringify({ job }) : plain(`${job}: ${result}`))
+          await io.out(json ? JSON.stringify({ job }) : `${job}: ${result}`)
         }),
       )
   }

@@ -49,7 +49,7 @@ export function kvCommands(program: Command, io: Io): void {
       await withClient(StoreClient, self, io, async (client) => {
         const condition = ifAbsent ? 'absent' : version
         const put = { key, version: await client.put(key, value, { condition, ttlMs }) }
-        await io.out(json ? JSON.stringify(put) : plain(`${key}: version ${put.version}`))
+        await io.out(json ? JSON.stringify(put) : `${key}: version ${put.version}`)
       })
     })
 
@@ -64,7 +64,7 @@ export function kvCommands(program: Command, io: Io): void {
           return io.out(json ? JSON.stringify({ prefix: key, deleted }) : `Deleted ${countKeys(deleted)}`)
         }
         if (!(await client.delete(key, { condition }))) missing(key)
-        await io.out(json ? JSON.stringify({ key }) : plain(`${key}: deleted`))
+        await io.out(json ? JSON.stringify({ key }) : `${key}: deleted`)
       }),
     )
 

@@ -1,7 +1,7 @@
 // `quorate kv history`, `rollback` and `compact`.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
-import { type Command, ProgramError, plain, table, wholeNumber } from '@quorate/command-line'
+import { type Command, ProgramError, table, wholeNumber } from '@quorate/command-line'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeValue } from './output.ts'
@@ -41,10 +41,10 @@ export function historyCommands(group: Command, io: Io): void {
         const { value, encoding } = wanted
         if (value === null) {
           await client.delete(key, { condition })
-          return io.out(json ? JSON.stringify({ key, version: null }) : plain(`${key}: deleted`))
+          return io.out(json ? JSON.stringify({ key, version: null }) : `${key}: deleted`)
         }
         const version = await client.put(key, decodeValue({ value, encoding }), { condition })
-        await io.out(json ? JSON.stringify({ key, version }) : plain(`${key}: version ${version}`))
+        await io.out(json ? JSON.stringify({ key, version }) : `${key}: version ${version}`)
       }),
     )
 

@@ -4,7 +4,15 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ServiceError, ServiceRejection } from '@quorate/client'
 import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
-import { type AnyCommand, Argument, type Command, ProgramError, UsageError } from '@quorate/command-line'
+import {
+  type AnyCommand,
+  Argument,
+  type Command,
+  formatFor,
+  ProgramError,
+  print,
+  UsageError,
+} from '@quorate/command-line'
 import {
   addNodeOptions,
   defaultSocket,
@@ -65,7 +73,7 @@ export function addVerbs(
         yield await (isCommand ? calls.submit(name, given, { idempotencyKey }) : calls.query(name, given))
       }),
     )
-  const onStartOver = (): void => void process.stderr.write('Changes were missed. The watch starts over\n')
+  const onStartOver = (): void => void print(process.stderr, 'Changes were missed. The watch starts over\n')
   addVerb('watch', 'print the present state and then each change, as lines of JSON', names('watches')).action(
     (name, input, _, command) =>
       printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
@@ -74,8 +82,8 @@ export function addVerbs(
     prefixKinds,
     addConnectionOptions,
     withNodes,
-    out: async (line) => void process.stdout.write(`${line}\n`),
-    problem: (line) => void process.stderr.write(`${line}\n`),
+    out: async (line) => void print(process.stdout, `${line}\n`),
+    problem: (line) => void print(process.stderr, `${line}\n`),
   })
 }
 
@@ -93,7 +101,7 @@ function printEach(
 ): Promise<void> {
   async function* lines(nodes: Nodes): AsyncIterable<string> {
     for await (const result of results(new ServiceCalls(nodes, plainJson)))
-      if (result !== undefined) yield `${JSON.stringify(result)}\n`
+      if (result !== undefined) yield formatFor(process.stdout, `${JSON.stringify(result)}\n`)
   }
   return withNodes(command, (nodes) => pipeline(Readable.from(lines(nodes)), process.stdout, { end: false }))
 }

@@ -28,7 +28,7 @@ export function configCommands(program: Command, shell: Shell): void {
     .action((prefix, { changed, stale, json }, self) =>
       shell.withNodes(self, async (nodes) => {
         const fitting = await listSettings(nodes, prefix, stale)
-        if (fitting.length === 0) throw new ProgramError(3, plain(`No setting begins with '${prefix}'`))
+        if (fitting.length === 0) throw new ProgramError(3, `No setting begins with '${prefix}'`)
         const shown = fitting.filter(
           ({ source, refusal }) => !changed || source !== 'default' || refusal !== null,
         )
@@ -46,7 +46,7 @@ export function configCommands(program: Command, shell: Shell): void {
     .action((name, { stale, json }, self) =>
       shell.withNodes(self, async (nodes) => {
         const setting = await askSetting(nodes, name, { method: 'GET' }, stale)
-        await shell.out(json ? JSON.stringify(setting) : plain(`${setting.value ?? ''}`))
+        await shell.out(json ? JSON.stringify(setting) : `${setting.value ?? ''}`)
         if (!json) warnOfRefusal(setting)
       }),
     )
