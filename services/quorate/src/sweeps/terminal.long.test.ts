@@ -134,17 +134,20 @@ test("a client cannot control the terminal that shows a node's log", async () =>
   terminal.stdout.setEncoding('utf8').on('data', (more) => {
     shown += more
   })
-  await until(() => shown.includes('in a browser'))
-  await using clients = new Clients(`${/answers at (\S+)/.exec(shown)?.[1]}`)
-  const end = new AbortController()
-  await clients.jobs.put(name, { handler: name })
-  const working = clients.jobs.work({ [name]: () => Promise.reject(new Error(evil)) }, end.signal)
-  await clients.jobs.run(name)
-  await until(() => shown.includes('evil'))
-  end.abort()
-  await working
-  terminal.stdin.write('\x03')
-  await once(terminal, 'close')
+  try {
+    await until(() => shown.includes('in a browser'))
+    await using clients = new Clients(`${/answers at (\S+)/.exec(shown)?.[1]}`)
+    const end = new AbortController()
+    await clients.jobs.put(name, { handler: name })
+    const working = clients.jobs.work({ [name]: () => Promise.reject(new Error(evil)) }, end.signal)
+    await clients.jobs.run(name)
+    await until(() => shown.includes('evil'))
+    end.abort()
+    await working
+  } finally {
+    terminal.stdin.write('\x03')
+    await once(terminal, 'close')
+  }
   equal(findControls(shown), [])
 })
 
