@@ -44,6 +44,8 @@ export interface Connection<Service extends TypedService> extends AsyncDisposabl
   /**
    * One function for each exposed command. It repeats the command until a node answers, and the group applies it only
    * once. If it throws, the `outcome` of the error says whether the command may have been applied.
+   *
+   * Concurrent commands are applied in any order. To order two commands, await the first.
    */
   readonly submit: Calls<TypesOf<Service>['commands'], OnceOptions>
   /** One function for each query. The answer includes every command that was confirmed before the call. */

@@ -4,10 +4,11 @@
 // If the program has several versions of its machine, the input is followed by the versions whose schemas parse it that
 // way. More such pairs can follow. A version that is not listed does not apply the command (R10.9).
 
+import { digestOf } from '../digest.ts'
 import { QuorateError } from '../errors.ts'
 import type { CommandsBody } from '../model/entry.ts'
 import { Reader, read } from './data/decode.ts'
-import { encodeAll } from './data/encode.ts'
+import { encodeAll, encodeCanonical } from './data/encode.ts'
 import { tag } from './data/format.ts'
 import { unknownEnd, valueEnd } from './data/value-end.ts'
 import { withoutKey } from './idempotency.ts'
@@ -53,11 +54,18 @@ export function encodeVariants(name: string, variants: readonly InputVariant[]):
   for (const { input, versions } of variants)
     if (versions === undefined) values.push(input)
     else values.push(input, versions)
+  const bytes = encodeInput(name, () => encodeAll(values, lengthBytes))
+  new DataView(bytes.buffer, bytes.byteOffset, lengthBytes).setUint32(0, bytes.length - lengthBytes, true)
+  return bytes
+}
+
+/** Returns a digest that is equal for copies of a command, even if their fields have another order (R10.8). */
+export const digestCommand = (name: string, input: unknown): number =>
+  digestOf(encodeInput(name, () => encodeCanonical([name, input])))
+
+function encodeInput(name: string, encode: () => Uint8Array): Uint8Array {
   try {
-    const bytes = encodeAll(values, lengthBytes)
-    const { length } = bytes
-    new DataView(bytes.buffer, bytes.byteOffset, lengthBytes).setUint32(0, length - lengthBytes, true)
-    return bytes
+    return encode()
   } catch (cause) {
     if (!(cause instanceof QuorateError)) throw cause
     const message = `The input of command '${name}': ${cause.message}`

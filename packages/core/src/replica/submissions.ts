@@ -3,10 +3,9 @@
 // (docs/protocol.md, section 10).
 
 import { TransientMap } from '@quorate/lease'
-import { digestOf } from '../digest.ts'
 import { type Outcome, QuorateError } from '../errors.ts'
 import type { CommandOutcome } from '../machine/answers.ts'
-import { encodeCommand, encodeVariants } from '../machine/commands.ts'
+import { digestCommand, encodeCommand, encodeVariants } from '../machine/commands.ts'
 import { type KeyedInput, keyedCommand, refusalError } from '../machine/idempotency.ts'
 import type { ParsedCommand } from '../machine/machine-view.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -199,7 +198,7 @@ export class Submissions {
     if (idempotency === undefined) return this.#checkSize(name, encodeVariants(name, variants))
     const { client, key, notAfterMs = null } = idempotency
     // A schema may add other defaults to the next copy, such as a random id.
-    const digest = digestOf(encodeCommand(name, given))
+    const digest = digestCommand(name, given)
     const keyed = variants.map((variant) => ({
       ...variant,
       input: [client, key, notAfterMs, digest, name, variant.input] satisfies KeyedInput,

@@ -123,6 +123,15 @@ test('a key of the caller survives its connection, and hand-written routes stand
   )
 })
 
+test('a retry whose fields have another order is the same request', async ({ client }) => {
+  const once = { idempotencyKey: 'reordered' }
+  await client.submit.put({ key: 'reordered', value: [{ a: 1, b: 2 }] }, once)
+  await client.submit.remove('reordered')
+  await client.submit.put({ value: [{ b: 2, a: 1 }], key: 'reordered' }, once)
+  is(await client.query.note('reordered'), undefined)
+  is((await failure(client.submit.put({ key: 'reordered', value: [{ a: 2, b: 1 }] }, once))).code, 'key-reused')
+})
+
 test('no input makes a route fail or wait', async (context) => {
   const deep = (levels: number): string => '['.repeat(levels) + ']'.repeat(levels)
   const bodies = [

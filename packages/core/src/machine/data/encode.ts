@@ -239,6 +239,18 @@ export function encodeAll(values: readonly unknown[], room = 0): Uint8Array {
   }
 }
 
+let sortsKeys = false
+
+/** Like `encodeAll`, but objects that differ only in the order of their keys get the same bytes. */
+export function encodeCanonical(values: readonly unknown[]): Uint8Array {
+  sortsKeys = true
+  try {
+    return encodeAll(values)
+  } finally {
+    sortsKeys = false
+  }
+}
+
 function write(value: unknown): void {
   if (typeof value === 'object' && value !== null) writeObject(value)
   else writer.primitive(value)
@@ -273,7 +285,8 @@ function writeSet(value: ReadonlySet<unknown>): void {
 }
 
 function writePlainObject(value: object): void {
-  for (const key of writer.objectHead(value)) {
+  const keys = writer.objectHead(value)
+  for (const key of sortsKeys ? keys.toSorted() : keys) {
     writer.string(key)
     writeAt(key, (value as Record<string, unknown>)[key])
   }
