@@ -6,7 +6,7 @@ import type { ApplicationState } from './application-state.ts'
 import { EntryContext } from './context.ts'
 import type { Machine } from './define-machine.ts'
 import { runGuarded } from './determinism/guard.ts'
-import { Effects, isReserved } from './effects/effects.ts'
+import { type Effects, isReserved } from './effects/effects.ts'
 import type { GroupState } from './group-state.ts'
 import type { MachineFailure } from './machine-failure.ts'
 import { decodeTimer, Timers } from './timers.ts'
@@ -41,7 +41,7 @@ function step(before: Migration, next: Machine): Migration {
   const { group } = before
   const application = next.open()
   const timers = new Timers(group.timers.all(), group.timers.scheduled)
-  const effects = new Effects(group.effects.save())
+  const effects = group.effects.copy()
   const context = new EntryContext({
     ...group,
     index: group.index + 1,

@@ -276,6 +276,26 @@ test('the switch has the same result with and without a trial, although time has
   assert.equal(tried?.events, ['migrated'])
 })
 
+test('an effect that one of several migrations stops still ends', () => {
+  const effects = {
+    call: {
+      done: (state: { log: string[] }, _text: string, _outcome: EffectOutcome<number>) =>
+        void state.log.push('ended'),
+    },
+  }
+  const stopping = defineMachine({
+    ...idle,
+    effects,
+    migrate(old, { stop }) {
+      stop('phone')
+      return old
+    },
+  })
+  const replicated = withPending(defineMachine({ ...idle, version: 3, previous: stopping, effects }), 'call')
+  replicated.apply(3, view(participants(3)), own)
+  assert.equal([replicated.state.log, replicated.effects.size], [['ended'], 0])
+})
+
 test('the result of a trial is dropped when another entry is applied', () => {
   const replicated = withPending(defineMachine({ ...idle, timers: { ring() {} } }), 'ring')
   replicated.tryMigration()

@@ -122,7 +122,8 @@ export class Actor {
     const { index, words, versions } = this.machine
     this.trials += 1
     this.hung = this.hangsInTrial
-    return { type: 'trial', index, version: words.includes(unmigratable) ? versions.machine : target }
+    const hasFailed = words.includes(unmigratable)
+    return { type: 'trial', index, version: hasFailed ? versions.machine : target, hasFailed }
   }
 
   #keepState(): Input {

@@ -59,7 +59,7 @@ export type Input =
   /** The limits or timeouts have changed. `chunkBytesMax` and `chunksInFlightMax` cannot change. */
   | ({ readonly type: 'tune' } & ReplicaBounds)
   /** The result of the output `try-migration`: the state at `index` can be migrated up to `version`. */
-  | { readonly type: 'trial'; readonly index: Index; readonly version: number }
+  | { readonly type: 'trial'; readonly index: Index; readonly version: number; readonly hasFailed: boolean }
   /** The engine's deadline has been reached. */
   | { readonly type: 'time' }
   /** No further input is waiting, so the engine sends and stores what it has collected. */

@@ -89,6 +89,8 @@ export interface InstalledState {
   readonly upToDate: Set<number>
   /** Voter nodes that have sent TRIED in this epoch (R5.43). */
   readonly tried: Set<number>
+  /** When this replica's own trial in this epoch started; `null` if it has not. */
+  trialStartMs: number | null
   /** Highest index that this replica has acked, but at least the base. */
   sentAck: Index
   /** For each voter node, the `number` of this replica's last PROBE that the node has answered. */
@@ -328,8 +330,10 @@ export class State {
   force: Force | null = null
   /** The order to change the voters, until this replica adopts an epoch with other voters (R5.39). */
   change: ChangeState | null = null
-  /** The last trial migration in this view, or `null` (R5.43). */
+  /** The last trial migration, or `null` (R5.43). */
   trial: Trial | null = null
+  /** If `trial` has failed, the first view from this time on forgets it. */
+  retryTrialMs = 0
   /** When the postponed round begins, or `null` if there is none (R5.7). */
   delayedRoundMs: number | null = null
   /** Number of rounds in this view that were caused by late PROMISEs and by REFUSEs of an INSTALL (R5.7). */

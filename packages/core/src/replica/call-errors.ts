@@ -74,9 +74,10 @@ export function historyChanged(versions: Versions, index: Index): QuorateError {
   return new QuorateError(
     'MachineChanged',
     `Replaying the stored log up to entry ${index} gives another state than this replica had, so confirmed results ` +
-      `would change. The storage is unchanged. If you changed a reducer, restore ${newVersionAdvice(versions.machine)}. ` +
-      'Otherwise, look for a reducer that is not deterministic. If the old code is lost, stop all nodes, take a ' +
-      `backup, and accept the new history: start this node once with --accept-history ${index} (in openReplica: acceptHistory)`,
+      'would change. The storage is unchanged. If you changed a reducer, initial or limits, restore ' +
+      `${newVersionAdvice(versions.machine)}. If the other nodes run well with this program, a reducer may not be ` +
+      'deterministic: start this node with an empty storage. If the old code is lost, follow "If you forget to raise ' +
+      `the version" in the documentation, with --accept-history ${index} (in openReplica: acceptHistory)`,
   )
 }
 

@@ -63,7 +63,16 @@ class Group {
   open<M extends Machine>(nodeid: number, machine: M, options: Partial<ReplicaOptions<M>> = {}) {
     const storage = 'storage' in options ? undefined : this.disk(nodeid).open()
     const transport = this.#network.node(nodeid)
-    return openReplica({ machine, group: 'shop', voters: this.#nodes, transport, storage, ...options })
+    const timeouts = { noQuorumMs: 120_000, ...options.timeouts }
+    return openReplica({
+      machine,
+      group: 'shop',
+      voters: this.#nodes,
+      transport,
+      storage,
+      ...options,
+      timeouts,
+    })
   }
 
   /** Opens all replicas, and waits until each has applied three purchases. */
@@ -136,6 +145,26 @@ test('acceptHistory accepts the change that the error names, and no other', asyn
     assert.is(await replica.read(({ cash }) => cash), 240)
   }
   await rejection(group.open(1, shop, { acceptHistory }))
+})
+
+test('empty nodes get the accepted history, also if a snapshot has results of the old reducer', async () => {
+  const group = new Group([1, 2, 3])
+  const replicas = await group.sellThree()
+  const [first] = replicas
+  first.tune({ timeouts: { snapshotMs: 1 } })
+  await until(() => first.status.stored?.snapshot === first.status.applied, 'the snapshot has three seats')
+  first.tune({ timeouts: { snapshotMs: undefined } })
+  await first.submit.buy()
+  await Promise.all(replicas.map((replica) => replica.close()))
+  const reopened = await Promise.all([
+    group.open(1, dearer, { acceptHistory: first.status.applied }),
+    ...[2, 3].map((nodeid) => group.open(nodeid, dearer, { storage: undefined })),
+  ])
+  assert.equal(
+    await Promise.all(reopened.map((replica) => replica.read(({ cash }) => cash))),
+    [420, 420, 420],
+  )
+  await Promise.all(reopened.map((replica) => replica.close()))
 })
 
 test('a digest in the format of another release does not keep a replica from opening', async () => {

@@ -114,6 +114,8 @@ type Handlers<Union extends { readonly type: string }> = {
 
 /** Interval at which the loop reads the wall clock (R11.4), and saves the digest of a changed state (R13.6). */
 const everySecondMs = 1000
+/** Maximum share of the time that these digests may take. */
+const saveShareMax = 0.05
 
 export class Loop {
   readonly engine: Engine
@@ -185,6 +187,7 @@ export class Loop {
   #everySecondTimer: CancelTimer | undefined
   /** Index of the last digest that this loop has saved. */
   #savedIndex: Index = 0
+  #nextSaveMs = 0
   /** The time for the next input; `null` if the clock must be read again. */
   #nowMs: number | null = null
 
@@ -377,8 +380,8 @@ export class Loop {
     this.#beginBlocking('migration')
     const { index } = this.replicated
     const { version, failure } = this.replicated.tryMigration(target)
-    // The result comes first, so that no waiting `flush` asks for the same trial again.
-    this.#inputs.unshift({ type: 'trial', index, version })
+    // The result comes first, so that the next PROMISE has it.
+    this.#inputs.unshift({ type: 'trial', index, version, hasFailed: failure !== null })
     if (failure !== null) this.#listener.machineFailed(index, failure)
   }
 
@@ -480,10 +483,19 @@ export class Loop {
     const run = (): void => {
       // The system does not report when somebody sets the wall clock.
       this.input({ type: 'wall', offsetMs: this.#wallOffsetMs() })
-      this.save()
+      this.#saveIfCheap()
       this.#repeatEverySecond()
     }
     this.#everySecondTimer = this.#ports.clock.setTimer(everySecondMs, run, false)
+  }
+
+  /** A digest takes long if a large collection outside of a table has changed, or contains dates or byte arrays. */
+  #saveIfCheap(): void {
+    const { clock } = this.#ports
+    const startMs = clock.monotonicMs()
+    if (startMs < this.#nextSaveMs) return
+    this.save()
+    this.#nextSaveMs = startMs + (clock.monotonicMs() - startMs) / saveShareMax
   }
 
   #wallOffsetMs(): number {

@@ -21,7 +21,7 @@ import {
 } from './options.ts'
 import { Replica } from './replica.ts'
 import { ReplicaRuntime, type RuntimeOptions } from './runtime.ts'
-import { checkOwner, checkStoredVersions, loadSnapshot, withOwner } from './stored-state.ts'
+import { checkOwner, checkStoredVersions, loadSnapshot, logAfterSnapshot, withOwner } from './stored-state.ts'
 import { openingAborted, takeVote } from './vote-lock.ts'
 
 /**
@@ -97,7 +97,9 @@ async function openStorage(
   if (changedAt !== null && changedAt !== acceptHistory) throw historyChanged(replicated.versions, changedAt)
   // This trial delays no other replica. It reveals a faulty `migrate` on the first node of a rolling upgrade.
   const { failure } = replicated.tryMigration()
-  return withOwner(storage, { ...found, replayed, migrationFailure: failure }, owner)
+  // A joiner that replayed entries from before the snapshot would compute yet another history.
+  const log = changedAt === null ? {} : logAfterSnapshot(stored)
+  return withOwner(storage, { ...found, ...log, replayed, migrationFailure: failure }, owner)
 }
 
 type BeforeJoin = Omit<RuntimeOptions, 'channel' | 'failureDetection'>

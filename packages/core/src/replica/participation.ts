@@ -59,6 +59,11 @@ export class Participation {
     this.#beginGrace()
   }
 
+  /** The callers of `ready` expect the new version if this is the last program to be upgraded. */
+  get isReady(): boolean {
+    return this.primary && !this.#options.isUpgrading()
+  }
+
   /** Waits until the replica takes part. The caller has checked the options. */
   ready(call: CallOptions): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -148,8 +153,7 @@ export class Participation {
     if (this.#behind) this.#options.publish('current', { index, snapshot: this.#snapshot })
     this.#behind = false
     this.#snapshot = null
-    // The callers of `ready` expect the new version if this is the last program to be upgraded.
-    if (!this.#options.isUpgrading()) for (const answer of this.#waiters) answer()
+    if (this.isReady) for (const answer of this.#waiters) answer()
     this.#options.quorumFound()
   }
 

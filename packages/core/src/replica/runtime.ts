@@ -26,6 +26,7 @@ import type { Channel, FailureDetection, TransportEvent } from '../ports/transpo
 import type { HeldVote } from '../ports/vote-lock.ts'
 import type { Notice } from '../protocol/output.ts'
 import { rankOf } from '../protocol/round/takeover.ts'
+import { isUpgradeImminent } from '../protocol/round/upgrade.ts'
 import {
   copyOf,
   describeMachineFailure,
@@ -211,7 +212,7 @@ export class ReplicaRuntime {
       timeouts: () => this.bounds.timeouts,
       publish: (name, event) => this.events.publish(name, event),
       fetched: () => this.loop.engine.state.fetched,
-      isUpgrading: () => this.loop.engine.state.installed?.install.upgrade != null,
+      isUpgrading: () => isUpgradeImminent(this.loop.engine.state),
       quorumLost: () => {
         this.reads.fail(noQuorum(this.participation))
         this.#cancelStandstillWarning()
@@ -296,7 +297,7 @@ export class ReplicaRuntime {
   async #ready(call: CallOptions): Promise<void> {
     checkCallOptions(call)
     this.checkOpen()
-    if (!this.participation.primary) await this.participation.ready(call)
+    if (!this.participation.isReady) await this.participation.ready(call)
   }
 
   force(order: ForceOrder): void {

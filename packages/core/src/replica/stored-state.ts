@@ -42,6 +42,12 @@ export async function loadSnapshot({ snapshot, ...stored }: Stored): Promise<Loa
   return { ...stored, snapshot: { index: snapshot.index, bytes, decoder } }
 }
 
+/** Returns the stored log without the entries that the snapshot covers. */
+export function logAfterSnapshot({ snapshot, start, entries }: Stored): Pick<Stored, 'start' | 'entries'> {
+  const { index, chain } = snapshot ?? start
+  return { start: { index, chain }, entries: entries.slice(index - start.index) }
+}
+
 /** Returns the stored state for the engine. Restores `state` from the snapshot, unless `replay` has already done so. */
 export function storedState(replicated: ReplicatedState, stored: LoadedState | null): StoredState | null {
   if (stored === null) return null

@@ -127,7 +127,7 @@ const formats: { readonly [T in Message['type']]: Format<Extract<Message, { read
     machineVersions: field.machineVersions,
     agreed: field.versions,
     agreedAtCommit: field.versions,
-    trial: nullable(struct({ index: field.index, chain: field.chain, version: integer() })),
+    trial: nullable(struct({ index: field.index, chain: field.chain, version: integer(), hasFailed: flag })),
     wallMs: field.time,
   }),
 

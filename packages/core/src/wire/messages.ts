@@ -38,8 +38,10 @@ export interface MachineVersions extends VersionRange {
 
 /** The result of a trial migration of the state at this position (R5.43). */
 export interface Trial extends Position {
-  /** Highest version of the machine that the migration reached. If it failed, this is below the requested version. */
+  /** Highest version of the machine that the migration reached. */
   readonly version: number
+  /** True if the step from `version` to the next one failed. */
+  readonly hasFailed: boolean
 }
 
 /** Answer to PREPARE: what the replica had when it delivered the PREPARE (R5.8). */
@@ -75,7 +77,7 @@ export interface PromiseMessage {
   /** Versions agreed at the end of the log; `noVersions` if there are none (R5.33). */
   readonly agreed: AgreedVersions
   readonly agreedAtCommit: AgreedVersions
-  /** The sender's last trial in this view, or `null`. */
+  /** The sender's last trial, or `null`. */
   readonly trial: Trial | null
   /** Wall clock of the sender's node, in milliseconds since 1970. */
   readonly wallMs: number

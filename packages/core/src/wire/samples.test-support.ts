@@ -106,7 +106,7 @@ const promise: PromiseMessage = {
   machineVersions: { lowest: 2, highest: 3, names: [[], names] },
   agreed: { protocol: 1, machine: 3, names },
   agreedAtCommit: { protocol: 1, machine: 2, names: [] },
-  trial: { index: 1000, chain: chain(0), version: 3 },
+  trial: { index: 1000, chain: chain(0), version: 3, hasFailed: false },
   wallMs: largestTime,
 }
 

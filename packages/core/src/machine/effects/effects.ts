@@ -197,6 +197,13 @@ export class Effects {
     return this.#saveWith(this.all())
   }
 
+  /** Returns a copy. Unlike a restored one, it also has the effects whose `done` has yet to run in this entry. */
+  copy(): Effects {
+    const copy = new Effects(this.save())
+    copy.#ended = [...this.#ended]
+    return copy
+  }
+
   fingerprint(): unknown {
     return this.#saveWith(this.#byKey.fingerprint())
   }

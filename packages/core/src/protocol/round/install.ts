@@ -126,6 +126,7 @@ function accept(state: State, install: Install): void {
     acks: new Map(),
     upToDate: new Set(),
     tried: new Set(),
+    trialStartMs: null,
     sentAck: 0,
     seen: new Map(),
     probes: new Map(),

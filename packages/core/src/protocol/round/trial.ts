@@ -9,17 +9,23 @@ import { send } from '../output.ts'
 import type { State } from '../state.ts'
 import { resetTakeover } from './takeover.ts'
 
+/** A failed trial is not repeated for this multiple of its duration. So such trials pause a group for under 10 % of the time. */
+const backoffFactor = 10
+
 /** Asks the machine for a trial once it has applied the VIEW entry of a trial epoch. */
 export function requestTrial(state: State): void {
-  const { active, installed, applied, trial } = state
+  const { active, installed, applied } = state
   if (!active || installed === null) return
   const { upgrade, base } = installed.install
-  if (upgrade?.isTrial !== true || applied <= base || (trial?.index ?? 0) > base) return
+  if (upgrade?.isTrial !== true || applied <= base || installed.trialStartMs !== null) return
+  installed.trialStartMs = state.nowMs
   state.outputs.push({ type: 'try-migration', version: upgrade.version })
 }
 
-export function onTrial(state: State, { index, version }: InputOf<'trial'>): void {
-  state.trial = { index, chain: state.log.chainAt(index) as Chain, version }
+export function onTrial(state: State, { index, version, hasFailed }: InputOf<'trial'>): void {
+  state.trial = { index, chain: state.log.chainAt(index) as Chain, version, hasFailed }
+  const tookMs = state.nowMs - (state.installed?.trialStartMs ?? state.nowMs)
+  state.retryTrialMs = state.nowMs + backoffFactor * tookMs
   // The timer may have expired while the trial blocked the process.
   resetTakeover(state)
   if (state.active && state.role === 'voter') send(state, { type: 'tried', ballot: state.epoch.ballot })

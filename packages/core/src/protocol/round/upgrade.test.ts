@@ -103,6 +103,39 @@ test('after a failed trial, the group continues with its version, and tries agai
   )
 })
 
+test('a new view during the trial does not repeat it', () => {
+  const ensemble = almostUpgraded()
+  upgradeLast(ensemble)
+  ensemble.deliverUntil(({ type }) => type === 'tried')
+  ensemble.view(all)
+  ensemble.pass(60_000)
+  assert.equal(
+    [versions(ensemble), trials(ensemble)],
+    [
+      [2, 2, 2],
+      [1, 1, 1],
+    ],
+  )
+})
+
+test('new views repeat a failed trial only after ten times its duration', () => {
+  const ensemble = almostUpgraded()
+  ensemble.submit(1, unmigratable)
+  ensemble.deliver()
+  upgradeLast(ensemble)
+  ensemble.actor(1).hangsInTrial = true
+  ensemble.deliverUntil(({ type }) => type === 'tried')
+  ensemble.now += 1000
+  Object.assign(ensemble.actor(1), { hung: false, hangsInTrial: false })
+  ensemble.input(1, { type: 'trial', index: ensemble.actor(1).machine.index, version: 1, hasFailed: true })
+  for (const count of [1, 2]) {
+    ensemble.pass(6000)
+    ensemble.view(all)
+    ensemble.deliver()
+    assert.equal(trials(ensemble), [count, count, count])
+  }
+})
+
 test('a trial that fails on one node prevents the switch', () => {
   const ensemble = almostUpgraded()
   upgradeLast(ensemble)

@@ -33,7 +33,10 @@ export function nextVersions(
   if (target === null) return { versions, upgrade: null }
   // A forced or joint epoch leaves the trial and the switch to a later round.
   const isOrdinary = state.round?.force === null && voters.next === undefined
-  const tried = voting.filter(({ promise: { trial } }) => trial !== null && samePosition(trial, base))
+  const tried = voting.filter(
+    ({ promise: { trial } }) =>
+      trial !== null && trial.version >= target.machine && samePosition(trial, base),
+  )
   if (
     isOrdinary &&
     isQuorum(
@@ -49,7 +52,7 @@ export function nextVersions(
 
 /** Returns higher versions that all participants can run, and for which no trial has failed; otherwise `null`. */
 function targetOf(state: State, answers: readonly Answer[], agreed: AgreedVersions): AgreedVersions | null {
-  const reached = answers.flatMap(({ promise }) => promise.trial?.version ?? [])
+  const reached = answers.flatMap(({ promise: { trial } }) => (trial?.hasFailed ? trial.version : []))
   const machine = Math.min(commonVersion(answers, 'machineVersions'), ...reached)
   if (machine <= agreed.machine) return null
   const target = { ...agreed, machine, names: commonNames(answers, machine) }
@@ -60,6 +63,16 @@ function targetOf(state: State, answers: readonly Answer[], agreed: AgreedVersio
 }
 
 export const isTrialEpoch = ({ install }: InstalledState): boolean => install.upgrade?.isTrial === true
+
+/** Whether the group will try or finish an upgrade without waiting for another voter to catch up. */
+export function isUpgradeImminent({ installed, self }: State): boolean {
+  if (installed?.install.upgrade == null) return false
+  const { participants, donors } = installed.install
+  return participants.every(
+    ({ role, incarnation }) =>
+      role !== 'voter' || incarnation === self.incarnation || donors.includes(incarnation),
+  )
+}
 
 /** Whether the coordinator must start the next round of an upgrade, because every voter has caught up, or has tried. */
 export function isUpgradeRoundDue({ active, installed, round }: State): boolean {

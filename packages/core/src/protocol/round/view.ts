@@ -56,7 +56,7 @@ function endView(state: State): void {
   dropInstall(state)
   state.round = null
   state.force = null
-  state.trial = null
+  if (state.trial?.hasFailed && state.nowMs >= state.retryTrialMs) state.trial = null // R5.43
   state.promise = null
   state.collectionMs = state.timeouts.collectionMs
   state.lastCoordinator = null

@@ -69,10 +69,8 @@ export class TestWorkload implements Workload {
 
   /** After a failed trial, changes the state, and causes a new view in which the group tries again (R5.43). */
   actAtRest(): boolean {
-    const { replicas, programs, world } = this.#group
-    const hasFailed = ({ state }: Replica) =>
-      state.active && state.trial !== null && state.trial.version < programs.newest.version
-    const failed = [...replicas.values()].find(hasFailed)
+    const { replicas, world } = this.#group
+    const failed = [...replicas.values()].find(({ state }) => state.active && state.trial?.hasFailed)
     if (failed === undefined) return false
     this.#write(failed, 'write')
     failed.settle()
