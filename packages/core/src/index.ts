@@ -10,6 +10,7 @@ export {
 } from './errors.ts'
 export { MemoryNetwork, type MemoryNetworkOptions } from './in-process/memory-network.ts'
 export { MemoryDisk } from './in-process/memory-storage.ts'
+export type { Caller } from './machine/caller.ts'
 export {
   type Combination,
   type CombinedMachine,
@@ -109,7 +110,14 @@ export type {
 export type { Metadata } from './replica/metadata.ts'
 export { openReplica } from './replica/open-replica.ts'
 export type { ForceOrder, ReplicaOptions } from './replica/options.ts'
-export type { Caller, PartNames, PartOf, PreviousReplica, Replica, Selector } from './replica/replica.ts'
+export type {
+  BoundReplica,
+  PartNames,
+  PartOf,
+  PreviousReplica,
+  Replica,
+  Selector,
+} from './replica/replica.ts'
 export type { ReplicaStatus } from './replica/status.ts'
 export type { Overload } from './replica/submissions.ts'
 export type { SilentDisk, SlowConsumer, VotersDiffer } from './replica/supervision.ts'

@@ -12,6 +12,7 @@ export {
 export { DiskImage } from './in-process/memory-storage.ts'
 export { formRing, type Packet, Ring } from './in-process/ring.ts'
 export type { CommandOutcome } from './machine/answers.ts'
+export { withCaller } from './machine/caller.ts'
 export { encodeCommand, encodeVariants, type InputVariant } from './machine/commands.ts'
 export { searchCron } from './machine/cron/cron.ts'
 export { ChunkDecoder } from './machine/data/chunk-decoder.ts'

@@ -241,7 +241,7 @@ export class ApplicationState {
     commands.read(place)
     const { name } = commands
     if (name === null) return notCalled
-    context.beginCall(place, name, commands.dueMs)
+    context.beginCall(place, name, commands.dueMs, commands.caller)
     const reducer = this.#reducer(name, context.phase)
     if (reducer === undefined) throw unknownReducer(name, this.#machine, context)
     const answer = resultAnswer(

@@ -7,6 +7,7 @@
 import { digestOf } from '../digest.ts'
 import { QuorateError } from '../errors.ts'
 import type { CommandsBody } from '../model/entry.ts'
+import { type Caller, readCaller } from './caller.ts'
 import { Reader, read } from './data/decode.ts'
 import { encodeAll, encodeCanonical } from './data/encode.ts'
 import { tag } from './data/format.ts'
@@ -39,7 +40,9 @@ export interface CommandSource {
   readonly input: unknown
   /** For timers, the time for which the timer was scheduled. */
   readonly dueMs?: number | null
-  /** Reads the command at `place` into `name` and `input`, and for timers also into `dueMs`. */
+  /** For commands of clients, the caller, if the command has one. */
+  readonly caller?: Caller | null
+  /** Reads the command at `place` into `name` and `input`, and into `dueMs` or `caller`. */
   read(place: number): void
   /** Returns all commands as `encodeCommand` does, one after the other. */
   encoded(): Uint8Array
@@ -118,7 +121,7 @@ export class CommandBatch implements CommandSource {
 }
 
 /**
- * Yields the commands without their idempotency keys.
+ * Yields the commands without their callers and idempotency keys.
  *
  * @param version as for `CommandBatch`. A command without an input for this version has an empty name
  * @throws {QuorateError} `Malformed`: a command is damaged
@@ -127,7 +130,8 @@ export function* commandsOf(body: Pick<CommandsBody, 'commands' | 'count'>, vers
   const batch = new CommandBatch(body.commands, body.count, 0, body.count, version)
   for (let place = 0; place < batch.count; place++) {
     batch.read(place)
-    yield withoutKey({ name: batch.name ?? '', input: batch.input })
+    const { name, input } = readCaller(batch.name, batch.input) ?? batch
+    yield withoutKey({ name: name ?? '', input })
   }
 }
 

@@ -5,6 +5,7 @@ import type { Process } from '../model/identity.ts'
 import { timeOfDayOffset } from '../model/time-of-day.ts'
 import { isDate } from '../realms.ts'
 import type { MachineFunctions } from './application-state.ts'
+import type { Caller } from './caller.ts'
 import { encodeCommand } from './commands.ts'
 import { type MissedRuns, newCron } from './cron/cron.ts'
 import { encode } from './data/encode.ts'
@@ -63,6 +64,11 @@ export interface Context<
   readonly dueAt: number | null
   /** The process that submitted the command. `null` in timers, `done`, `onMembership` and `migrate`. */
   readonly origin: Process | null
+  /**
+   * The authenticated client that has sent the command. A service sets it for each command that it exposes. `null`
+   * outside of commands, and if the command was submitted without `replica.with({ caller })`.
+   */
+  readonly caller: Caller | null
   /**
    * The default lifetime of a lease, in milliseconds. A holder that renews after a third of it keeps its lease when
    * another host dies. It follows the timeouts of Corosync, so it can change. Name the lifetime in each grant or
@@ -253,6 +259,7 @@ export class EntryContext implements Context {
   #isSeeded = false
   #isRunning = false
   #origin: Process | null = null
+  #caller: Caller | null = null
   /** The part of a combined machine whose function runs; `null` for other machines. */
   #part: string | null = null
   #revisionBeforePhase: number
@@ -276,8 +283,9 @@ export class EntryContext implements Context {
   }
 
   /** @param place index of the call in its phase. The revision and the random numbers depend on it */
-  beginCall(place: number, name: string, dueMs: number | null = null): void {
+  beginCall(place: number, name: string, dueMs: number | null = null, caller: Caller | null = null): void {
     this.#place = place
+    this.#caller = caller
     this.#dueMs = dueMs
     this.#revisionMax = Math.max(this.#revisionMax, this.revision)
     this.#function = name
@@ -364,6 +372,10 @@ export class EntryContext implements Context {
 
   get origin(): Process | null {
     return this.#origin
+  }
+
+  get caller(): Caller | null {
+    return this.#caller
   }
 
   get leaseMs(): number {

@@ -4,6 +4,7 @@
 
 import { QuorateError, type Rejection } from '../errors.ts'
 import { type Answer, failedAnswer, RejectedAnswer } from './answers.ts'
+import { type Caller, readCaller } from './caller.ts'
 import type { Command, CommandSource } from './commands.ts'
 import { Reader, read } from './data/decode.ts'
 import { encodeAll } from './data/encode.ts'
@@ -159,6 +160,7 @@ export class KeyedCommands implements CommandSource {
   readonly count: number
   name: string | null = null
   input: unknown
+  caller: Caller | null = null
   readonly #commands: CommandSource
   readonly #keys: IdempotencyKeys
   readonly #limits: MachineLimits
@@ -177,7 +179,9 @@ export class KeyedCommands implements CommandSource {
 
   read(place: number): void {
     this.#commands.read(place)
-    const { name, input } = this.#commands
+    const carried = readCaller(this.#commands.name, this.#commands.input)
+    const { name, input } = carried ?? this.#commands
+    this.caller = carried?.caller ?? null
     this.name = name
     this.input = input
     if (name !== keyedCommand) return

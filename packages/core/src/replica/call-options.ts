@@ -3,6 +3,7 @@
 import { inspect } from 'node:util'
 import { namesOf, unknownName } from '../check-options.ts'
 import { QuorateError } from '../errors.ts'
+import { type Caller, isCaller } from '../machine/caller.ts'
 import { type Idempotency, idempotencyKeyLengthMax, isIdempotencyName } from '../machine/idempotency.ts'
 import type { Clock } from '../ports/clock.ts'
 
@@ -18,6 +19,8 @@ export interface CallOptions {
 export interface SubmitOptions extends CallOptions {
   /** Key of one command, for which a remote client may ask more than once. Reads ignore it. */
   readonly idempotency?: Idempotency | undefined
+  /** The client for which the commands are submitted. Reducers get it as `ctx.caller`. Reads ignore it. */
+  readonly caller?: Caller | undefined
 }
 
 /** Why a call was given up. This is also the code of the call's error. */
@@ -70,11 +73,18 @@ export function checkCallOptions(call: CallOptions, known: readonly string[] = c
   checkSignal(signal)
 }
 
-const submitNames = namesOf<SubmitOptions>({ deadlineMs: true, signal: true, idempotency: true })
+const submitNames = namesOf<SubmitOptions>({
+  deadlineMs: true,
+  signal: true,
+  idempotency: true,
+  caller: true,
+})
 const idempotencyNames = namesOf<Idempotency>({ client: true, key: true, notAfterMs: true })
 
 export function checkSubmitOptions(call: SubmitOptions): void {
   checkCallOptions(call, submitNames)
+  if (call.caller !== undefined && !isCaller(call.caller))
+    bad(`caller must be an object with the strings name and role (got ${inspect(call.caller)})`)
   if (call.idempotency === undefined) return
   const { client, key, notAfterMs = 0 } = { ...call.idempotency }
   for (const [name, text] of Object.entries({ client, key }))

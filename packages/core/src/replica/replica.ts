@@ -29,7 +29,7 @@ import type { ChangeVotersOptions, VoterPlan } from './voter-changes.ts'
 export type Selector<M, T> = (state: StateOf<M>) => T
 
 /** Commands and reads that share one deadline or signal. See {@link Replica.with}. */
-export interface Caller<M extends Machine> {
+export interface BoundReplica<M extends Machine> {
   /**
    * One function for each command of the machine. The returned promise is fulfilled with the command's result, once a
    * majority of the voters has stored the command and this replica has applied it.
@@ -70,7 +70,7 @@ type ReplicaOf<M> = M extends Machine ? Replica<M> : undefined
  * One member of a replicated group. {@link openReplica} returns it. Calls with invalid arguments fail with `BadOption`.
  * After the replica has ended, calls fail with the code of `status.ended`, such as `Closed`.
  */
-export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDisposable {
+export class Replica<M extends Machine = Machine> implements BoundReplica<M>, AsyncDisposable {
   readonly submit: Commands<M>
   readonly #runtime: ReplicaRuntime
   /** The version of the machine, or of one of its parts, that this object shows. */
@@ -218,10 +218,10 @@ export class Replica<M extends Machine = Machine> implements Caller<M>, AsyncDis
    * await replica.with({ idempotency: { client: 'ann', key: order.id } }).submit.add(5)
    * ```
    */
-  with(options: SubmitOptions): Caller<M> {
+  with(options: SubmitOptions): BoundReplica<M> {
     checkSubmitOptions(options)
     const submit: Commands<M> = submitters(this.#runtime, options, this.#view)
-    const { idempotency: _, ...call } = options
+    const { idempotency: _, caller: __, ...call } = options
     return { submit, read: (select, own) => this.read(select, { ...call, ...own }) }
   }
 

@@ -5,6 +5,7 @@
 import { TransientMap } from '@quorate/lease'
 import { type Outcome, QuorateError } from '../errors.ts'
 import type { CommandOutcome } from '../machine/answers.ts'
+import { withCaller } from '../machine/caller.ts'
 import { digestCommand, encodeCommand, encodeVariants } from '../machine/commands.ts'
 import { type KeyedInput, keyedCommand, refusalError } from '../machine/idempotency.ts'
 import type { ParsedCommand } from '../machine/machine-view.ts'
@@ -193,9 +194,10 @@ export class Submissions {
     return count === 0 || (count < openCommandsMax && this.#bytes + command.length <= openBytesMax)
   }
 
-  /** Encodes the command with its idempotency key, if it has one. */
-  #prepare({ name, given, variants }: ParsedCommand, { idempotency }: SubmitOptions): Uint8Array {
-    if (idempotency === undefined) return this.#checkSize(name, encodeVariants(name, variants))
+  /** Encodes the command with its idempotency key and its caller, if it has them. */
+  #prepare({ name, given, variants }: ParsedCommand, { idempotency, caller }: SubmitOptions): Uint8Array {
+    if (idempotency === undefined)
+      return this.#checkSize(name, encodeVariants(...withCaller(name, variants, caller)))
     const { client, key, notAfterMs = null } = idempotency
     // A schema may add other defaults to the next copy, such as a random id.
     const digest = digestCommand(name, given)
@@ -203,7 +205,7 @@ export class Submissions {
       ...variant,
       input: [client, key, notAfterMs, digest, name, variant.input] satisfies KeyedInput,
     }))
-    return this.#checkSize(name, encodeVariants(keyedCommand, keyed))
+    return this.#checkSize(name, encodeVariants(...withCaller(keyedCommand, keyed, caller)))
   }
 
   #checkSize(name: string, command: Uint8Array): Uint8Array {

@@ -1,4 +1,4 @@
-import type { Machine as AnyMachine, EffectOutcome, EventOf, Process, StateOf } from '@quorate/core'
+import type { Machine as AnyMachine, Caller, EffectOutcome, EventOf, Process, StateOf } from '@quorate/core'
 import type { LeaveReason } from '@quorate/core/ports'
 import {
   commandFailed,
@@ -11,6 +11,7 @@ import {
   noBallot,
   ReplicatedState,
   searchCron,
+  withCaller,
 } from '@quorate/core/simulation'
 
 type Offer = Parameters<ReplicatedState['effects']['offer']>[1]
@@ -180,10 +181,15 @@ export class MachineStage<M extends AnyMachine> {
     return this.#commands(this.#view, nodeid)
   }
 
-  #commands(view: MachineView, nodeid: number): never {
+  /** Returns the commands of the machine as functions. Their reducers get `caller` as `ctx.caller`. */
+  as(caller: Caller): StagedCommands<M> {
+    return this.#commands(this.#view, this.#nodeids[0] as number, caller)
+  }
+
+  #commands(view: MachineView, nodeid: number, caller?: Caller): never {
     const submit = (name: string, input: unknown): unknown => {
       const { variants } = view.parse(name, input, this.#version, true)
-      return this.#submitEncoded(nodeid, encodeVariants(name, variants))
+      return this.#submitEncoded(nodeid, encodeVariants(...withCaller(name, variants, caller)))
     }
     return new Proxy({}, { get: (_, name) => (input: unknown) => submit(String(name), input) }) as never
   }

@@ -1,0 +1,40 @@
+// The caller of a command: the client for which a replica has submitted it. It travels in the log with the command.
+
+import type { Command, InputVariant } from './commands.ts'
+
+/** A client that the submitting process has authenticated. No input of the client can change it. */
+export interface Caller {
+  /** Identifies the client. In a service, the names of its own users begin with `user:`. */
+  readonly name: string
+  /** The client's role, such as `client` or `operator`. */
+  readonly role: string
+  /** Further facts about the client, such as its tenant. They are stored in the log with each command. */
+  readonly claims?: Readonly<Record<string, unknown>>
+}
+
+/** Name of the command that carries another command with its caller. Its input is `[caller, name, input]`. */
+const callerCommand = '$as'
+
+export function isCaller(caller: unknown): caller is Caller {
+  const { name, role } = Object(caller) as Partial<Caller>
+  return typeof name === 'string' && typeof role === 'string'
+}
+
+/** Returns the arguments of `encodeVariants` for a command with this caller, if there is one. */
+export function withCaller(
+  name: string,
+  variants: readonly InputVariant[],
+  caller: Caller | undefined,
+): readonly [name: string, variants: readonly InputVariant[]] {
+  if (caller === undefined) return [name, variants]
+  return [callerCommand, variants.map((variant) => ({ ...variant, input: [caller, name, variant.input] }))]
+}
+
+/** Returns the command that `withCaller` has wrapped, and its caller; `null` for other commands. */
+export function readCaller(
+  name: string | null,
+  input: unknown,
+): (Command & { readonly caller: Caller }) | null {
+  if (name !== callerCommand || !Array.isArray(input) || !isCaller(input[0])) return null
+  return { caller: input[0], name: String(input[1]), input: input[2] }
+}
