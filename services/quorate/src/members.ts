@@ -3,10 +3,12 @@
 import type { NodeReport, Status, VotersAnswer } from '@quorate/client'
 import { pause } from '@quorate/client/base'
 import { type Command, plain, table, UsageError } from '@quorate/command-line'
+import { showStatus, stateText } from '@quorate/server/commands'
+import { shellOf } from './access.ts'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { findNode } from './node.ts'
-import { GroupClient, showStatus, stateText, type VotersRequest } from './status.ts'
+import { GroupClient, type VotersRequest } from './status.ts'
 
 const notes = `
 Up to five nodes of corosync.conf become voters by themselves. The others are standbys, which have all data
@@ -25,7 +27,7 @@ export function membersCommands(program: Command, io: Io): void {
 
   showStatus(
     group.command('ls', { isDefault: true }).description('list the nodes (the default)'),
-    io,
+    shellOf(io),
     listText,
   )
 

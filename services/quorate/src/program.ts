@@ -2,7 +2,8 @@
 
 import { constants } from 'node:os'
 import { type AnyCommand, createProgram, runProgram } from '@quorate/command-line'
-import { tokenCommands } from './access.ts'
+import { accessCommands, statusCommand } from '@quorate/server/commands'
+import { shellOf } from './access.ts'
 import { completionCommands } from './completion.ts'
 import { eventsCommand } from './events.ts'
 import { examples } from './examples.ts'
@@ -13,7 +14,6 @@ import { kvCommands } from './kv/commands.ts'
 import { lockCommands } from './lock/commands.ts'
 import { membersCommands } from './members.ts'
 import { nodeCommands } from './node.ts'
-import { statusCommand } from './status.ts'
 import { backupCommand, storageCommands } from './storage/commands.ts'
 import { version } from './version.ts'
 
@@ -34,7 +34,7 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   // Load these commands only if they are needed. Loading them takes longer than running most other commands.
   if (args.includes('serve')) program.addCommand((await import('./serve.ts')).serve)
   else program.command('serve').description('run a node of the service')
-  statusCommand(program, io)
+  statusCommand(program, shellOf(io))
   eventsCommand(program, io)
   if (args.includes('doctor')) (await import('./doctor/command.ts')).doctorCommand(program, io)
   else program.command('doctor').description('check Corosync, the clock, /dev/shm and the disk of this host')
@@ -46,7 +46,7 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   kvCommands(program, io)
   if (args.includes('job')) (await import('./job/commands.ts')).jobCommands(program, io)
   else program.command('job').description('schedule commands, and see how they ran')
-  tokenCommands(program, io)
+  accessCommands(program, shellOf(io))
   completionCommands(program, io)
   fencedCommand(program, io)
   forceCommand(program, io)

@@ -7,6 +7,7 @@ import { configCommands } from './settings/commands.ts'
 import { tlsCommands } from './tls/commands.ts'
 
 export { listSettings } from './settings/commands.ts'
+export { showStatus, stateText, statusCommand } from './status/commands.ts'
 export type { Shell }
 
 /** Adds the commands `config`, `token`, `page` and `tls` to a program. */

@@ -21,7 +21,7 @@ import {
   findOwnNode,
   readNodeOptions,
 } from '@quorate/command-line/nodes'
-import { accessCommands } from '../commands.ts'
+import { accessCommands, type Shell, statusCommand } from '../commands.ts'
 import type { DefinedService } from './define-service.ts'
 import type { Interface } from './routes.ts'
 
@@ -78,13 +78,15 @@ export function addVerbs(
     (name, input, _, command) =>
       printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )
-  accessCommands(program, {
+  const shell: Shell = {
     prefixKinds,
     addConnectionOptions,
     withNodes,
     out: async (line) => void print(process.stdout, `${line}\n`),
     problem: (line) => void print(process.stderr, `${line}\n`),
-  })
+  }
+  statusCommand(program, shell)
+  accessCommands(program, shell)
 }
 
 function parseInput(text: string | undefined): unknown {

@@ -1,0 +1,62 @@
+// The command `status`: the group as one of its nodes sees it.
+
+import type { NodeReport, Status } from '@quorate/client'
+import { resultOf } from '@quorate/client/base'
+import { type Command, ProgramError, plain, table } from '@quorate/command-line'
+import type { Shell } from '../access/commands.ts'
+
+export function statusCommand(program: Command, shell: Shell): void {
+  showStatus(
+    program.command('status').description('show whether the group works, its load, and what needs attention'),
+    shell,
+    loadText,
+  )
+}
+
+/** Lets a command print the group's status, and fail if something is wrong with the group. */
+export function showStatus(command: Command, shell: Shell, textOf: (status: Status) => string): void {
+  shell.addConnectionOptions(
+    command.option('--json', 'print the answer of GET /status').action(({ json }, self) =>
+      shell.withNodes(self, async (nodes) => {
+        const status = resultOf<Status>(await nodes.ask(() => ({ method: 'GET', path: '/status' })))
+        const parts = [standingText(status), textOf(status), ...problemsText(status)]
+        await shell.out(json ? JSON.stringify(status) : parts.join('\n\n'))
+        if (!status.standing.ok) throw new ProgramError(1)
+      }),
+    ),
+  )
+}
+
+function loadText(status: Status): string {
+  const head = ['NODE', 'STATE', 'APPLIED', 'COMMITS/S', 'P99', 'MEMORY', 'STARTED']
+  const rows = status.nodes.map((node) => [`${node.node}`, stateText(node), ...valuesOf(node)])
+  return table([head, ...rows])
+}
+
+function valuesOf(node: NodeReport): string[] {
+  // A node that has never reported has no values.
+  if (node.heardMs === null) return ['-', '-', '-', '-', '-']
+  return [
+    `${node.applied}`,
+    `${node.commitsPerSecond}`,
+    node.latencyMs === null ? '-' : `${node.latencyMs.p99.toFixed(1)} ms`,
+    `${Math.round(node.memoryBytes / 2 ** 20)} MiB`,
+    new Date(node.startedMs).toISOString(),
+  ]
+}
+
+const standingText = ({ standing, group, node }: Status): string =>
+  plain(`${standing.message}. (Group ${group}, as node ${node} sees it)`)
+
+/** Lists the problems, unless the first line has said everything. */
+function problemsText({ problems }: Status): string[] {
+  if (problems.length <= (problems[0]?.isCritical ? 1 : 0)) return []
+  const items = problems.map(({ message, remedy }) => `- ${plain(message)}.\n  ${plain(remedy)}.`)
+  return [['Problems:', ...items].join('\n')]
+}
+
+export function stateText({ state, heardMs, drain }: NodeReport): string {
+  const text = state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state
+  if (drain === null) return text
+  return `${text}, ${drain.effects.length > 0 || drain.isLeading ? 'draining' : 'drained'}`
+}
