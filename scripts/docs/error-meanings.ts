@@ -4,7 +4,10 @@
 /** Codes of `RequestError`, and of the other answers in services/server/src/failures.ts. */
 export const answerMeanings: Readonly<Record<string, string>> = {
   'answer-compacted': 'The request was applied, but a compaction has dropped what its answer needs.',
+  'authenticate-failed':
+    "The service's function `authenticate` has thrown an error, or returned something other than a user.",
   'bad-request': 'The request is malformed, or does not fit its schema. The message names the field.',
+  'bad-result': 'A query or watch has returned something that cannot be sent, such as an iterator.',
   'body-too-large': 'The body exceeds the limit of the route, by default 64 KiB.',
   conflict: 'The name or the addresses of a joining host do not fit the cluster.',
   'credential-in-use': 'Another identity has this token.',
@@ -28,6 +31,10 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'not-found': 'The key, job, run, identity, setting or table does not exist.',
   'not-ready': '`/readyz`: the node has no majority, or is still catching up.',
   NoQuorum: 'This node has no majority. Ask another node, or read with `?stale=true`.',
+  'query-async': 'A query or watch has returned a promise.',
+  'query-failed': 'A query or watch has thrown an error.',
+  'reducer-failed': 'A reducer has thrown an error other than a `Rejection`. Its changes were undone.',
+  'schema-failed': 'The schema of an input is asynchronous, or has thrown an error.',
   'other-permissions': 'The identity exists with another role or other prefixes.',
   outdated: '`quorate fenced`: the node may have started again since this fencing.',
   'port-closed': 'TLS is enabled, but the node cannot open its port.',

@@ -58,7 +58,7 @@ ${formatReplicaErrors()}`
 }
 
 function formatAnswers(): string {
-  const pattern = /(?:new RequestError\(\s*|status: )(\d{3}),\s*(?:code: )?'([\w-]+)'/g
+  const pattern = /(?:new (?:RequestError|ServiceBug)\(\s*|status: )(\d{3}),\s*(?:code: )?'([\w-]+)'/g
   const found = [...readSources('services').matchAll(pattern)]
   const listStatuses = (code: string): string =>
     [...new Set(found.filter((match) => match[2] === code).map(([, status]) => status))].sort().join(', ')

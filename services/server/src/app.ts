@@ -20,6 +20,7 @@ import { Admission, authenticate } from './access/authenticate.ts'
 import { enforcePrefixes } from './access/prefixes.ts'
 import { identityRoutes } from './access/routes.ts'
 import { allow, describeRule } from './access/rules.ts'
+import type { Authenticate } from './access/users.ts'
 import { backupRoute } from './backup.ts'
 import { batchRoute, restrictBatches } from './batches/route.ts'
 import { Backlog } from './bounds/backlog.ts'
@@ -64,6 +65,7 @@ export interface AppOptions<M extends Machine> extends AccessOptions {
   readonly timeline: Timeline
   readonly turns: Turns
   readonly prefixKinds?: readonly string[] | undefined
+  readonly authenticate?: Authenticate | undefined
   /** Title of the OpenAPI document. */
   readonly title: string
   readonly log: FastifyBaseLogger | null
@@ -77,6 +79,8 @@ export interface AccessOptions extends EndpointOptions {
   readonly allowedHosts?: readonly string[]
   /** How long a client may leave an answer unread before it is disconnected, in milliseconds. Default: 60,000. */
   readonly unreadMs?: number
+  /** True: clients get the message and the stack of a bug in the service. Only for development. Default: false. */
+  readonly showsBugs?: boolean | undefined
 }
 
 /** Opens the application of a node. It does not listen yet. When it closes, it first answers all requests that wait. */
@@ -118,7 +122,7 @@ export async function openApp<M extends Machine>(
     reply.header('quorate-node', node.nodeid)
     done()
   })
-  answerFailures(app, () => node.replica.status.primary)
+  answerFailures(app, () => node.replica.status.primary, options.showsBugs ?? false)
   app.addHook('onRequest', ({ raw }, _, done) => {
     checkEncrypted(raw.socket, endpoint)
     done()
@@ -126,7 +130,7 @@ export async function openApp<M extends Machine>(
   restrictBatches(app)
   const names = { hosts: allowedHosts, urls: () => status.urls }
   await allowOwnPages(app, names)
-  const admission = new Admission(node, insecure)
+  const admission = new Admission(node, insecure, options.authenticate)
   app.addHook('onClose', async () => admission.close())
   authenticate(app, admission, names)
   enforcePrefixes(app)
@@ -303,7 +307,11 @@ async function describeRoutes(app: FastifyInstance, title: string): Promise<void
     },
     transform: (document) => {
       const { schema: own, url } = jsonSchemaTransform(document)
-      const schema = { ...own, ...describeRule(document.route.config) }
+      const schema = {
+        operationId: operationIdOf(document.route),
+        ...own,
+        ...describeRule(document.route.config),
+      }
       if (isPublic(document.route) || schema.params === undefined) return { schema, url }
       const { properties, ...query } = schema.querystring as { readonly properties?: object }
       const querystring = { ...query, properties: { name: namesParameter, ...properties } }
@@ -313,3 +321,8 @@ async function describeRoutes(app: FastifyInstance, title: string): Promise<void
 }
 
 const isPublic = ({ config }: RouteOptions): boolean => config?.role === null
+
+/** Returns a name such as `getJobsNameRuns` for `GET /jobs/:name/runs`. Generated clients name their methods after it. */
+const operationIdOf = ({ method, url }: RouteOptions): string =>
+  `${method}`.toLowerCase() +
+  url.replace('*', 'name').replace(/[^a-z\d]+([a-z\d]?)/gi, (_, first) => first.toUpperCase())

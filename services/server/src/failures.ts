@@ -28,6 +28,38 @@ export class RequestError extends Error {
   }
 }
 
+/** The code of a service has failed, and the request has changed nothing. The log gets `cause`, and clients `message`. */
+export class ServiceBug extends RequestError {
+  constructor(status: 500, code: string, message: string, cause: unknown) {
+    super(status, code, message)
+    this.cause = cause
+  }
+}
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** See `AccessOptions.showsBugs`. */
+    readonly showsBugs: boolean
+  }
+  interface FastifyContextConfig {
+    /** True if the route submits at most one command, so that a failed command leaves the request without effect. */
+    isOneCommand?: boolean
+  }
+}
+
+/** Logs a bug, and returns what its client may learn. */
+export function reportBug(
+  request: FastifyRequest,
+  error: unknown,
+): { readonly code: string; readonly message: string; readonly stack?: string | undefined } {
+  const internal = { code: 'internal', message: 'Internal error', cause: error }
+  const { code, message, cause } = error instanceof ServiceBug ? error : internal
+  request.log.error(error)
+  if (!request.server.showsBugs) return { code, message: `${message}. The log of this node has the details` }
+  const { message: detail = String(cause), stack } = Object(cause) as Partial<Error>
+  return { code, message: `${message}: ${detail}`, stack }
+}
+
 const retry = { 'retry-after': '1' }
 
 /**
@@ -46,7 +78,8 @@ export function answerRejections(app: FastifyInstance, statuses: Readonly<Record
  *
  * @param hasMajority whether this node is part of a majority at present
  */
-export function answerFailures(app: FastifyInstance, hasMajority: () => boolean): void {
+export function answerFailures(app: FastifyInstance, hasMajority: () => boolean, showsBugs = false): void {
+  app.decorate('showsBugs', showsBugs)
   app.setErrorHandler<FastifyError>((error, request, reply) => {
     const { status, headers = {}, details, ...named } = failureOf(error, request, hasMajority)
     // The details come last, but cannot replace the code and the message.
@@ -88,6 +121,8 @@ const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'>
 
 function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: () => boolean): Failure {
   const { code, message, statusCode } = error
+  // An earlier copy of a request with a key may have been applied through a node with another program.
+  if (error instanceof ServiceBug) return bug(request, error, !('idempotency-key' in request.headers))
   if (error instanceof RequestError) {
     const { status, headers, details } = error
     return { status, headers, code, message, details }
@@ -101,20 +136,32 @@ function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: ()
     const { outcome } = error as unknown as QuorateError
     return { ...refusal, message, ...(code === 'TooLate' && outcome && { outcome }) }
   }
-  const isBug = code === 'CommandFailed' || code === 'BadOption'
-  if (error instanceof QuorateError && !isBug) return unavailable(error, hasMajority())
-  if (statusCode !== undefined && statusCode < 500) return ofFramework(error, request.routeOptions.bodyLimit)
-  request.log.error(error)
-  const internal = {
-    status: 500,
-    code: 'internal',
-    message: 'Internal error. The log of this node has the details',
+  if (code === 'CommandFailed') {
+    const failed = new ServiceBug(
+      500,
+      'reducer-failed',
+      'The reducer has failed, and changed nothing',
+      error.cause ?? error,
+    )
+    // The group remembers this failure with the key. A hand-written route may have applied other commands before.
+    return bug(
+      request,
+      failed,
+      keyedRequests.has(request) || request.routeOptions.config.isOneCommand === true,
+    )
   }
-  // The group remembers this failure with the key. A route without a key may have applied other commands before.
-  return code === 'CommandFailed' && keyedRequests.has(request)
-    ? { ...internal, outcome: 'unapplied' }
-    : internal
+  if (error instanceof QuorateError && code !== 'BadOption') return unavailable(error, hasMajority())
+  if (statusCode !== undefined && statusCode < 500) return ofFramework(error, request.routeOptions.bodyLimit)
+  // The client has hung up during a long response, so nobody reads this one.
+  if (code === 'ERR_STREAM_PREMATURE_CLOSE' && request.raw.socket.destroyed) return ofFramework(error, 0)
+  return bug(request, error, false)
 }
+
+const bug = (request: FastifyRequest, error: Error, isUnapplied: boolean): Failure => ({
+  status: 500,
+  ...reportBug(request, error),
+  ...(isUnapplied && { outcome: 'unapplied' }),
+})
 
 /** Describes an error of fastify: a body that is not JSON, is too large, or does not match the schema. */
 function ofFramework({ statusCode: status = 400, message }: FastifyError, bodyBytesMax: number): Failure {

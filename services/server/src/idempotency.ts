@@ -4,7 +4,6 @@
 import type { Idempotency } from '@quorate/core'
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { allow } from './access/rules.ts'
 import { keyedRequests, RequestError } from './failures.ts'
 import { failures, type Routes } from './schemas.ts'
 import type { ServiceNode } from './service-node.ts'
@@ -56,7 +55,7 @@ export function timeRoute(app: Routes, node: ServiceNode): void {
         response: { 200: time, ...failures },
       },
       batchable: true,
-      ...allow('reader', 'nameless'),
+      config: { role: 'reader', prefixes: 'nameless', admitsUsers: true },
     },
     async () => {
       // The estimate of a replica without a majority may be far from the group's time.

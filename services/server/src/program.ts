@@ -286,7 +286,7 @@ async function runThree<M extends Machine>(
   log: Logger,
 ): Promise<void> {
   const interrupted = interruption()
-  const group = await DevGroup.open(service, { ...access, host, port, log, isQuiet: true })
+  const group = await DevGroup.open(service, { ...access, host, port, log, isQuiet: true, showsBugs: true })
   const token = await group.createToken('developer', { role: 'operator' })
   const urls = group.nodes.map(({ service: { nodeid } }) => group.url(nodeid))
   for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} answers at ${url}`)

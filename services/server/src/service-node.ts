@@ -3,6 +3,7 @@
 import type { Status } from '@quorate/client'
 import type { ConfiguredNode, LiveConfig } from '@quorate/cmap-config'
 import {
+  type Caller,
   type Commands,
   type Idempotency,
   type Machine,
@@ -144,16 +145,17 @@ export class ServiceNode<M extends Machine = Machine> {
    * is applied only once, and each copy of the request gets its outcome. So the command's input must follow from the
    * request alone, and the route's answer from the command's outcome. Give the route the schema `idempotencyHeaders`.
    *
+   * @param caller becomes `ctx.caller` in the reducer. Default: none
    * @throws {RequestError} `bad-request`: the key or the deadline is malformed
    */
-  submitFor(request: FastifyRequest): Commands<M> {
-    return this.#submit(readIdempotency(request))
+  submitFor(request: FastifyRequest, caller?: Caller): Commands<M> {
+    return this.#submit(readIdempotency(request), caller)
   }
 
-  #submit(idempotency: Idempotency | undefined): Commands<M> {
+  #submit(idempotency: Idempotency | undefined, caller?: Caller): Commands<M> {
     const { majority, load } = this.#host
     majority.check()
-    return load.timed(this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency }).submit)
+    return load.timed(this.replica.with({ deadlineMs: this.limits.deadlineMs, idempotency, caller }).submit)
   }
 
   /**

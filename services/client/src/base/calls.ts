@@ -135,7 +135,7 @@ export class ServiceCalls {
       try {
         const options = { ...patience, tryOthersOn: ['too-old'], onOpen }
         for await (const { event, data, id } of follow<unknown>(this.#nodes, next, stop, options)) {
-          if (event === 'failed') throw new ServiceError('unexpected-answer', `${data}`)
+          if (event === 'failed') throw failedStream(data)
           if (event === 'position') {
             position = id
             yield items.splice(0)
@@ -165,6 +165,11 @@ export class ServiceCalls {
     if (answer.status !== 409) throw errorOf(answer)
     throw new ServiceRejection(failure.code, failure.message, this.#codec.decode(failure['data']))
   }
+}
+
+function failedStream(data: unknown): ServiceError {
+  const { code, message, ...details } = Object(data) as Record<string, unknown>
+  return new ServiceError(String(code), String(message), { details })
 }
 
 /** Returns whether no node has the entries after a position, or the position belongs to another log or version. */

@@ -14,6 +14,7 @@ import type { ServiceNode } from '../service-node.ts'
 import { allPermissions, type Credential, hasExpired } from './identities.ts'
 import { checkRole } from './rules.ts'
 import { hashCertificate, hashToken } from './tokens.ts'
+import { type Authenticate, findUser, isUser } from './users.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -74,11 +75,13 @@ export class Admission {
   readonly close: () => void
   readonly #node: ServiceNode
   readonly #insecure: boolean
+  readonly #authenticate: Authenticate | undefined
   /** The answers that are not complete yet: streams, long polls, and reads that wait for this node to catch up. */
-  readonly #open = new TransientMap<(refusal: RequestError) => void, Presented>()
+  readonly #open = new TransientMap<(refusal: RequestError) => void, Admitted['checkAgain']>()
 
   /** @param insecure whether requests without a valid credential count as those of an operator */
-  constructor(node: ServiceNode, insecure: boolean) {
+  constructor(node: ServiceNode, insecure: boolean, authenticate?: Authenticate) {
+    this.#authenticate = authenticate
     this.#node = node
     this.#insecure = insecure
     const timer = setInterval(() => this.#endInvalid(), expiryCheckMs).unref()
@@ -90,36 +93,63 @@ export class Admission {
   }
 
   /**
+   * @param admitsUsers whether the service's own users may make the request
    * @throws {RequestError} `unauthorized`, `NoQuorum`
    */
-  async admit(socket: Socket, token: string | undefined, mayChange: boolean): Promise<Admitted> {
+  async admit(
+    socket: Socket,
+    token: string | undefined,
+    mayChange: boolean,
+    admitsUsers = false,
+  ): Promise<Admitted> {
     const node = this.#node
     if (operatorConnections.has(socket)) return { identity: operator, isDeliberate: true, ...lasting }
     const presented: Presented | null =
       token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
+    const user =
+      admitsUsers &&
+      token !== undefined &&
+      this.#authenticate &&
+      (await this.#admitUser(this.#authenticate, token))
+    if (user) return user
     const isCurrent =
       presented !== null && needsCurrentState(node, mayChange, presented) && (await catchUp(node))
     const identity = presented === null ? undefined : identify(node, presented)
     if (presented !== null && identity !== undefined) {
-      const watch: Admitted['watch'] = (end) => {
-        this.#open.set(end, presented)
-        return () => void this.#open.delete(end)
-      }
       const checkAgain = () =>
         identify(node, presented) === undefined ? refuse(node, presented, true) : undefined
       // A foreign web page has no token. But a browser sends its client certificate by itself.
-      return { identity, isDeliberate: presented.kind === 'token', checkAgain, watch }
+      return this.#watched({ identity, isDeliberate: presented.kind === 'token', checkAgain })
     }
     if (this.#insecure) return { identity: anybody, isDeliberate: false, ...lasting }
     if (presented !== null) throw refuse(node, presented, isCurrent)
     throw unauthorized('This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN')
   }
 
+  /** Returns `null` unless the token belongs to a user. The service never sees a token that this node knows. */
+  async #admitUser(authenticate: Authenticate, token: string): Promise<Admitted | null> {
+    if (this.#node.identities.find('token', hashToken(token)) !== undefined) return null
+    const identity = await findUser(authenticate, token)
+    if (identity === null) return null
+    const { expiresAtMs = Number.POSITIVE_INFINITY } = identity.user
+    const checkAgain = () => (Date.now() < expiresAtMs ? undefined : unauthorized('The token has expired'))
+    return this.#watched({ identity, isDeliberate: true, checkAgain })
+  }
+
+  #watched(admitted: Omit<Admitted, 'watch'>): Admitted {
+    const watch: Admitted['watch'] = (end) => {
+      this.#open.set(end, admitted.checkAgain)
+      return () => void this.#open.delete(end)
+    }
+    return { ...admitted, watch }
+  }
+
   #endInvalid(): void {
-    for (const [end, presented] of this.#open) {
-      if (identify(this.#node, presented) !== undefined) continue
+    for (const [end, checkAgain] of this.#open) {
+      const refusal = checkAgain()
+      if (refusal === undefined) continue
       this.#open.delete(end)
-      end(refuse(this.#node, presented, true))
+      end(refusal)
     }
   }
 }
@@ -154,18 +184,20 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
     request.identity = identity
   }
   app.addHook('onRequest', (request, { raw: response }, done) => {
-    const { role = 'operator' } = request.routeOptions.config
+    const { role = 'operator', admitsUsers = false } = request.routeOptions.config
     if (role === null || request.is404) return done()
     const batch = findBatch(request)
     if (batch !== null) {
       checks.set(request, checks.get(batch) as Admitted['checkAgain'])
       request.identity = batch.identity
+      if (isUser(batch.identity) && !admitsUsers)
+        throw new RequestError(403, 'forbidden', 'This request needs an access token of the group')
       checkRole(request.identity, role)
       return done()
     }
     const { socket, headers, method } = request
     admission
-      .admit(socket, readToken(headers.authorization), method !== 'GET')
+      .admit(socket, readToken(headers.authorization), method !== 'GET', admitsUsers)
       .then((admitted) => {
         identifyRequest(request, response, admitted)
         checkRole(request.identity, role)

@@ -5,7 +5,6 @@ import type { IncomingMessage } from 'node:http'
 import { batchLimits, type CallAnswer } from '@quorate/client/base'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { allow } from '../access/rules.ts'
 import { findClient } from '../bounds/bound-clients.ts'
 import type { Turns } from '../bounds/turns.ts'
 import { RequestError } from '../failures.ts'
@@ -109,7 +108,7 @@ export function batchRoute(app: Routes, node: ServiceNode, turns: Turns): void {
       },
       // A character has at most three bytes.
       bodyLimit: 4 * batchLimits.lengthMax,
-      ...allow('reader', 'scoped'),
+      config: { role: 'reader', prefixes: 'scoped', admitsUsers: true },
     },
     async (request, reply) => {
       const { calls } = request.body

@@ -4,6 +4,7 @@
 import { inspect } from 'node:util'
 import type { Change, TypedService } from '@quorate/client'
 import type {
+  Caller,
   Commands,
   EffectHandlers,
   EventOf,
@@ -15,6 +16,7 @@ import type {
   StateOf,
 } from '@quorate/core'
 import { type Role, roles } from '../access/rules.ts'
+import type { Authenticate } from '../access/users.ts'
 import type { ServiceRoutes } from '../app.ts'
 import type { Service } from '../node.ts'
 import { type Callable, derivedRoutes, type FindNames, type Interface, type Selection } from './routes.ts'
@@ -24,13 +26,13 @@ type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['output']
 
 /** A function of the state that also takes an input: see `query`. */
 export interface Query<State, S extends Schema, Result> {
-  (state: State, input: OutputOf<S>): Result
+  (state: State, input: OutputOf<S>, caller: Caller): Result
   readonly schema: S
   readonly names: FindNames<OutputOf<S>> | null
 }
 
 /**
- * Gives a query or a watch an input. The schema checks it, and `select` gets the parsed input.
+ * Gives a query or a watch an input. The schema checks it, and `select` gets the parsed input and the caller.
  *
  * ```ts
  * queries: { leasesOf: query(z.string(), (state, owner) => [...state.leases.where('owner', owner)]) }
@@ -40,17 +42,17 @@ export interface Query<State, S extends Schema, Result> {
  */
 export function query<State, S extends Schema, Result>(
   schema: S,
-  select: (state: State, input: OutputOf<S>) => Result,
+  select: (state: State, input: OutputOf<S>, caller: Caller) => Result,
   names: FindNames<OutputOf<S>> | null = null,
 ): Query<State, S, Result> {
-  if (typeof schema?.['~standard']?.validate !== 'function' || typeof select !== 'function')
+  if (!isSchema(schema) || typeof select !== 'function')
     throw new TypeError(
       'query needs a Standard Schema and a function, as in query(z.string(), (state, name) => …)',
     )
-  return Object.assign((state: State, input: OutputOf<S>) => select(state, input), { schema, names })
+  return Object.assign(select.bind(undefined), { schema, names })
 }
 
-type Selections<M> = Readonly<Record<string, (state: StateOf<M>, input: never) => unknown>>
+type Selections<M> = Readonly<Record<string, (state: StateOf<M>, input: never, caller: Caller) => unknown>>
 
 /** A command that identities with prefixes may submit, too. */
 interface ScopedCommand<Command> {
@@ -72,7 +74,10 @@ export interface ServiceDefinition<
    * `{ role, names }` to admit identities with prefixes.
    */
   readonly commands?: { readonly [Name in Exposed]: Role | ScopedCommand<Commands<M>[Name]> }
-  /** Functions of the state, which every role may call. To give one an input, use `query`. */
+  /**
+   * Functions of the state, which every role may call. To give one an input, use `query`. The third argument is the
+   * caller. To deny it, throw a `Rejection`.
+   */
   readonly queries?: Queries & Selections<M>
   /**
    * Functions of the state whose changes every role may follow. A node calls them after each log entry, for each
@@ -83,8 +88,19 @@ export interface ServiceDefinition<
   readonly events?: Events & Role
   /** Kinds of names, such as `pools`, to whose prefixes an identity can be restricted. Default: none. */
   readonly prefixKinds?: readonly string[]
-  /** Handlers of the machine's effects, as for `replica.perform`. A node runs up to 16 of each at a time. */
+  /** Schemas of the results of commands and queries. They describe the results in the OpenAPI document, and check nothing. */
+  readonly results?: Readonly<Record<string, Schema>>
+  /**
+   * Admits the service's own users, whose tokens the group does not know. A user has the role `client` for the commands,
+   * queries, watches and events of this definition, and reaches no other route. Default: there are no such users.
+   */
+  readonly authenticate?: Authenticate
+  /** Queries and watches that identities with prefixes may call, too, because they reveal no name. Default: none. */
+  readonly open?: readonly string[]
+  /** Handlers of the machine's effects, as for `replica.perform`. */
   readonly perform?: EffectHandlers<M>
+  /** Maximum number of effects of each name that one node performs concurrently, 1 to 1000. Default: 16. */
+  readonly concurrency?: { readonly [Name in keyof EffectHandlers<M>]?: number }
   /** Hand-written routes, beside the derived ones. */
   readonly routes?: ServiceRoutes<M>
   /**
@@ -163,23 +179,50 @@ export function defineService<
     watches = {},
     events = null,
     prefixKinds = [],
+    results = {},
+    open = [],
+    authenticate,
     perform = {},
+    concurrency = {},
     ...unknown
   } = definition
   for (const name of Object.keys(unknown))
     refuse(
-      `there is no option '${name}'. Use machine, commands, queries, watches, events, prefixKinds, perform, routes, previous or version`,
+      `there is no option '${name}'. Use machine, commands, queries, watches, events, results, authenticate, prefixKinds, open, perform, concurrency, routes, previous or version`,
     )
   if (machine?.inputs === undefined) refuse('machine must be a result of defineMachine')
   if (previous !== undefined && previous?.interfaces?.[0]?.machine !== machine.previous)
     refuse(`previous must be the service of the machine that is the 'previous' of version ${machine.version}`)
+  if (authenticate !== undefined && typeof authenticate !== 'function')
+    refuse(`authenticate must be a function of the token (got ${inspect(authenticate)})`)
+  const resultSchemas = checkAll('results', results, (schema, name, path) => {
+    if (!Object.hasOwn(commands, name) && !Object.hasOwn(queries, name))
+      refuse(`${path} names no command or query`)
+    return isSchema(schema) ? schema : refuse(`${path} must be a Standard Schema`)
+  })
+  for (const name of Object.keys(concurrency))
+    if (!Object.hasOwn(perform, name)) refuse(`concurrency.${name} names no handler in perform`)
+  for (const name of open)
+    if (!Object.hasOwn({ ...queries, ...watches }, name))
+      refuse(`open names '${name}', which is no query or watch`)
+  const resultOf = (name: string) => ({ result: resultSchemas.get(name) ?? null })
+  const checkSelections = (option: string, all: object) =>
+    checkAll(option, all, (select, name, path) => ({
+      ...checkSelection(select, path),
+      result: (option === 'queries' && resultSchemas.get(name)) || null,
+      ...(open.includes(name) && { names: () => ({}) }),
+    }))
   const own: Interface = {
     machine,
-    commands: checkAll('commands', commands, (rule, name) => checkCommand(machine, name, rule)),
-    queries: checkAll('queries', queries, checkSelection),
-    watches: checkAll('watches', watches, checkSelection),
+    commands: checkAll('commands', commands, (rule, name) => ({
+      ...checkCommand(machine, name, rule),
+      ...resultOf(name),
+    })),
+    queries: checkSelections('queries', queries),
+    watches: checkSelections('watches', watches),
     events: events === null ? null : checkRole('events', events),
     handlers: perform,
+    concurrency,
   }
   for (const name of own.queries.keys())
     if (own.commands.has(name))
@@ -189,6 +232,7 @@ export function defineService<
     machine,
     interfaces,
     prefixKinds,
+    authenticate,
     ...(version !== undefined && { version }),
     async routes(app, node) {
       await app.register(derivedRoutes(interfaces), node)
@@ -205,13 +249,16 @@ function performEffects(
   taken: readonly string[] = [],
 ): void {
   if (newest === undefined) return
-  const handlers = Object.entries(newest.handlers).filter(([name]) => !taken.includes(name))
-  if (handlers.length > 0) replica.perform(Object.fromEntries(handlers), { concurrency })
+  for (const [name, handler] of Object.entries(newest.handlers))
+    if (!taken.includes(name))
+      replica.perform({ [name]: handler }, { concurrency: newest.concurrency[name] ?? defaultConcurrency })
   performEffects(replica.previous as Replica, older, [...taken, ...Object.keys(newest.handlers)])
 }
 
-/** Highest number of effects with the same name that a node performs in parallel. */
-const concurrency = 16
+const defaultConcurrency = 16
+
+const isSchema = (schema: unknown): schema is Schema =>
+  typeof (schema as Partial<Schema> | undefined)?.['~standard']?.validate === 'function'
 
 function checkAll<T>(
   option: string,
@@ -230,7 +277,7 @@ function checkAll<T>(
   )
 }
 
-function checkCommand({ inputs }: Machine, name: string, rule: unknown): Callable {
+function checkCommand({ inputs }: Machine, name: string, rule: unknown): Omit<Callable, 'result'> {
   const schema =
     inputs.get(name) ??
     refuse(
@@ -255,10 +302,10 @@ function checkRole(path: string, given: unknown): Role {
   )
 }
 
-function checkSelection(select: unknown, _: string, path: string): Selection {
+function checkSelection(select: unknown, path: string): Omit<Selection, 'result'> {
   if (typeof select !== 'function') refuse(`${path} must be a function of the state (got ${inspect(select)})`)
   const { schema = null, names = null } = select as Partial<Selection>
-  if (schema === null && select.length > 1)
+  if (schema === null && select.length === 2)
     refuse(`${path} takes an input, so it needs a schema: query(schema, function)`)
   return { schema, role: 'reader', names: checkNames(path, names), select: select as Selection['select'] }
 }

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Connection, connect, ServiceError } from '@quorate/client'
 import { suite } from 'uvu'
-import { equal, is, match, ok } from 'uvu/assert'
+import { equal, is, ok } from 'uvu/assert'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup } from '../dev-group.ts'
 import { notes } from './notes.test-support.ts'
@@ -164,13 +164,13 @@ test('a watch whose function throws ends with an error, and the node continues',
   await submit.put({ key: 'poison', value: 1 })
   const error = await watch.next().catch((error) => error)
   ok(error instanceof ServiceError)
-  match(error.message, /^The watch has failed/)
+  is(error.code, 'query-failed')
   is(
     await client.watch
       .eventual()
       .next()
       .catch(({ code }) => code),
-    'unexpected-answer',
+    'query-async',
   )
   is(await client.query.size(), 1)
 })

@@ -6,6 +6,8 @@ import { type History, type HistoryEntry, type ReadonlyTable, type Replica, Tabl
 import { type EventFeed, eventText } from '../event-streams.ts'
 import { RequestError } from '../failures.ts'
 
+type Encoder = Pick<Codec, 'encode'>
+
 /**
  * Returns the events that lead a client from the state of the last call to this entry. After the first call, they
  * describe the whole state. The function remembers the state at once, but may make the events only when they are read.
@@ -14,12 +16,12 @@ export type Report = (entry: Pick<HistoryEntry, 'state' | 'events'>) => Iterable
 
 /** Reports the machine's events. */
 export const reportEvents =
-  (codec: Codec): Report =>
+  (codec: Encoder): Report =>
   ({ events }) =>
     events.map((event) => encodeEvent('event', event, codec))
 
 /** Reports the changes of a table, or else each new value. */
-export function reportSelected(select: (state: unknown) => unknown, codec: Codec): Report {
+export function reportSelected(select: (state: unknown) => unknown, codec: Encoder): Report {
   let before: unknown = nothing
   let text = ''
   return ({ state }) => {
@@ -40,7 +42,7 @@ const nothing = Symbol('nothing')
 function* reportChanges(
   table: ReadonlyTable<unknown>,
   earlier: ReadonlyTable<unknown> | null,
-  codec: Codec,
+  codec: Encoder,
 ): Iterable<string> {
   if (earlier === null) for (const [key, after] of table) yield encodeEvent('change', { key, after }, codec)
   else
@@ -48,7 +50,7 @@ function* reportChanges(
       yield encodeEvent('change', { key, after }, codec)
 }
 
-const encodeEvent = (name: string, value: unknown, codec: Codec): string =>
+const encodeEvent = (name: string, value: unknown, codec: Encoder): string =>
   eventText(name, codec.encode(value) ?? null)
 
 /** `next` returns after this many characters, or after this many milliseconds. */
@@ -66,8 +68,8 @@ export interface FeedOptions {
   /** The client's last position; `undefined` if it needs the present state. */
   readonly position: string | undefined
   readonly wake: () => void
-  /** Receives an error of `report`. The stream then ends. */
-  readonly failed: (error: unknown) => void
+  /** Receives an error of `report`, and returns its `code` and `message` for the client. The stream then ends. */
+  readonly failed: (error: unknown) => object
 }
 
 /** The events for one client. The replica must be up to date when it is made: otherwise, the client could go back. */
@@ -103,8 +105,7 @@ export class HistoryFeed implements EventFeed {
       }
       return text
     } catch (error) {
-      this.#options.failed(error)
-      return text + eventText('failed', 'The watch has failed. The log of the node has the details')
+      return text + eventText('failed', this.#options.failed(error))
     }
   }
 

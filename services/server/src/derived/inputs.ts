@@ -1,10 +1,10 @@
 // The inputs of derived routes: how a request's JSON becomes a value, and how OpenAPI describes it.
 
 import { type Codec, fromPlainForm, plainJson, typedJson } from '@quorate/client/base'
-import { parseInput, QuorateError, type Schema } from '@quorate/core'
+import { parseInput as parseWithSchema, QuorateError, type Schema } from '@quorate/core'
 import type { FastifyRequest } from 'fastify'
 import type { z } from 'zod'
-import { RequestError } from '../failures.ts'
+import { RequestError, ServiceBug } from '../failures.ts'
 
 /** The type of a request's body also decides the format of the answer. */
 export const chooseCodec = ({ headers }: FastifyRequest): Codec =>
@@ -28,6 +28,23 @@ export function readInput(request: FastifyRequest, schema: Schema | null): unkno
     throw new RequestError(400, 'bad-request', `${request.routeOptions.url} takes no input. Send no body`)
   return codec === plainJson && schema !== null ? restoreTypes(request, schema) : input
 }
+
+/** @throws {QuorateError} `InvalidInput` @throws {ServiceBug} `schema-failed` */
+export function parseInput(schema: Schema, name: string, input: unknown): unknown {
+  try {
+    return parseWithSchema(schema, name, input)
+  } catch (error) {
+    throw error instanceof QuorateError && error.code === 'InvalidInput' ? error : schemaFailed(name, error)
+  }
+}
+
+export const schemaFailed = (name: string, cause: unknown): ServiceBug =>
+  new ServiceBug(
+    500,
+    'schema-failed',
+    `The schema of '${name}' is asynchronous, or has thrown an error`,
+    cause,
+  )
 
 /** A problem that a schema reports. zod and valibot name the type that they expect, and zod the problems of a union. */
 interface Issue {
@@ -131,20 +148,22 @@ const zodOptions: z.core.ToJSONSchemaParams = {
 /** Returns whether a schema is `z.void()`. JSON Schema would describe it as any value. */
 export const isVoid = (schema: Schema): boolean => (schema as Partial<z.ZodType>).def?.type === 'void'
 
+type Side = 'input' | 'output'
+
 interface DescribedSchema {
-  readonly jsonSchema?: { input(options: object): object }
+  readonly jsonSchema?: Record<Side, (options: object) => object>
 }
 
-/** Returns the JSON Schema of an input. It allows anything if the schema's library cannot describe the input. */
-export function describeInput(schema: Schema): object {
+/** Returns the JSON Schema of an input or a result. It allows anything if the schema's library cannot describe it. */
+export function describeSchema(schema: Schema, side: Side): object {
   const unknown = (why: string): object => ({
-    description: `The schema of this input cannot be shown: ${why}`,
+    description: `The schema of this value cannot be shown: ${why}`,
   })
   const { jsonSchema, vendor } = schema['~standard'] as DescribedSchema & Schema['~standard']
   if (jsonSchema === undefined) return unknown(`${vendor} does not implement Standard JSON Schema`)
   try {
     const options = { target: 'draft-2020-12', ...(vendor === 'zod' && { libraryOptions: zodOptions }) }
-    const { $schema: _, ...described } = jsonSchema.input(options) as { readonly $schema?: string }
+    const { $schema: _, ...described } = jsonSchema[side](options) as { readonly $schema?: string }
     // Its references would begin at the root of the OpenAPI document.
     return JSON.stringify(described).includes('"$ref":')
       ? unknown('it refers to other schemas, or to itself')

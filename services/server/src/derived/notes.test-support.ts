@@ -81,6 +81,7 @@ export const notes = defineService({
       return notes.size
     },
   },
+  results: { echo: typed, size: z.int(), note: z.string().optional() },
   events: 'client',
   routes: (app, node) => void app.get('/count', allow('reader'), () => node.read(({ count }) => ({ count }))),
 })

@@ -129,7 +129,10 @@ test('a retry whose fields have another order is the same request', async ({ cli
   await client.submit.remove('reordered')
   await client.submit.put({ value: [{ b: 2, a: 1 }], key: 'reordered' }, once)
   is(await client.query.note('reordered'), undefined)
-  is((await failure(client.submit.put({ key: 'reordered', value: [{ a: 2, b: 1 }] }, once))).code, 'key-reused')
+  is(
+    (await failure(client.submit.put({ key: 'reordered', value: [{ a: 2, b: 1 }] }, once))).code,
+    'key-reused',
+  )
 })
 
 test('no input makes a route fail or wait', async (context) => {
@@ -163,7 +166,7 @@ test('the answer to an input with many mistakes is short', async (context) => {
 
 test('a schema that throws counts as a bug, and the node continues', async (context) => {
   is((await post(context, '/queries/host', '"no URL"')).status, 500)
-  is((await failure(context.client.query.host('no URL'))).code, 'unexpected-answer')
+  is((await failure(context.client.query.host('no URL'))).code, 'schema-failed')
   is(await context.client.query.host('http://a.example/b'), 'a.example')
 })
 
@@ -174,7 +177,7 @@ test('an input that cannot be sent fails in the client, and a result that cannot
     (await failure(client.submit.put({ key: 'a', value: () => {} }))).message,
     /value\.value is a Function/,
   )
-  is((await failure(client.query.table())).code, 'unexpected-answer')
+  is((await failure(client.query.table())).code, 'bad-result')
 })
 
 test('the OpenAPI document has the schemas of inputs, and the codes of rejections', async ({ group }) => {
@@ -197,8 +200,27 @@ test('the OpenAPI document has the schemas of inputs, and the codes of rejection
   )
 })
 
+test('the OpenAPI document has the schemas of results, and a unique id for each operation', async ({
+  group,
+}) => {
+  const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
+  const resultOf = (path: string) => paths[path].post.responses[200].content['application/json'].schema
+  equal(resultOf('/commands/echo').properties.result.properties.date, { type: 'string', format: 'date-time' })
+  equal([resultOf('/queries/size').required, resultOf('/queries/note').required], [['result'], []])
+  const ids = Object.values<object>(paths).flatMap((path) =>
+    Object.values(path).map(({ operationId }) => operationId),
+  )
+  ok(ids.includes('submit_echo') && ids.includes('getStatus') && ids.every((id) => /^\w+$/.test(id ?? '')))
+  is(new Set(ids).size, ids.length)
+})
+
 test('a wrong definition is refused', () => {
   const { machine } = notes
+  throws(
+    () => defineService({ machine, commands: { put: 'client' }, results: { count: z.int() } }),
+    /results\.count names no/,
+  )
+  throws(() => defineService({ machine, concurrency: { mail: 1 } }), /concurrency\.mail names no/)
   throws(
     () => defineService({ machine, commands: { unchecked: 'client' } }),
     /no schema for a command 'unchecked'/,

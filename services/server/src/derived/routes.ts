@@ -5,19 +5,20 @@
 import { types } from 'node:util'
 import type { Identity } from '@quorate/client'
 import { type Codec, typedJson } from '@quorate/client/base'
-import { type Machine, parseInput, Rejection, type Schema } from '@quorate/core'
+import { type Caller, type Machine, QuorateError, Rejection, type Schema } from '@quorate/core'
 import type { FastifyReply, FastifyRequest, FastifySchema } from 'fastify'
 import { jsonSchemaTransform } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import { checkUnrestricted, Scope } from '../access/prefixes.ts'
 import { checkRole, describeRule, type Role, roles } from '../access/rules.ts'
+import { callerOf } from '../access/users.ts'
 import type { ServiceRoutes } from '../app.ts'
-import { RequestError } from '../failures.ts'
+import { RequestError, reportBug, ServiceBug } from '../failures.ts'
 import { idempotencyHeaders } from '../idempotency.ts'
 import { events, failures, type Routes, stale } from '../schemas.ts'
 import type { ServiceNode } from '../service-node.ts'
 import { HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
-import { chooseCodec, describeInput, isVoid, readInput } from './inputs.ts'
+import { chooseCodec, describeSchema, isVoid, parseInput, readInput, schemaFailed } from './inputs.ts'
 
 /**
  * Returns the names that a parsed input concerns, by their kind, as in `({ pool }) => ({ pools: pool })`. An identity with
@@ -34,11 +35,13 @@ export interface Callable {
   readonly schema: Schema | null
   /** `null` if identities with prefixes may not call it. */
   readonly names: FindNames<unknown> | null
+  /** Describes the result in the OpenAPI document; `null` if the service has no schema for it. */
+  readonly result: Schema | null
 }
 
 /** A query or a watch. */
 export interface Selection extends Callable {
-  select(state: unknown, input: unknown): unknown
+  select(state: unknown, input: unknown, caller: Caller): unknown
 }
 
 /** The parts of one version of a machine that clients may use, by their names. */
@@ -50,6 +53,8 @@ export interface Interface {
   readonly events: Role | null
   /** Handlers of the machine's effects. */
   readonly handlers: object
+  /** The concurrency of those handlers that do not have the default. */
+  readonly concurrency: Readonly<Record<string, number | undefined>>
 }
 
 /** One request, for the version that the group runs. */
@@ -68,6 +73,8 @@ interface Call<Target> {
 interface Kind<Target extends Callable> {
   targets(of: Interface): ReadonlyMap<string, Target>
   url(name: string): string
+  /** Begins the `operationId` of each route. */
+  readonly verb: string
   /** Whether a GET does the same as a POST without a body. */
   readonly isSafe: boolean
   /** Whether it may be called in a batch. */
@@ -81,6 +88,7 @@ const result = z.object({ result: z.unknown().optional() })
 const commands: Kind<Callable> = {
   targets: ({ commands }) => commands,
   url: (name) => `/commands/${name}`,
+  verb: 'submit',
   isSafe: false,
   batchable: true,
   describe: (name, { rejections }) => ({
@@ -89,14 +97,19 @@ const commands: Kind<Callable> = {
     response: { 200: result, 409: describeRejection(rejections), ...failures },
   }),
   async answer({ node, name, input, codec, request, reply }) {
-    const submit = Reflect.get(node.submitFor(request), name) as (input: unknown) => Promise<unknown>
+    const all = node.submitFor(request, callerOf(request.identity))
+    const submit = Reflect.get(all, name) as (input: unknown) => Promise<unknown>
     const result = await submit(input).catch((error) => {
-      if (!(error instanceof Rejection)) throw error
-      throw new Rejection(error.code, error.message, { data: codec.encode(error.data) })
+      if (error instanceof Rejection) throw encodeRejection(error, codec)
+      // The server's own options are valid, and its bodies fit into a message. So only the schema can cause this code.
+      throw error instanceof QuorateError && error.code === 'BadOption' ? schemaFailed(name, error) : error
     })
     return reply.type(codec.mediaType).send(encodeResult(result, codec))
   },
 }
+
+const encodeRejection = ({ code, message, data }: Rejection, codec: Codec): Rejection =>
+  new Rejection(code, message, { data: codec.encode(data) })
 
 function describeRejection(codes: readonly string[] | null): z.ZodType {
   // The enum only documents the codes: during an upgrade, the previous version may answer with others.
@@ -108,6 +121,7 @@ function describeRejection(codes: readonly string[] | null): z.ZodType {
 const queries: Kind<Selection> = {
   targets: ({ queries }) => queries,
   url: (name) => `/queries/${name}`,
+  verb: 'query',
   isSafe: true,
   batchable: true,
   describe: (name) => ({
@@ -121,7 +135,7 @@ const queries: Kind<Selection> = {
     // While the group runs an older version, only a read can tell whether its state has this version's shape.
     const isStale = stale && [0, machine.version].includes(node.replica.version)
     const select = withInput(call)
-    const text = await node.look(isStale, (state) => encodeResult(select(state), codec))
+    const text = await node.look(isStale, (state) => encodeResult(select(state), checked(call)))
     return reply.type(codec.mediaType).send(text)
   },
 }
@@ -139,19 +153,21 @@ const resumable = {
 const watches: Kind<Selection> = {
   targets: ({ watches }) => watches,
   url: (name) => `/watches/${name}`,
+  verb: 'watch',
   isSafe: true,
   batchable: false,
   describe: (name) => ({
     summary: `Reports the present state of ${name}, and then each change`,
     ...resumable,
   }),
-  answer: (call) => sendFeed(call, reportSelected(withInput(call), call.codec)),
+  answer: (call) => sendFeed(call, reportSelected(withInput(call), checked(call))),
 }
 
 const machineEvents: Kind<Callable> = {
   targets: ({ events: role }) =>
-    new Map(role === null ? [] : [['events', { role, schema: null, names: null }]]),
+    new Map(role === null ? [] : [['events', { role, schema: null, names: null, result: null }]]),
   url: () => '/events',
+  verb: 'follow',
   isSafe: true,
   batchable: false,
   describe: () => ({ summary: "Reports the machine's events", ...resumable }),
@@ -182,7 +198,7 @@ function addRoutes<Target extends Callable>(
   for (const name of new Set(interfaces.flatMap((each) => [...kind.targets(each).keys()]))) {
     const targets = interfaces.map((each) => kind.targets(each).get(name))
     const newest = targets.findIndex((target) => target !== undefined)
-    const { schema } = targets[newest] as Target
+    const { schema, result } = targets[newest] as Target
     const role = roles.find((role) => targets.some((target) => target?.role === role)) as Role
     const prefixes = targets.some((target) => target?.names) ? 'scoped' : 'unrestricted'
     const handler = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
@@ -197,15 +213,29 @@ function addRoutes<Target extends Callable>(
     }
     const route = { url: kind.url(name), handler, batchable: kind.batchable }
     const describe = (): FastifySchema => kind.describe(name, (interfaces[newest] as Interface).machine)
-    const swaggerTransform: typeof jsonSchemaTransform = (document) => {
-      const described = jsonSchemaTransform(document)
-      const body = schema && !isVoid(schema) && { body: describeInput(schema) }
-      return { ...described, schema: { ...described.schema, ...describeRule({ role, prefixes }), ...body } }
+    const methods = kind.isSafe && schema === null ? (['POST', 'GET'] as const) : (['POST'] as const)
+    for (const method of methods) {
+      const swaggerTransform: typeof jsonSchemaTransform = (document) => {
+        const { schema: own, url } = jsonSchemaTransform(document)
+        const operationId = `${method === 'GET' ? 'get_' : ''}${kind.verb}_${name.replace('/', '.')}`
+        const body = schema && !isVoid(schema) && { body: describeSchema(schema, 'input') }
+        const response = { ...(own.response as object), ...(result && { 200: describeResult(result) }) }
+        return {
+          url,
+          schema: { ...own, ...describeRule({ role, prefixes }), operationId, ...body, response },
+        }
+      }
+      const config = { role, prefixes, admitsUsers: true, isOneCommand: true, swaggerTransform } as const
+      app.route({ ...route, method, schema: describe(), config })
     }
-    app.route({ ...route, method: 'POST', schema: describe(), config: { role, prefixes, swaggerTransform } })
-    if (kind.isSafe && schema === null)
-      app.route({ ...route, method: 'GET', schema: describe(), config: { role, prefixes } })
   }
+}
+
+function describeResult(schema: Schema): object {
+  const properties = isVoid(schema) ? {} : { result: describeSchema(schema, 'output') }
+  // JSON omits a result that is `undefined`.
+  const isOptional = !('issues' in Object(schema['~standard'].validate(undefined)))
+  return { type: 'object', properties, required: isOptional ? [] : Object.keys(properties) }
 }
 
 /**
@@ -245,19 +275,42 @@ function refuseMissing(url: string, isComing: boolean, { replica }: ServiceNode)
   throw new RequestError(503, 'VersionTooOld', `${lacks}. Upgrade all nodes first`)
 }
 
-/** @throws {QuorateError} `InvalidInput` */
-function withInput({ name, target, input }: Call<Selection>): (state: unknown) => unknown {
+/**
+ * Returns the function of a query or watch for one call. That function throws a `ServiceBug` or a `Rejection`.
+ *
+ * @throws {QuorateError} `InvalidInput`
+ */
+function withInput({ name, target, input, codec, request }: Call<Selection>): (state: unknown) => unknown {
   const parsed = target.schema === null ? undefined : parseInput(target.schema, name, input)
+  const caller = callerOf(request.identity)
   return (state) => {
-    const selected = target.select(state, parsed)
+    let selected: unknown
+    try {
+      selected = target.select(state, parsed, caller)
+    } catch (cause) {
+      if (cause instanceof Rejection) throw encodeRejection(cause, codec)
+      throw new ServiceBug(500, 'query-failed', `The function of '${name}' has thrown an error`, cause)
+    }
     if (!types.isPromise(selected)) return selected
     // Without this handler, a rejection of the promise would end the process.
     selected.catch(() => {})
-    throw new TypeError(`'${name}' returned a promise, but queries and watches must be synchronous`)
+    const cause = new TypeError('Queries and watches must be synchronous')
+    throw new ServiceBug(500, 'query-async', `The function of '${name}' has returned a promise`, cause)
   }
 }
 
-const encodeResult = (result: unknown, codec: Codec): string =>
+/** Returns the codec for the results of a query or watch. Unlike those of reducers, nothing has checked them yet. */
+const checked = ({ name, codec }: Call<Selection>): Pick<Codec, 'encode'> => ({
+  encode(value) {
+    try {
+      return codec.encode(value)
+    } catch (cause) {
+      throw new ServiceBug(500, 'bad-result', `The result of '${name}' cannot be sent`, cause)
+    }
+  },
+})
+
+const encodeResult = (result: unknown, codec: Pick<Codec, 'encode'>): string =>
   JSON.stringify({ result: codec.encode(result) })
 
 async function sendFeed(
@@ -269,7 +322,8 @@ async function sendFeed(
   if (node.replica.version > machine.version)
     throw new RequestError(503, 'VersionTooNew', 'The group has just switched to another version. Ask again')
   const position = request.headers['last-event-id'] as string | undefined
-  const failed = (error: unknown): void => request.log.error(error)
+  const failed = (error: unknown): object =>
+    error instanceof Rejection ? { code: error.code, message: error.message } : reportBug(request, error)
   return node.streams.send(
     request,
     reply,

@@ -57,7 +57,7 @@ test.before(async (context) => {
   ] as const) {
     await group.crash(nodeid)
     await group.restart(nodeid, service)
-    await group.node(nodeid).replica.barrier()
+    await group.node(nodeid).replica.ready()
   }
 })
 test.after(({ group }) => group.close())
