@@ -1,0 +1,102 @@
+// Sells seats. A user holds a seat for ten minutes, and buys it meanwhile. The service charges the user through a payment
+// provider. Users prove their identity with a JWT, so they need no token of the group.
+
+import { type Caller, defineMachine, type EffectOutcome, Rejection, Table } from '@quorate/core'
+import { defineService, query, type User } from '@quorate/server'
+import { errors, jwtVerify } from 'jose'
+import { z } from 'zod'
+
+const holdMs = 600_000
+const seatsPerUserMax = 8
+
+const seatName = z.string().regex(/^[A-Z]\d{1,2}$/)
+const status = z.enum(['held', 'paying', 'sold'])
+
+interface Seat {
+  readonly holder: string
+  readonly status: z.infer<typeof status>
+}
+
+interface Order {
+  readonly seat: string
+  readonly holder: string
+  /** The same for all attempts, so that the payment provider charges only once. */
+  readonly paymentId: string
+}
+
+function nameOf(caller: Caller | null): string {
+  if (caller === null) throw new Rejection('no-caller', 'Only a client of the service can do this')
+  return caller.name
+}
+
+export const machine = defineMachine({
+  name: 'seats',
+  version: 1,
+  initial: () => ({ seats: new Table<Seat>().indexedBy({ holder: (seat) => seat.holder }) }),
+  rejections: ['no-caller', 'taken', 'too-many', 'not-held'],
+  timers: { expire: ({ seats }, seat: string) => void seats.delete(seat) },
+  effects: {
+    charge: {
+      done({ seats }, { seat, holder }: Order, outcome: EffectOutcome<boolean>) {
+        // Without a response, the user may have paid. The seat then stays reserved until somebody has checked.
+        if (outcome.status !== 'done') return
+        if (outcome.result) seats.set(seat, { holder, status: 'sold' })
+        else seats.delete(seat)
+      },
+    },
+  },
+  inputs: { hold: seatName, buy: seatName },
+  reducers: {
+    hold({ seats }, seat, ctx) {
+      const holder = nameOf(ctx.caller)
+      if (seats.has(seat)) throw ctx.rejection('taken', `${seat} is taken`)
+      if ([...seats.where('holder', holder)].length >= seatsPerUserMax)
+        throw ctx.rejection('too-many', `You can have ${seatsPerUserMax} seats`)
+      seats.set(seat, { holder, status: 'held' })
+      ctx.schedule(seat, { afterMs: holdMs }, 'expire', seat)
+      return new Date(ctx.timeOfDay + holdMs)
+    },
+    buy({ seats }, seat, ctx) {
+      const holder = nameOf(ctx.caller)
+      const found = seats.get(seat)
+      if (found?.holder !== holder || found.status !== 'held')
+        throw ctx.rejection('not-held', `You do not hold ${seat}`)
+      seats.set(seat, { holder, status: 'paying' })
+      ctx.cancel(seat)
+      ctx.start(seat, 'charge', { seat, holder, paymentId: ctx.id() })
+    },
+  },
+})
+
+export interface Environment {
+  /** The secret with which the login service signs its JWTs. */
+  readonly secret: Uint8Array
+  /** Returns whether the payment has succeeded. If it throws, the group tries again. */
+  charge(order: Order, signal: AbortSignal): Promise<boolean>
+}
+
+async function authenticate(token: string, secret: Uint8Array): Promise<User | null> {
+  try {
+    const rules = { algorithms: ['HS256'], audience: 'seats', requiredClaims: ['sub', 'exp'] }
+    const { payload } = await jwtVerify<{ sub: string; exp: number }>(token, secret, rules)
+    return { name: payload.sub, expiresAtMs: payload.exp * 1000 }
+  } catch (error) {
+    if (error instanceof errors.JOSEError) return null
+    throw error
+  }
+}
+
+export const seatService = ({ secret, charge }: Environment) =>
+  defineService({
+    machine,
+    authenticate: (token) => authenticate(token, secret),
+    commands: { hold: 'client', buy: 'client' },
+    queries: { isFree: query(seatName, ({ seats }, seat) => !seats.has(seat)) },
+    watches: {
+      mine: ({ seats }, _, caller) =>
+        [...seats.where('holder', caller.name)].map(([seat, { status }]) => ({ seat, status })),
+    },
+    results: { hold: z.date().describe('When the hold expires'), buy: z.void(), isFree: z.boolean() },
+    perform: { charge: (order, { signal }) => charge(order, signal) },
+    concurrency: { charge: 4 },
+  })
