@@ -1,18 +1,60 @@
 import { readdirSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
+import { type CorosyncService, checkPeer, corosyncServices, findDaemon } from './daemon.ts'
+import { CorosyncError } from './errors.ts'
 import { libc } from './libc.ts'
 import { type Argument, Library, loadKoffi, type NativeFunction } from './library.ts'
 import { tryAgain } from './retry.ts'
 import { within } from './time-limits.ts'
+import { unixPeer } from './unix-sockets.ts'
 
 /** How long to retry connecting while the daemon starts and answers CS_ERR_TRY_AGAIN. */
 const connectTimeoutMs = 10_000
 
-/** Creates a handle on another thread, with the library's function `name`. `args` follow the handle in the call. */
-export async function createHandle(library: Library, name: string, ...args: Argument[]): Promise<bigint> {
+/**
+ * For each library, a promise that settles when it creates no handle. Concurrent calls could put two handles into one
+ * slot of the library's table, and one of them would always cause CS_ERR_BAD_HANDLE.
+ */
+const creations = new Map<Library, Promise<unknown>>()
+
+/**
+ * Creates a handle on another thread, with the library's function `name`. `args` follow the handle in the call.
+ *
+ * @throws {CorosyncError} the function's error; `CS_ERR_SECURITY`: the daemon is neither root nor this process's user
+ */
+export function createHandle(library: Library, name: string, ...args: Argument[]): Promise<bigint> {
+  const attempt = (): Promise<bigint> => {
+    const creation = Promise.resolve(creations.get(library)).then(() => connect(library, name, args))
+    creations.set(library, Promise.allSettled([creation]))
+    return creation
+  }
+  return cutOffAtExit(tryAgain(connectTimeoutMs, attempt))
+}
+
+async function connect(library: Library, name: string, args: readonly Argument[]): Promise<bigint> {
+  // A missing library is reported before a missing daemon.
+  library.native(name)
+  const service = name.slice(0, name.indexOf('_')) as CorosyncService
+  if (findDaemon(service, name) === null) throw new CorosyncError('CS_ERR_LIBRARY', name)
   const handle = new BigUint64Array(1)
-  await cutOffAtExit(tryAgain(connectTimeoutMs, () => library.createOnThread(name, handle, ...args)))
+  await library.callOnThread(name, handle, ...args)
+  // The daemon may have stopped after the probe, and an impostor may have taken its socket.
+  const fd = readDescriptor(library, service, handle[0] as bigint)
+  try {
+    checkPeer(unixPeer(fd), service, name)
+  } catch (error) {
+    // The handle leaks on purpose. Freeing it would follow offsets and paths in memory that the impostor can write.
+    libc.native('close')(fd)
+    throw error
+  }
   return handle[0] as bigint
+}
+
+/** Returns the socket of a handle: cpg_fd_get(3) and similar functions. */
+export function readDescriptor(library: Library, prefix: string, handle: bigint): number {
+  const fd = new Int32Array(1)
+  library.call(`${prefix}_fd_get`, handle, fd)
+  return fd[0] as number
 }
 
 /** How long the daemon may take to answer before its socket is shut down. */
@@ -57,7 +99,7 @@ function peerName(fd: number): string {
 }
 
 /** Names of Corosync's sockets in the abstract namespace. */
-const services = ['\0cpg', '\0cmap', '\0quorum', '\0votequorum']
+const services = corosyncServices.map((service) => `\0${service}`)
 
 let callsInFlight = 0
 

@@ -1,5 +1,5 @@
 import { CorosyncError, type StatusCode, statusCode, statuses, unwrap } from './errors.ts'
-import { cutOffAtExit, finalizeWithin, freeAtWorkerEnd } from './handle-lifetime.ts'
+import { cutOffAtExit, finalizeWithin, freeAtWorkerEnd, readDescriptor } from './handle-lifetime.ts'
 import type { Argument, Library, NativeFunction } from './library.ts'
 import { type Watch, watchReadable, writableCheck } from './poll.ts'
 
@@ -53,9 +53,7 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
     this.receiver = options.receiver
     this.#cancelFreeing = freeAtWorkerEnd(options.library, `${options.prefix}_finalize`, options.handle)
     this.#dispatchName = `${options.prefix}_dispatch`
-    const fd = new Int32Array(1)
-    options.library.call(`${options.prefix}_fd_get`, options.handle, fd)
-    this.fd = fd[0] as number
+    this.fd = readDescriptor(options.library, options.prefix, options.handle)
     this.#isWritable = writableCheck(this.fd)
     if (options.autoDispatch ?? true) {
       this.#watch = watchReadable(this.fd, () => this.dispatchWaiting(), options.waitOn)

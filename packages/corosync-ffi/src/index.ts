@@ -1,3 +1,4 @@
+export { type CorosyncService, corosyncServices, findDaemon } from './daemon.ts'
 export { CorosyncError, type CorosyncErrorCode } from './errors.ts'
 export {
   callHandler,
@@ -14,4 +15,4 @@ export { type Argument, Library, nativeCallbackCount } from './library.ts'
 export { Reconnector } from './reconnector.ts'
 export { tryAgain } from './retry.ts'
 export { checkedDelayMs, within } from './time-limits.ts'
-export { sendUnixDatagram, unixListener } from './unix-sockets.ts'
+export { sendUnixDatagram, type UnixPeer, unixListener } from './unix-sockets.ts'

@@ -52,8 +52,6 @@ export class Library {
   readonly #functions = new Map<string, NativeFunction>()
   readonly #callbacks = new Map<string, bigint>()
   #library: NativeLibrary | undefined
-  /** A promise that settles when no handle is being created. */
-  #creation: Promise<void> = Promise.resolve()
 
   constructor(table: LibraryTable) {
     this.table = table
@@ -80,16 +78,6 @@ export class Library {
       native.async(...args, (error, result) => (error === null ? resolve(result) : reject(error)))
     })
     unwrap(status, name)
-  }
-
-  /**
-   * Calls a function that creates a handle, on another thread. These calls run one at a time. Otherwise, Corosync's
-   * libraries could put two handles into one slot of a table. One of them would always cause CS_ERR_BAD_HANDLE.
-   */
-  createOnThread(name: string, ...args: Argument[]): Promise<void> {
-    const creation = this.#creation.then(() => this.callOnThread(name, ...args))
-    this.#creation = creation.catch(() => {})
-    return creation
   }
 
   /**

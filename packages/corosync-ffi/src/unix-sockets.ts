@@ -44,7 +44,8 @@ function call(functionName: string, name: string, ...args: Argument[]): number {
   throw Object.assign(new Error(`${functionName} failed for the socket ${name}: ${code}`), { code })
 }
 
-export interface UnixListener {
+/** The process at the other end of a Unix socket. */
+export interface UnixPeer {
   /** Process id; 0 if the process is not visible in this container. */
   readonly pid: number
   /** Effective user id. */
@@ -61,22 +62,27 @@ const peerCredentials = process.arch === 'ppc64' ? 21 : 17
  * Returns the process that listens on the Unix stream socket `name`, or `null` if there is none. The kernel answers
  * (SO_PEERCRED in unix(7)), so this does not wait for that process.
  *
- * @throws {Error} with the system's `code`: `EAGAIN` (the queue of connections is full), `ENOENT` (no such path), …
+ * @throws {Error} with the system's `code`: `EAGAIN` (the queue of connections is full), `EACCES`, …
  */
-export function unixListener(name: string): UnixListener | null {
+export function unixListener(name: string): UnixPeer | null {
   const fd = call('socket', name, afUnix, sockStream | sockCloexec | sockNonblock, 0)
   try {
     const address = unixAddress(name)
     call('connect', name, fd, address, address.length)
-    // struct ucred: pid, uid, gid.
-    const credentials = new Uint32Array(3)
-    const length = Uint32Array.of(credentials.byteLength)
-    call('getsockopt', name, fd, solSocket, peerCredentials, credentials, length)
-    return { pid: credentials[0] as number, uid: credentials[1] as number }
+    return unixPeer(fd)
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ECONNREFUSED') return null
+    if (['ECONNREFUSED', 'ENOENT'].includes(`${(error as NodeJS.ErrnoException).code}`)) return null
     throw error
   } finally {
     libc.native('close')(fd)
   }
+}
+
+/** Returns the process that was listening when the socket `fd` connected. A socket without one has the uid 2^32 - 1. */
+export function unixPeer(fd: number): UnixPeer {
+  // struct ucred: pid, uid, gid.
+  const credentials = new Uint32Array(3)
+  const length = Uint32Array.of(credentials.byteLength)
+  call('getsockopt', `${fd}`, fd, solSocket, peerCredentials, credentials, length)
+  return { pid: credentials[0] as number, uid: credentials[1] as number }
 }

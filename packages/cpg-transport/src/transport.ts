@@ -30,6 +30,7 @@ export interface CpgTransportOptions {
  * - `LIBRARY_MISSING`: corosync is not installed
  * - `CS_ERR_LIBRARY`: corosync is not running
  * - `CS_ERR_ACCESS`: this user may not connect to it
+ * - `CS_ERR_SECURITY`: another user's process poses as corosync
  * - `CS_ERR_EXIST`: this process is already in the group
  *
  * If the daemon dies later, the channel waits for it and joins again: see `Down` and `Up` in `@quorate/core`.

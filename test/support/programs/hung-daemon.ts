@@ -12,9 +12,10 @@ const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), 
  * and the daemon stays paused.
  */
 function hangAfterEachHandle(daemon: number): void {
-  const { createOnThread } = Library.prototype
-  Library.prototype.createOnThread = async function (...args) {
-    await createOnThread.apply(this, args)
+  const { callOnThread } = Library.prototype
+  Library.prototype.callOnThread = async function (...args) {
+    await callOnThread.apply(this, args)
+    if (!args[0].includes('_initialize')) return
     process.kill(daemon, 'SIGSTOP')
     setTimeout(() => process.kill(daemon, 'SIGCONT'), 100)
   }

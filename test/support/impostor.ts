@@ -1,0 +1,76 @@
+// A real Corosync that an ordinary user runs, to pose as the daemon of its host.
+
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { run } from '../../scripts/tools.ts'
+
+/** The user `nobody`. */
+export const impostorUid = 65_534
+
+/** Lets Corosync run without root, share its memory with all users, and wait until the names of its sockets are free. */
+const preload = `
+  #include <errno.h>
+  #include <fcntl.h>
+  #include <string.h>
+  #include <sys/syscall.h>
+  #include <unistd.h>
+
+  int mlockall(int flags) { return 0; }
+  int chmod(const char *path, mode_t mode) { return syscall(SYS_fchmodat, AT_FDCWD, path, 0777); }
+  int redirect(const char *path, int flags, mode_t mode) __asm__("open");
+  int redirect(const char *path, int flags, mode_t mode) {
+    return syscall(SYS_openat, AT_FDCWD, strstr(path, "corosync.pid") ? "pid" : path, flags, mode);
+  }
+  int bind(int fd, const void *address, unsigned length) {
+    while (syscall(SYS_bind, fd, address, length) < 0) {
+      if (errno != EADDRINUSE) return -1;
+      usleep(500);
+    }
+    return 0;
+  }`
+
+const conf = `
+totem {
+  version: 2
+  transport: udpu
+  cluster_name: impostor
+  interface {
+    mcastport: 5505
+  }
+}
+nodelist {
+  node {
+    nodeid: 1
+    ring0_addr: 127.0.0.1
+  }
+}
+quorum {
+  provider: corosync_votequorum
+}
+uidgid {
+  uid: nobody
+}
+system {
+  state_dir: .
+  sched_rr: no
+  move_to_root_cgroup: no
+}
+logging {
+  to_syslog: no
+  to_stderr: yes
+}
+`
+
+/** Returns the files of the impostor, by name. Needs a C compiler. */
+export async function buildImpostor(): Promise<Readonly<Record<string, string | Uint8Array>>> {
+  const folder = temporaryFolder('impostor')
+  writeFileSync(join(folder, 'preload.c'), preload)
+  await run('cc', ['-shared', '-fPIC', '-o', 'preload.so', 'preload.c'], folder)
+  return { 'preload.so': readFileSync(join(folder, 'preload.so')), conf }
+}
+
+/** Returns a shell script for root that turns into the impostor. `folder` contains the files of `buildImpostor`. */
+export const runImpostor = (folder: string): string =>
+  `cd ${folder}; chown ${impostorUid} .; exec setpriv --reuid=${impostorUid} --regid=${impostorUid} --clear-groups ` +
+  `env LD_PRELOAD=${folder}/preload.so /usr/sbin/corosync -f -c conf`
