@@ -9,7 +9,7 @@ const connection = /\nConnection:\n(?: .*\n)+/
 
 export async function describeCommandLine(): Promise<string> {
   // The default of --url must not depend on whether this host runs a node.
-  process.env['QUORATE_OPERATOR'] = '/nonexistent'
+  process.env['QUORATE_OPERATOR'] = '/run/quorate/operator'
   // No command runs, so none needs input or output.
   const program = await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io)
   const commands = listCommands(program, 'quorate')

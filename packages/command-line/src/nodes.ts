@@ -1,7 +1,7 @@
 // The options with which a program reaches the nodes of a service, and their environment variables.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { accessSync, constants, readFileSync } from 'node:fs'
+import { accessSync, constants, readFileSync, statSync } from 'node:fs'
 import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
 
 interface GivenOptions {
@@ -16,14 +16,26 @@ interface GivenOptions {
 /** Returns the socket file that a node of this group opens, unless `--operator` names another one. */
 export const defaultSocket = (group: string): string => `/run/${encodeURIComponent(group)}/operator`
 
-/** Returns the address of the node on this host. Prefers its socket, which needs no token. */
-export function findOwnNode(defaultPath: string, port: number): string {
-  const socket = process.env['QUORATE_OPERATOR'] || defaultPath
+/**
+ * Returns the address of the node on this host. Prefers its socket, which needs no token.
+ *
+ * While a node is down, any local user can take its port. So a user who is meant to use the socket never falls back to
+ * the port: one who has named the socket, and root or the owner if the group has a data directory in /var/lib.
+ */
+export function findOwnNode(group: string, port: number): string {
+  const named = process.env['QUORATE_OPERATOR']
+  const socket = named || defaultSocket(group)
+  const data = statSync(`/var/lib/${encodeURIComponent(group)}`, { throwIfNoEntry: false })
+  const isOperator = data !== undefined && [0, data.uid].includes(process.geteuid?.() ?? -1)
+  return named || isOperator || mayWrite(socket) ? `unix:${socket}` : `http://127.0.0.1:${port}`
+}
+
+function mayWrite(path: string): boolean {
   try {
-    accessSync(socket, constants.W_OK)
-    return `unix:${socket}`
+    accessSync(path, constants.W_OK)
+    return true
   } catch {
-    return `http://127.0.0.1:${port}`
+    return false
   }
 }
 

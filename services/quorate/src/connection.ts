@@ -20,7 +20,7 @@ export const defaultPort = 8090
 
 /** Adds the options with which a command finds the nodes. */
 export const addConnectionOptions = (command: AnyCommand): void =>
-  addNodeOptions(command, findOwnNode(operatorSocket, defaultPort))
+  addNodeOptions(command, findOwnNode('quorate', defaultPort))
 
 /** A person waits, so a command gives up soon if no node answers. But it outlasts the death of another host. */
 const patience = { deadlineMs: 1_000, standstillMs: 60_000 }

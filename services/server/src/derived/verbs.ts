@@ -15,7 +15,6 @@ import {
 } from '@quorate/command-line'
 import {
   addNodeOptions,
-  defaultSocket,
   explainUnauthorized,
   explainUnavailable,
   findOwnNode,
@@ -41,7 +40,7 @@ export function addVerbs(
   { port, group, prefixKinds }: VerbOptions,
 ): void {
   const addConnectionOptions = (command: AnyCommand): void =>
-    addNodeOptions(command, findOwnNode(defaultSocket(group), port))
+    addNodeOptions(command, findOwnNode(group, port))
   const names = (kind: 'commands' | 'queries' | 'watches'): string[] => [
     ...new Set(interfaces.flatMap((each: Interface) => [...each[kind].keys()])),
   ]
