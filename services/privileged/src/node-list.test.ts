@@ -37,7 +37,7 @@ async function open(conf: string = formatConf(founder)) {
   writeFileSync(join(folder, 'systemctl'), `#!/bin/sh\necho "$@" >>${folder}/calls`, { mode: 0o755 })
   const env = { PATH: `${folder}:${process.env['PATH']}` }
   const server = createServer({ allowHalfOpen: true }, (connection) => {
-    const child = spawn('perl', ['-e', nodeListProgram, etc, storage], {
+    const child = spawn('perl', ['-e', nodeListProgram, etc, storage, folder], {
       env,
       stdio: ['pipe', 'pipe', 'ignore'],
     })

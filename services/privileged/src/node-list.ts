@@ -1,7 +1,8 @@
 // The editor of the node list: the second of the two programs that run as root. README.md says what it trusts.
 //
-// Its arguments are the folder of corosync.conf, and that of the service's storage. It reads one request from stdin,
-// until the end of the input, and answers `ok` or the reason for its refusal. Each line of a request is one of:
+// Its arguments are three directories: that of corosync.conf, the service's data directory, and one to lock. Only root
+// may read the last one, because every reader can lock it. The editor reads one request from stdin, until the end of the
+// input, and responds with `ok` or the reason for its rejection. Each line of a request is one of:
 //
 //   add NODEID NAME ADDRESS…   adds a node, unless the file has its id. There is one address for each link
 //   remove NODEID              removes a node, if the file has it
@@ -20,7 +21,7 @@ use Fcntl ':flock';
 use IO::Handle;
 use POSIX 'strftime';
 
-my ($folder, $storage) = @ARGV;
+my ($folder, $storage, $private) = @ARGV;
 my $path = "$folder/corosync.conf";
 my $conf;
 # Text up to the next brace that is not part of a comment.
@@ -58,6 +59,8 @@ sub save {
   open(my $file, '>', "$path.new") or die "Cannot create $path.new: $!\n";
   print $file $conf and $file->flush and $file->sync and close $file or die "Cannot write $path.new: $!\n";
   rename "$path.new", $path or die "Cannot replace $path: $!\n";
+  open(my $parent, '<', $folder) or die "Cannot open $folder: $!\n";
+  $parent->sync or die "Cannot sync $folder: $!\n";
 }
 
 sub leave {
@@ -75,8 +78,8 @@ sub obey {
   alarm 10;
   read STDIN, my $request, 65536;
   alarm 0;
-  open(my $lock, '<', $folder) or die "Cannot open $folder: $!\n";
-  flock $lock, LOCK_EX;
+  open(my $lock, '<', $private) or die "Cannot open $private: $!\n";
+  flock $lock, LOCK_EX or die "Cannot lock $private: $!\n";
   open(my $file, '<', $path) or die "Cannot read $path: $!\n";
   my $before = $conf = do { local $/; <$file> };
   $conf =~ /^${managedMark}/m or die qq{"quorate cluster" does not manage $path\n};
@@ -88,7 +91,6 @@ sub obey {
   }
   return if $conf eq $before;
   save();
-  $lock->sync;
 }
 
 print eval { obey(); "ok\n" } // do { warn $@; $@ };
