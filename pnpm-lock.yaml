@@ -364,6 +364,9 @@ importers:
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core
+      '@quorate/corosync-ffi':
+        specifier: workspace:*
+        version: link:../../packages/corosync-ffi
       '@quorate/jobs':
         specifier: workspace:*
         version: link:../jobs

@@ -8,6 +8,8 @@ export const hostPaths = {
   conf: '/etc/corosync/corosync.conf',
   key: '/etc/corosync/authkey',
   jobUsers: '/etc/quorate/job-users',
+  /** Drop-in that confines corosync.service. It takes effect after `sandboxCommand`. */
+  sandbox: '/etc/quorate/corosync-sandbox.conf',
   storage: '/var/lib/quorate',
   /** Folder of the invitations. Only root writes it, and the service reads it. */
   invitations: '/var/lib/quorate-join',
@@ -18,6 +20,11 @@ export const hostPaths = {
 }
 
 export type HostPaths = Readonly<typeof hostPaths>
+
+const dropIns = '/etc/systemd/system/corosync.service.d'
+
+/** Shell command that installs the sandbox of Corosync. It makes a link, so that upgrades of the package take effect. */
+export const sandboxCommand = `mkdir -p ${dropIns} && ln -sf ${hostPaths.sandbox} ${dropIns}/quorate.conf`
 
 /** Corosync accepts these characters in a name without quoting, and so does the editor. */
 export const nodeNamePattern: RegExp = /^\w[\w.-]{0,63}$/

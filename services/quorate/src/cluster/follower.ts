@@ -3,6 +3,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { pause } from '@quorate/client/base'
+import { findDaemon } from '@quorate/corosync-ffi'
 import { editNodeList, leaveCluster, type NodeListChanges } from '@quorate/privileged'
 import { findAuthority, type Routes, type ServiceNode } from '@quorate/server'
 import { type HostPaths, replaceFile } from './conf.ts'
@@ -138,5 +139,6 @@ class Follower {
 
 /** Lets all hosts of the ring read their corosync.conf again. */
 async function reloadCorosync(signal: AbortSignal): Promise<void> {
+  if (findDaemon('cfg', 'corosync-cfgtool') === null) throw new Error('Corosync does not run')
   await promisify(execFile)('corosync-cfgtool', ['-R'], { signal, timeout: 30_000 })
 }

@@ -10,6 +10,7 @@ import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { ProgramError, plain, UsageError } from '@quorate/command-line'
+import { findDaemon } from '@quorate/corosync-ffi'
 import {
   findClusterId,
   formatClusterName,
@@ -17,6 +18,7 @@ import {
   nodeNamePattern,
   readIfExists,
   replaceFile,
+  sandboxCommand,
 } from './conf.ts'
 import {
   type Invitation,
@@ -135,16 +137,19 @@ async function findSource(peer: string): Promise<string> {
 }
 
 /**
- * Starts Corosync and the service, now and at each boot. Does not wait for the service.
+ * Starts Corosync in its sandbox and the service, now and at each boot. Does not wait for the service.
  *
  * @param hasChanged whether this command has changed the files of Corosync
  */
 export async function startUnits(clusterId: string, hasChanged: boolean): Promise<void> {
   // A reload cannot move Corosync away from 127.0.0.1, where Debian starts it.
-  const running = await execute('corosync-cmapctl', '-g', 'totem.cluster_name').catch(() => 'nothing')
+  const isMoved =
+    findDaemon('cmap', 'corosync-cmapctl') !== null &&
+    (await execute('corosync-cmapctl', 'totem.cluster_name')).includes(formatClusterName(clusterId))
+  await execute('sh', '-c', sandboxCommand)
+  // This also reloads the units.
   await execute('systemctl', 'enable', 'corosync', 'quorate')
-  if (hasChanged || !running.includes(formatClusterName(clusterId)))
-    await execute('systemctl', 'restart', 'corosync')
+  if (hasChanged || !isMoved) await execute('systemctl', 'restart', 'corosync')
   await execute('systemctl', 'start', '--no-block', 'quorate')
 }
 

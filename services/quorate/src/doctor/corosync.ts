@@ -1,7 +1,8 @@
 // Checks Corosync on this host: its files, its daemon, who may use it, and its links to the other hosts.
 
 import { existsSync, statSync } from 'node:fs'
-import { hostPaths, listValues, readIfExists } from '../cluster/conf.ts'
+import { CorosyncError, corosyncServices, findDaemon } from '@quorate/corosync-ffi'
+import { hostPaths, listValues, readIfExists, sandboxCommand } from '../cluster/conf.ts'
 import {
   failed,
   ok,
@@ -26,21 +27,51 @@ export async function checkCorosync(signal: AbortSignal): Promise<Verdicts> {
   if (program.end !== 'succeeded')
     return { corosync: failed(readReason(program), 'Install it: apt install corosync') }
   const { isSetUp, ...files } = await checkFiles(signal)
+  const corosync = ok(
+    `Corosync ${/version '(.*)'/.exec(program.output)?.[1] ?? 'of an unknown version'} is installed`,
+  )
+  return { corosync, ...files, ...(await checkDaemon(isSetUp, signal)) }
+}
+
+const log = 'see "journalctl --unit=corosync"'
+
+const needsDaemon = skipped('This needs a response from Corosync')
+
+/** Corosync's tools trust every listener, so they run only after the daemon is authenticated. */
+async function checkDaemon(isSetUp: boolean, signal: AbortSignal): Promise<Verdicts> {
+  const only = (daemon: Verdict): Verdicts => ({
+    daemon,
+    access: needsDaemon,
+    links: needsDaemon,
+    sandbox: needsDaemon,
+  })
+  let pid: number | undefined
+  try {
+    pid = corosyncServices.map((service) => findDaemon(service, 'doctor')).find(Boolean)?.pid
+  } catch (error) {
+    if (!(error instanceof CorosyncError)) throw error
+    // The hint names the problem, and then the fix.
+    const [problem = '', fix = ''] = `${error.hint}`.split(/\.(?: |$)/)
+    return only(failed(problem, fix))
+  }
+  if (pid === undefined)
+    return only(
+      isSetUp
+        ? failed('Corosync does not run', `Run "systemctl start corosync". If that fails, ${log}`)
+        : ok('Corosync does not run yet. "quorate cluster" starts it'),
+    )
   const answer = await askDaemon({ signal })
   const unknown =
     answer.end === 'succeeded'
       ? null
       : isRefused(answer)
         ? skipped('Corosync does not admit this user', asRoot)
-        : skipped('This needs an answer of Corosync')
+        : needsDaemon
   return {
-    corosync: ok(
-      `Corosync ${/version '(.*)'/.exec(program.output)?.[1] ?? 'of an unknown version'} is installed`,
-    ),
-    ...files,
-    daemon: judgeDaemon(answer, isSetUp),
+    daemon: judgeDaemon(answer),
     access: unknown === null || isRefused(answer) ? await checkAccess(answer, signal) : unknown,
     links: unknown ?? judgeLinks(await runTool('corosync-cfgtool', ['-s'], { signal })),
+    sandbox: checkSandbox(pid),
   }
 }
 
@@ -115,19 +146,15 @@ const askDaemon = (options: ToolOptions): Promise<ToolRun> =>
 
 const isRefused = ({ output }: ToolRun): boolean => output.includes('CS_ERR_ACCESS')
 
-function judgeDaemon(answer: ToolRun, isSetUp: boolean): Verdict {
+function judgeDaemon(answer: ToolRun): Verdict {
   if (answer.end === 'succeeded' || isRefused(answer)) return ok('Corosync runs, and answers')
   if (answer.end === 'missing') return skipped(answer.output)
-  const log = 'see "journalctl --unit=corosync"'
   if (answer.end === 'hung')
     return failed(
       `Corosync runs, but has not answered in ${patienceMs / 1000} s`,
       `Check the load of this host, and ${log}. If this lasts, run "systemctl restart corosync"`,
     )
-  if (!answer.output.includes('CS_ERR_LIBRARY'))
-    return failed(`Corosync cannot be used: ${readReason(answer)}`, `Check the room in /dev/shm, and ${log}`)
-  if (!isSetUp) return ok('Corosync does not run yet. "quorate cluster" starts it')
-  return failed('Corosync does not run', `Run "systemctl start corosync". If that fails, ${log}`)
+  return failed(`Corosync cannot be used: ${readReason(answer)}`, `Check the room in /dev/shm, and ${log}`)
 }
 
 /** @param own the daemon's answer to the user of this process */
@@ -145,6 +172,19 @@ async function checkAccess(own: ToolRun, signal: AbortSignal): Promise<Verdict> 
   return failed(
     `The user ${serviceUser} cannot use Corosync: ${readReason(answer)}`,
     `Write "uid: ${serviceUser}" into a section "uidgid" in /etc/corosync/uidgid.d/quorate, and run "corosync-cfgtool -R"`,
+  )
+}
+
+/** Looks at the process, because a drop-in takes effect only when Corosync restarts. */
+function checkSandbox(pid: number): Verdict {
+  const [mounts, status] = ['mounts', 'status'].map((name) => readIfExists(`/proc/${pid}/${name}`))
+  if (!mounts || !status) return skipped("This user or container cannot see Corosync's process", asRoot)
+  // A process with root's group can reach the files of other root processes through /proc.
+  if (/^\S+ \/ \S+ ro[, ]/m.test(`${mounts}`) && !/^Gid:\t0\t/m.test(`${status}`))
+    return ok('Corosync runs in a sandbox')
+  return warning(
+    `Corosync can write any file, so each user that it admits, such as ${serviceUser}, can become root`,
+    `Read ${hostPaths.sandbox}. To use it, run "${sandboxCommand} && systemctl daemon-reload", and restart Corosync`,
   )
 }
 
