@@ -98,7 +98,7 @@ const readJoinCommand = (printed: string): string => /quorate cluster join .*/.e
 
 /** Returns a command with which one host can join. */
 const invite = async (at: number): Promise<string> =>
-  readJoinCommand(await host(at).run('quorate cluster token'))
+  readJoinCommand(await host(at).run('quorate cluster token create'))
 
 /** Repeats the commands until their output is the expected one, because links take a moment to come up. */
 async function untilPrinted(commands: Block | undefined, { text, like }: Block): Promise<void> {

@@ -18,7 +18,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate doctor --storage /srv/quorate',
     'quorate doctor --json | jq .findings',
   ],
-  'quorate cluster': ['quorate cluster init', 'quorate cluster token', 'quorate cluster remove b'],
+  'quorate cluster': ['quorate cluster init', 'quorate cluster token create', 'quorate cluster remove b'],
   'quorate cluster init': [
     'quorate cluster init',
     'quorate cluster init --address 10.0.0.1 --address 10.0.1.1 --patient',
@@ -27,7 +27,13 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'quorate cluster join 10.0.0.1 --token "$TOKEN"',
     'quorate cluster join 10.0.0.1 <token.txt',
   ],
-  'quorate cluster token': ['quorate cluster token', 'quorate cluster token --json | jq -r .token'],
+  'quorate cluster token': ['quorate cluster token create', 'quorate cluster token ls'],
+  'quorate cluster token create': [
+    'quorate cluster token create',
+    'quorate cluster token create --json | jq -r .token',
+  ],
+  'quorate cluster token ls': ['quorate cluster token ls'],
+  'quorate cluster token revoke': ['quorate cluster token revoke 3f9a1c07be52'],
   'quorate cluster remove': ['quorate cluster remove b', 'quorate cluster remove 2'],
   'quorate members': ['quorate members', 'quorate members add 4 5', 'quorate members replace 2 4'],
   'quorate members ls': ['quorate members', 'quorate members --json | jq -r ".nodes[].url"'],

@@ -2,8 +2,15 @@
 
 import { isIPv6 } from 'node:net'
 import { ServiceError } from '@quorate/client'
-import { pause } from '@quorate/client/base'
-import { type Command, InvalidArgumentError, ProgramError, plain, UsageError } from '@quorate/command-line'
+import { pause, type Request } from '@quorate/client/base'
+import {
+  type Command,
+  InvalidArgumentError,
+  ProgramError,
+  plain,
+  table,
+  UsageError,
+} from '@quorate/command-line'
 import { readGivenFile } from '@quorate/command-line/nodes'
 import { addConnectionOptions, defaultPort, forShell, unlessAborted, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
@@ -13,7 +20,7 @@ import { GroupClient } from '../status.ts'
 import { hostPaths, totemSettings } from './conf.ts'
 import { type JoinToken, parseToken } from './invitation.ts'
 import { refreshNodeList } from './peers.ts'
-import type { Removal } from './routes.ts'
+import type { Removal, TokenInfo } from './routes.ts'
 import {
   answerMs,
   createJoinToken,
@@ -77,7 +84,7 @@ export function clusterCommands(program: Command, io: Io): void {
     .command('join')
     .description('add this host to a cluster, and print the command for the next host')
     .argument('<host>', `the host that has printed the token, as HOST or HOST:PORT`, parseHost)
-    .option('--token <token>', 'join token from "cluster init", "cluster join" or "cluster token"')
+    .option('--token <token>', 'join token from "cluster init", "cluster join" or "cluster token create"')
     .option('--address <ip>', `${addressHelp}. Default: those from which it reaches the others`, collect)
     .option('--ca <file>', 'certificate of your own authority, if the host has a --tls-cert')
     .option('--json', 'print the result as JSON')
@@ -89,11 +96,41 @@ export function clusterCommands(program: Command, io: Io): void {
       }),
     )
 
-  group
-    .command('token')
+  const tokens = group.command('token').description('create, list and revoke join tokens')
+
+  tokens
+    .command('create')
     .description('print a command with which one more host can join')
     .option('--json', 'print the result as JSON')
     .action(({ json }) => report(json, createJoinToken))
+
+  addConnectionOptions(
+    tokens
+      .command('ls')
+      .description('list the valid join tokens of all hosts')
+      .option('--json', 'print the response of GET /cluster/tokens')
+      .action(({ json }, self) =>
+        withClient(GroupClient, self, io, async (client) => {
+          const all = await ask<TokenInfo[]>(client, { method: 'GET', path: '/cluster/tokens' }, io)
+          if (json) await io.out(JSON.stringify(all))
+          else if (all.length > 0) await io.out(formatTokens(all))
+          else io.problem('There are no valid join tokens')
+        }),
+      ),
+  )
+
+  addConnectionOptions(
+    tokens
+      .command('revoke')
+      .description('revoke a join token of any host; a host that has joined with it stays')
+      .argument('<id>', 'id from "cluster token ls"', parseTokenId)
+      .action((id, _, self) =>
+        withClient(GroupClient, self, io, async (client) => {
+          await ask(client, { method: 'DELETE', path: `/cluster/tokens/${id}` }, io)
+          await io.out(`Revoked the join token ${id}`)
+        }),
+      ),
+  )
 
   // systemd runs this command before Corosync starts: see quorate-refresh.service.
   group
@@ -132,21 +169,44 @@ function readToken(text: string): JoinToken {
   const token = parseToken(text.trim())
   if (token !== null) return token
   throw new UsageError(
-    'This is no complete join token. "quorate cluster token" prints one on a host of the cluster.',
+    'This is no complete join token. "quorate cluster token create" prints one on a host of the cluster.',
   )
 }
 
-const notManaged =
-  '"quorate cluster" does not manage the corosync.conf of this node. Run "quorate members remove", and then delete the host from the node list yourself'
+function parseTokenId(text: string): string {
+  if (/^[0-9a-f]{12}$/.test(text)) return text
+  throw new InvalidArgumentError('It must be an id from "quorate cluster token ls": 12 hexadecimal digits.')
+}
+
+const formatTokens = (all: readonly TokenInfo[]): string =>
+  table([
+    ['ID', 'CREATED ON', 'EXPIRES', 'USED BY'],
+    ...all.map(({ id, inviter, expiresAtMs, isUsed, node }) => [
+      id,
+      `node ${inviter}`,
+      new Date(expiresAtMs).toISOString(),
+      node !== null ? `node ${node}` : isUsed ? 'a host that has not joined' : '-',
+    ]),
+  ])
+
+/** Sends a request to a route that exists only in a managed cluster. @param advice what to do in other clusters */
+const ask = <T>(
+  client: GroupClient,
+  request: Request,
+  io: Io,
+  advice = 'It has no join tokens',
+): Promise<T> =>
+  repeatWhileWaiting<T>(client.nodes, request, io).catch((error) => {
+    if (!(error instanceof ServiceError && error.code === 'no-such-route')) throw error
+    throw new ProgramError(1, `"quorate cluster" does not manage the corosync.conf of this node. ${advice}`)
+  })
 
 /** Removes a node, and waits until the present nodes no longer list it. The group completes this by itself. */
 async function remove(client: GroupClient, nodeid: number, io: Io): Promise<Removal> {
   const isOwn = (await client.status()).node === nodeid
   const request = { method: 'DELETE', path: `/cluster/nodes/${nodeid}`, answerMs } as const
-  const removal = await repeatWhileWaiting<Removal>(client.nodes, request, io).catch((error) => {
-    if (!(error instanceof ServiceError && error.code === 'no-such-route')) throw error
-    throw new ProgramError(1, notManaged)
-  })
+  const advice = 'Run "quorate members remove", and then delete the host from the node list yourself'
+  const removal = await ask<Removal>(client, request, io, advice)
   const say = sayWaiting(io)
   for (;;) {
     const status = await client.status().catch((error) => {
@@ -172,11 +232,13 @@ const describeVoters = (voters: readonly number[]): string =>
     ? 'It was the last one'
     : `The voters are ${voters.join(', ')}. ${describeTolerance(voters)}`
 
-function describeOutcome({ node, voters, address, token }: Outcome): string {
+function describeOutcome({ node, voters, address, token, id }: Outcome): string {
   const role = voters.includes(node) ? 'voter' : 'standby'
   return `This host is node ${node}, a ${role}. ${describeVoters(voters)}.
 
 To add a host, install Quorate there, and run this command within an hour. It works for one host:
 
-  quorate cluster join ${plain(address)} --token ${token}`
+  quorate cluster join ${plain(address)} --token ${token}
+
+If you add no further host, revoke the token: quorate cluster token revoke ${plain(id)}`
 }

@@ -56,6 +56,9 @@ const derive = ({ clusterId, secret }: JoinToken, purpose: string): Buffer =>
 /** Returns the value with which a host proves that it has the token. */
 export const proveToken = (token: JoinToken): string => derive(token, 'proof').toString('hex')
 
+/** Returns the id by which lists and the audit name a token. @param hash SHA-256 of the token's proof */
+export const formatTokenId = (hash: string): string => hash.slice(0, 12)
+
 /** The name contains the cluster's id, because the invitations of a host's earlier cluster may not have expired. */
 export const locateInvitation = (folder: string, clusterId: string, proof: string): string =>
   join(folder, `${clusterId}.${sha256(proof)}.json`)

@@ -4,24 +4,33 @@
 import { isIP } from 'node:net'
 import type { NodeEntry, NodeListChanges } from '@quorate/privileged'
 import { RequestError, type ServiceNode } from '@quorate/server'
+import { formatTokenId } from './invitation.ts'
 
 export interface Roster extends NodeListChanges {
-  /** The join tokens that were used, and have not expired yet. */
-  readonly claims: readonly Claim[]
+  /** The join tokens of all hosts. Revoked ones stay, so that they cannot be registered again. */
+  readonly tokens: readonly TokenRecord[]
   /** The last join; `null` before the first. */
   readonly last: { readonly nodeid: number; readonly atMs: number } | null
 }
 
-/** Binds a join token to the first host that has used it. */
-export interface Claim {
+/** A join token, without its secret. */
+export interface TokenRecord {
   /** SHA-256 of the token's proof. */
   readonly token: string
-  /** SHA-256 of a secret that only root on that host knows. */
-  readonly host: string
+  /** Id of the node that has the invitation. */
+  readonly inviter: number
   readonly expiresAtMs: number
+  /** SHA-256 of a secret of the first host that used the token; `null` while it is unused. */
+  readonly host: string | null
+  /** Node id of that host; `null` until it is in the node list. */
+  readonly node: number | null
+  readonly isRevoked: boolean
 }
 
-const empty: Roster = { added: [], removed: [], claims: [], last: null }
+/** A host's use of a join token. */
+export type Claim = Pick<TokenRecord, 'token' | 'host' | 'node'>
+
+const empty: Roster = { added: [], removed: [], tokens: [], last: null }
 
 type Host = Pick<ServiceNode, 'replica' | 'limits'>
 
@@ -104,17 +113,46 @@ export function addHost(roster: Roster, listed: readonly NodeEntry[], applicant:
   return { ...roster, added: [...added, { nodeid, ...applicant }], last: { nodeid, atMs: Date.now() } }
 }
 
-/** @throws {RequestError} `token-used`: another host has used the token */
-export function addClaim(roster: Roster, claim: Claim): Roster {
-  const earlier = roster.claims.find(({ token }) => token === claim.token)
-  if (earlier?.host === claim.host) return roster
-  if (earlier !== undefined)
-    throw new RequestError(
-      403,
-      'token-used',
-      'Another host has used this join token. Get a new one with "quorate cluster token" on a host of the cluster',
-    )
+/** Registers an unused join token. Does nothing if the roster has it already. */
+export function addToken(roster: Roster, added: Omit<TokenRecord, 'host' | 'node' | 'isRevoked'>): Roster {
+  if (roster.tokens.some(({ token }) => token === added.token)) return roster
   // A token expires by the clock of its own host, which may be behind.
-  const kept = roster.claims.filter(({ expiresAtMs }) => Date.now() < expiresAtMs + 7 * 86_400_000)
-  return { ...roster, claims: [...kept, claim] }
+  const kept = roster.tokens.filter(({ expiresAtMs }) => Date.now() < expiresAtMs + 7 * 86_400_000)
+  return { ...roster, tokens: [...kept, { ...added, host: null, node: null, isRevoked: false }] }
 }
+
+const getAnother = 'Get a new one with "quorate cluster token create" on a host of the cluster'
+
+/** Returns the error for a join token that does not work at this node. */
+export const unknownToken = (): RequestError =>
+  new RequestError(
+    401,
+    'unknown-token',
+    `This join token is wrong, expired or revoked, or another host has created it. ${getAnother}`,
+  )
+
+/**
+ * Binds a join token to a host and its node. The host chooses its secret, so the secret alone would let it add many nodes.
+ *
+ * @throws {RequestError} `unknown-token`; `token-used`: the token is bound to another host or node
+ */
+export function addClaim(roster: Roster, { token, host, node }: Claim): Roster {
+  const old = roster.tokens.find((each) => each.token === token)
+  if (old === undefined || old.isRevoked) throw unknownToken()
+  const bound = { ...old, host: old.host ?? host, node: old.node ?? node }
+  if (bound.host !== host || (node !== null && bound.node !== node))
+    throw new RequestError(403, 'token-used', `Another host has used this join token. ${getAnother}`)
+  return bound.host === old.host && bound.node === old.node ? roster : replaceToken(roster, bound)
+}
+
+/** @throws {RequestError} `not-found` */
+export function revokeToken(roster: Roster, id: string): Roster {
+  const old = roster.tokens.find(({ token }) => formatTokenId(token) === id)
+  if (old !== undefined) return replaceToken(roster, { ...old, isRevoked: true })
+  throw new RequestError(404, 'not-found', `There is no join token ${id}. See "quorate cluster token ls"`)
+}
+
+const replaceToken = (roster: Roster, record: TokenRecord): Roster => ({
+  ...roster,
+  tokens: roster.tokens.map((each) => (each.token === record.token ? record : each)),
+})

@@ -11,8 +11,8 @@ import { service } from '../serve.ts'
 import { findClusterId, formatFirstConf, hostPaths } from './conf.ts'
 import { createToken, locateInvitation, proveToken, seal, sha256, unseal } from './invitation.ts'
 import { fetchRosters, mergeRosters } from './peers.ts'
-import { readRoster } from './roster.ts'
-import { clusterRoutes, derivePeerToken } from './routes.ts'
+import { readRoster, updateRoster } from './roster.ts'
+import { clusterRoutes, derivePeerToken, type TokenInfo } from './routes.ts'
 import { fetchAuthority } from './set-up.ts'
 
 const clusterId = '0123abcd'
@@ -51,15 +51,18 @@ async function open() {
     const answer = await node.app.inject({ method, url, ...(body && { body }) })
     return { status: answer.statusCode, ...answer.json() }
   }
-  const invite = (expiresAtMs = Date.now() + 3_600_000, cluster = clusterId) => {
+  const invite = async (expiresAtMs = Date.now() + 3_600_000, cluster = clusterId) => {
     const token = createToken(cluster, '')
     const proof = proveToken(token)
     writeFileSync(
       locateInvitation(folder, cluster, proof),
       JSON.stringify({ expiresAtMs, sealed: seal(token, files) }),
     )
+    const register = () => request('POST', '/cluster/tokens', { proof })
     return {
       token,
+      id: (await register()).id,
+      register,
       fetch: (host: string) => request('POST', '/cluster/invitation', { proof, secret: sha256(host) }),
       join: (name: string, ...addresses: string[]) =>
         request('POST', '/cluster/nodes', { proof, secret: sha256(name), name, addresses }),
@@ -70,10 +73,10 @@ async function open() {
 
 test('a token gives the key to one host, until it expires, and the key never enters the log', async () => {
   await using node = await open()
-  const { token, fetch, join } = node.invite()
+  const { token, fetch, join } = await node.invite()
   for (const _ of [1, 2]) equal(unseal(token, (await fetch('b')).sealed), files)
   for (const answer of [await fetch('c'), await join('c', '10.0.0.3')]) is(answer.error.code, 'token-used')
-  const expired = node.invite(Date.now() - 1)
+  const expired = await node.invite(Date.now() - 1)
   for (const answer of [await expired.fetch('c'), await expired.join('c', '10.0.0.3')])
     is(answer.error.code, 'unknown-token')
   const { sealed } = await fetch('b')
@@ -83,22 +86,76 @@ test('a token gives the key to one host, until it expires, and the key never ent
   for (const secret of [sealed, token.secret, proveToken(token)]) not.ok(records.includes(secret))
 })
 
+test('a token adds one node, even if several hosts race for it or share their secret', async () => {
+  await using node = await open()
+  const { token, join } = await node.invite()
+  const raced = await Promise.all([join('b', '10.0.0.2'), join('c', '10.0.0.3')])
+  equal(
+    raced.map(({ status }) => status),
+    [202, 403],
+  )
+  node.listed.push({ nodeid: 2, name: 'b', addresses: { 0: '10.0.0.2' } })
+  // Otherwise, the next host would only be told to wait for node 2.
+  await updateRoster(node.service, (old) => ({ ...old, last: null }))
+  const joinAs = (name: string, address: string) =>
+    node.request('POST', '/cluster/nodes', {
+      proof: proveToken(token),
+      secret: sha256('b'),
+      name,
+      addresses: [address],
+    })
+  is((await joinAs('c', '10.0.0.3')).error?.code, 'token-used')
+  is((await joinAs('a', '10.0.0.1')).error?.code, 'token-used')
+  is((await joinAs('b', '10.0.0.2')).node, 2)
+  await node.request('DELETE', '/cluster/nodes/2')
+  node.listed.pop()
+  is((await joinAs('b', '10.0.0.2')).error?.code, 'token-used')
+  equal(readRoster(node.service).added, [])
+})
+
+test('an operator lists the valid tokens, and a revoked one never works again', async () => {
+  await using node = await open()
+  const [unused, fetched, joined] = [await node.invite(), await node.invite(), await node.invite()]
+  await fetched.fetch('c')
+  await joined.join('b', '10.0.0.2')
+  const url = await node.listen(0, '127.0.0.1')
+  const token = (...args: string[]) => finish('cluster', 'token', ...args, '--url', url)
+  const listed = JSON.parse(`${(await token('ls', '--json')).out}`)
+  equal(
+    listed.map(({ id, isUsed, node }: TokenInfo) => [id, isUsed, node]),
+    [
+      [unused.id, false, null],
+      [fetched.id, true, null],
+      [joined.id, true, 2],
+    ],
+  )
+  match(`${(await token('ls')).out}`, new RegExp(`${joined.id} +node 1 .* node 2`))
+  for (const each of [unused, fetched, joined]) {
+    for (const _ of [1, 2]) is((await token('revoke', each.id)).code, 0)
+    await each.register()
+    for (const response of [await each.fetch('c'), await each.join('b', '10.0.0.2')])
+      is(response.error?.code, 'unknown-token')
+  }
+  equal((await token('ls', '--json')).out, ['[]'])
+  equal([(await token('revoke', '0'.repeat(12))).code, (await token('revoke', '../x')).code], [3, 2])
+})
+
 test('a token works only in its own cluster', async () => {
   await using node = await open()
-  const earlier = node.invite(undefined, '89abcdef')
+  const earlier = await node.invite(undefined, '89abcdef')
   is((await earlier.join('b', '10.0.0.2')).error?.code, 'unknown-token')
-  const proof = proveToken({ ...node.invite().token, clusterId: '89abcdef' })
+  const proof = proveToken({ ...(await node.invite()).token, clusterId: '89abcdef' })
   is((await node.request('POST', '/cluster/invitation', { proof, secret: sha256('b') })).status, 401)
 })
 
 test('hosts join one at a time, after all nodes list them, and never get an id that was used', async () => {
   await using node = await open()
-  const [b, c] = [node.invite(), node.invite()]
+  const [b, c] = [await node.invite(), await node.invite()]
   match((await b.join('b', '10.0.0.2')).waitingFor, /^node 1 to reload/)
   match((await c.join('c', '10.0.0.3')).waitingFor, /^node 2, which is joining/)
   node.listed.push({ nodeid: 2, name: 'b', addresses: { 0: '10.0.0.2' } })
   const changes = { added: [{ nodeid: 2, name: 'b', addresses: ['10.0.0.2'] }], removed: [] }
-  for (const each of [b, b, node.invite()])
+  for (const each of [b, b, await node.invite()])
     equal(await each.join('b', '10.0.0.2'), { status: 200, node: 2, changes })
   for (const addresses of [['10.0.0.2'], ['10.0.0.1'], ['::3'], ['10.0.0.3', '10.0.1.3']])
     is((await c.join('c', ...addresses)).error.code, 'conflict')
@@ -136,7 +193,7 @@ test('only nodes get the roster, and a joining host trusts only the authority th
 test('a group ignores the roster of another one, as after the restore of a backup', async () => {
   await using old = await open()
   await using restored = await open()
-  await old.invite().join('b', '10.0.0.2')
+  await (await old.invite()).join('b', '10.0.0.2')
   for (const [key, record] of old.replica.metadata.records)
     await restored.replica.metadata.update(key, () => record)
   equal([readRoster(old.service).added.length, readRoster(restored.service).added.length], [1, 0])

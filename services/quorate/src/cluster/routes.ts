@@ -17,10 +17,11 @@ import {
 } from '@quorate/server'
 import { z } from 'zod'
 import { type HostPaths, linksMax, nodeNamePattern } from './conf.ts'
-import { locateInvitation, readInvitation, sha256 } from './invitation.ts'
+import { formatTokenId, locateInvitation, readInvitation, sha256 } from './invitation.ts'
 import {
   addClaim,
   addHost,
+  addToken,
   applyChanges,
   findEntry,
   findPending,
@@ -28,6 +29,8 @@ import {
   listEntries,
   type Roster,
   readRoster,
+  revokeToken,
+  unknownToken,
   updateRoster,
 } from './roster.ts'
 
@@ -51,6 +54,15 @@ const admitted = z.object({
 
 const removal = z.object({ voters: z.array(z.int()).describe('The voters after the removal') })
 
+const tokenInfo = z.object({
+  id: z.string().describe('Names the token, also in the audit'),
+  inviter: z.int().describe('Id of the node at which the token works'),
+  expiresAtMs: z.number().describe('In milliseconds since 1970'),
+  isUsed: z.boolean().describe("True if a host has fetched Corosync's key with the token"),
+  node: z.int().nullable().describe('Node id of that host; null until it is in the node list'),
+})
+
+export type TokenInfo = z.infer<typeof tokenInfo>
 export type Invited = { readonly sealed: string }
 export type Admitted = { readonly node: number; readonly changes: NodeListChanges }
 export type Waiting = { readonly waitingFor: string }
@@ -77,12 +89,76 @@ export const derivePeerToken = (key: string): string =>
 
 export function clusterRoutes(app: Routes, node: ServiceNode, clusterId: string, paths: HostPaths): void {
   /** @throws {RequestError} `unknown-token` */
-  const checkToken = ({ proof, secret }: z.infer<typeof credentials>) => {
+  const findInvitation = (proof: string) => {
     const invitation = readInvitation(locateInvitation(paths.invitations, clusterId, proof))
-    if (invitation === null) throw new RequestError(401, 'unknown-token', unknownToken)
-    const { sealed, expiresAtMs } = invitation
-    return { sealed, claim: { token: sha256(proof), host: sha256(secret), expiresAtMs } }
+    if (invitation === null) throw unknownToken()
+    return invitation
   }
+  const checkToken = ({ proof, secret }: z.infer<typeof credentials>) => ({
+    sealed: findInvitation(proof).sealed,
+    claim: { token: sha256(proof), host: sha256(secret), node: null },
+  })
+
+  app.post(
+    '/cluster/tokens',
+    {
+      schema: {
+        summary: 'Registers a join token whose invitation root has written on this host',
+        body: strict({ proof: credentials.shape.proof }),
+        response: { 200: tokenInfo.pick({ id: true }), ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+    },
+    async ({ body: { proof } }) => {
+      const [token, { expiresAtMs }] = [sha256(proof), findInvitation(proof)]
+      await updateRoster(node, (old) => addToken(old, { token, inviter: node.nodeid, expiresAtMs }))
+      return { id: formatTokenId(token) }
+    },
+  )
+
+  app.get(
+    '/cluster/tokens',
+    {
+      schema: {
+        summary: 'Lists the join tokens of all hosts that are neither expired nor revoked',
+        response: { 200: z.array(tokenInfo), ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+    },
+    async () => {
+      await node.barrier()
+      return readRoster(node)
+        .tokens.filter(({ isRevoked, expiresAtMs }) => !isRevoked && Date.now() < expiresAtMs)
+        .map(({ token, inviter, expiresAtMs, host, node }) => ({
+          id: formatTokenId(token),
+          inviter,
+          expiresAtMs,
+          isUsed: host !== null,
+          node,
+        }))
+    },
+  )
+
+  app.delete(
+    '/cluster/tokens/:id',
+    {
+      schema: {
+        summary: 'Revokes a join token of any host. A host that has joined with it stays in the cluster',
+        params: strict({
+          id: z
+            .string()
+            .regex(/^[0-9a-f]{12}$/)
+            .describe('Id of the token'),
+        }),
+        response: { 200: tokenInfo.pick({ id: true }), ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+    },
+    async ({ params: { id } }) => {
+      await updateRoster(node, (old) => revokeToken(old, id))
+      return { id }
+    },
+  )
 
   app.post(
     '/cluster/invitation',
@@ -126,8 +202,9 @@ export function clusterRoutes(app: Routes, node: ServiceNode, clusterId: string,
       const findOwn = (roster: Roster) => findEntry(applyChanges(listEntries(node), roster), applicant)
       const roster = await updateRoster(node, (old) => {
         const claimed = addClaim(old, claim)
-        if (findObstacle(old, node.status, findOwn(old)?.nodeid) !== null) return claimed
-        return findOwn(old) === undefined ? addHost(claimed, listEntries(node), applicant) : claimed
+        const isDue = findOwn(old) === undefined && findObstacle(old, node.status, undefined) === null
+        const next = isDue ? addHost(claimed, listEntries(node), applicant) : claimed
+        return addClaim(next, { ...claim, node: findOwn(next)?.nodeid ?? null })
       })
       const own = findOwn(roster)
       const waitingFor = findObstacle(roster, node.status, own?.nodeid)
@@ -220,6 +297,3 @@ function findObstacle(roster: Roster, { nodes }: Status, own: number | undefined
   )
   return laggard === undefined ? null : `node ${laggard.node} to reload its node list`
 }
-
-const unknownToken =
-  'This join token is wrong or has expired, or another host has created it. Get a new one with "quorate cluster token" on a host of the cluster'

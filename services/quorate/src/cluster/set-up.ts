@@ -1,4 +1,4 @@
-// The steps of `quorate cluster init`, `join` and `token`. Each step can be repeated, so a command can be, too.
+// The steps of `quorate cluster init`, `join` and `token create`. Each step can be repeated, so a command can be, too.
 
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -24,7 +24,7 @@ import {
   writeInvitation,
 } from './host.ts'
 import { createToken, formatToken, type JoinToken, pinAuthority, proveToken, unseal } from './invitation.ts'
-import type { Admitted, Invited, Waiting } from './routes.ts'
+import type { Admitted, Invited, TokenInfo, Waiting } from './routes.ts'
 
 /** The characters of `HOST` and `HOST:PORT`. */
 export const hostPattern: RegExp = /^[\w.:[\]-]+$/
@@ -37,6 +37,8 @@ export interface Outcome {
   /** The first argument of `cluster join` for the next host. */
   readonly address: string
   readonly token: string
+  /** Id of the token, for `cluster token revoke`. */
+  readonly id: string
   /** When the token expires, in milliseconds since 1970. */
   readonly expiresAtMs: number
 }
@@ -233,11 +235,16 @@ async function invite(client: GroupClient, clusterId: string): Promise<Outcome> 
     throw new ProgramError(1, plain(`The URL of this node has no valid host name (got ${url})`))
   const [token, expiresAtMs] = [createToken(clusterId, ca), Date.now() + tokenLifetimeMs]
   await writeInvitation(token, expiresAtMs)
+  const request = { method: 'POST', path: '/cluster/tokens', body: { proof: proveToken(token) } } as const
+  const { id }: Pick<TokenInfo, 'id'> = resultOf(
+    await client.nodes.ask(() => request, { untilMs: performance.now() + answerMs }),
+  )
   return {
     node: status.node,
     voters: status.voters.next ?? status.voters.nodeids,
     address: port === `${defaultPort}` ? hostname : `${hostname}:${port || 443}`,
     token: formatToken(token),
+    id,
     expiresAtMs,
   }
 }
@@ -270,6 +277,6 @@ export async function fetchAuthority(url: URL, { authority }: JoinToken): Promis
   if (pinAuthority(ca) === authority) return ca
   throw new ProgramError(
     1,
-    `${url.origin} does not have the certificate authority that the token names. Check the address, or get a new token with "quorate cluster token"`,
+    `${url.origin} does not have the certificate authority that the token names. Check the address, or get a new token with "quorate cluster token create"`,
   )
 }
