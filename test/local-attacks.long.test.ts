@@ -74,6 +74,8 @@ async function diagnose(
 test("the service rejects a user's Corosync that takes the sockets at a restart, and waits for the real one", async () => {
   for (const [name, content] of Object.entries(await buildImpostor()))
     a.write(`/opt/impostor/${name}`, content)
+  for (const user of ['quorate', 'nobody'])
+    a.write(`/opt/impostor/uidgid.d/${user}`, `uidgid {\n  uid: ${user}\n}\n`)
   const service = await readPid(a, 'quorate')
   {
     await using impostor = await startAttacker(runImpostor('/opt/impostor'))

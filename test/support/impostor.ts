@@ -48,9 +48,6 @@ nodelist {
 quorum {
   provider: corosync_votequorum
 }
-uidgid {
-  uid: nobody
-}
 system {
   state_dir: .
   sched_rr: no
