@@ -29,7 +29,8 @@ ${fence(readHelp(program))}
 ## Connection options
 
 Most commands ask the nodes over HTTP. If a node does not answer, they ask the next one. By default, root uses the socket
-of the node on its host, \`unix:/run/quorate/operator\`, which needs no token.
+of the node on its host, \`unix:/run/quorate/operator\`, which needs no token. Other users default to
+\`http://127.0.0.1:8090\`.
 
 ${fence(shared)}
 
