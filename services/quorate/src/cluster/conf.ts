@@ -24,7 +24,7 @@ export type HostPaths = Readonly<typeof hostPaths>
 const dropIns = '/etc/systemd/system/corosync.service.d'
 
 /** Shell command that installs the sandbox of Corosync. It makes a link, so that upgrades of the package take effect. */
-export const sandboxCommand = `mkdir -p ${dropIns} && ln -sf ${hostPaths.sandbox} ${dropIns}/quorate.conf`
+export const sandboxCommand: string = `mkdir -p ${dropIns} && ln -sf ${hostPaths.sandbox} ${dropIns}/quorate.conf`
 
 /** Corosync accepts these characters in a name without quoting, and so does the editor. */
 export const nodeNamePattern: RegExp = /^\w[\w.-]{0,63}$/

@@ -62,12 +62,21 @@ const tokenInfo = z.object({
   node: z.int().nullable().describe('Node id of that host; null until it is in the node list'),
 })
 
-export type TokenInfo = z.infer<typeof tokenInfo>
+/** An entry of `GET /cluster/tokens`. */
+export interface TokenInfo {
+  readonly id: string
+  readonly inviter: number
+  readonly expiresAtMs: number
+  readonly isUsed: boolean
+  readonly node: number | null
+}
+
 export type Invited = { readonly sealed: string }
 export type Admitted = { readonly node: number; readonly changes: NodeListChanges }
 export type Waiting = { readonly waitingFor: string }
 export type Removal = { readonly voters: readonly number[] }
 
+true satisfies Describes<typeof tokenInfo, TokenInfo>
 true satisfies Describes<typeof invited, Invited>
 true satisfies Describes<typeof admitted, Admitted>
 true satisfies Describes<typeof waiting, Waiting>
