@@ -246,7 +246,7 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
       list="sessions"
       query={{ prefix }}
       news={news}
-      columns={['Session', 'Program', 'Locks, barriers', 'Expires']}
+      columns={['Session', 'Program', 'Locks', 'Expires']}
       empty={
         prefix === '' ? (
           <Empty title="There are no sessions" command="quorate lock run backup -- sleep 60">

@@ -71,13 +71,6 @@ async function exerciseLocks({ nodes }: Group, prefix: string): Promise<void> {
   await submit.closeSession(closed)
   await acquire(ended, 'delayed')
   await submit.endSession({ session: ended, by: 'ann' })
-  for (const session of [holder, waiter])
-    await submit.arrive({ session, id: 'arrival', barrier: `${prefix}barrier`, parties: 3 })
-  await submit.leave({ session: waiter, id: 'arrival' })
-  for (const name of ['counting', 'opened'])
-    await submit.beginCountdown({ countdown: prefix + name, count: 2, client: 'ann' })
-  await submit.countDown({ countdown: `${prefix}counting`, party: 'first' })
-  await submit.openCountdown(`${prefix}opened`)
 }
 
 async function exerciseJobs({ nodes, jobs }: Group, prefix: string, signal: AbortSignal): Promise<void> {

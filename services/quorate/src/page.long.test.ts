@@ -336,14 +336,12 @@ test('if the nodes refuse a search, the page shows why', async (context) => {
   await page.locator('.problem').waitFor()
 })
 
-test('the list of sessions shows how many locks and barriers each session has', async (context) => {
+test('the list of sessions shows how many locks each session has', async (context) => {
   const session = await hold(context, 'counted', 'x', 'y')
-  const { submit } = context.group.node(1).replica.part('locks')
-  await submit.arrive({ session, id: '2', barrier: 'gate', parties: 2 })
   const page = await context.show('sessions')
   const row = page.getByRole('option', { name: session })
-  is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '3')
-  is(await page.locator('.head .sessions-row > :nth-child(3)').textContent(), 'Locks, barriers')
+  is(await row.locator('.sessions-row > :nth-child(3)').textContent(), '2')
+  is(await page.locator('.head .sessions-row > :nth-child(3)').textContent(), 'Locks')
   await row.click()
   await page.getByRole('heading', { name: 'Requests for locks 1' }).waitFor()
 })

@@ -60,7 +60,6 @@ await repeat(10_000, (place) =>
     value: text,
   }),
 )
-await send('PUT', '/countdowns/large', { count: 1_000 })
 await repeat(300, (place) => send('PUT', `/keys/large${place || ''}`, text.repeat(60)))
 await repeat(20, (part) => {
   const keys = Array.from({ length: 1_000 }, (_, place) => ({ key: `many/${part}/${place}`, value: 'x' }))

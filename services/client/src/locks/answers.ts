@@ -46,7 +46,7 @@ export interface SessionInfo {
   readonly ttlMs: number
   readonly expiresAtMs: number
   readonly lockDelayMs: number
-  /** Number of locks that are held or waited for, plus arrivals at barriers. */
+  /** Number of locks that are held or waited for. */
   readonly requests: number
 }
 

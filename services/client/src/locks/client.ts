@@ -6,7 +6,6 @@ import { askOnce } from '../base/exactly-once.ts'
 import type { ClientOptions } from '../base/nodes.ts'
 import { Nodes } from '../base/nodes.ts'
 import type { LockInfo, RequestInfo } from './answers.ts'
-import { Countdown } from './barriers.ts'
 import { changes, list, look, watch } from './lock-info.ts'
 import { Session, type SessionOptions } from './session.ts'
 
@@ -34,7 +33,6 @@ const warnProcess = (message: string): void =>
  *   `owner` of this request holds, and start over.
  * - `upgrade-refused`: an owner that shares a lock has asked for it exclusively. Release the shared lock first.
  * - `permits-differ`: the name is in use for another kind of lock, or with another number of permits.
- * - `parties-differ`: the barrier or countdown is in use with another number of parties.
  * - `not-holder`: this request no longer holds the lock.
  * - `no-lock`: nobody holds the lock.
  * - `too-many-…`: a limit of the service is reached; the message names it.
@@ -100,10 +98,6 @@ export class LockClient implements AsyncDisposable {
       if (text !== before) yield leader
       before = text
     }
-  }
-
-  countdown(name: string): Countdown {
-    return new Countdown(this.#nodes, name)
   }
 
   /** Returns who holds a lock and who waits for it. Works also for a lock that nobody uses. */

@@ -4,7 +4,7 @@
 // late commands with a lower generation.
 
 import { allowManyListeners, type RenewableLease } from '@quorate/lease'
-import { errorOf, failureOf, resultOf, ServiceError } from '../base/errors.ts'
+import { errorOf, failureOf, resultOf } from '../base/errors.ts'
 import { type Nodes, type Patience, pause, type Request } from '../base/nodes.ts'
 
 /** How long a node may delay its answer while nothing changes. The client then asks again. */
@@ -55,27 +55,29 @@ export class Commands {
     return { signal, untilMs: performance.now() + waitMs + this.nodes.deadlineMs }
   }
 
-  /** Ends a lock request, whether it waits or was granted. Also ends an arrival at a barrier. */
-  async takeBack(path: string, patience?: Patience): Promise<void> {
+  requestPath(id: string): string {
+    return `${this.path}/requests/${id}`
+  }
+
+  /** Ends a lock request, whether it waits or was granted. */
+  async takeBack(id: string, patience?: Patience): Promise<void> {
     try {
-      await this.send(() => ({ method: 'DELETE', path }), patience)
+      await this.send(() => ({ method: 'DELETE', path: this.requestPath(id) }), patience)
     } catch (error) {
-      // The end of the session also ends its requests and arrivals.
+      // The end of the session also ends its requests.
       if (!this.lease.signal.aborted) throw error
     }
   }
 
   /**
-   * Ends a lock request or arrival that nobody needs any more. If this fails, tries again in the background until the
-   * session ends. Otherwise the service could later grant a lock that nobody would release.
+   * Ends a lock request that nobody needs any more. If this fails, tries again in the background until the session
+   * ends. Otherwise the service could later grant a lock that nobody would release.
    */
-  async withdraw(path: string): Promise<void> {
+  async withdraw(id: string): Promise<void> {
     try {
-      await this.takeBack(path, this.patience(this.lease.signal, 0))
-    } catch (error) {
-      // A name that the service refuses belongs to no request or arrival.
-      if (error instanceof ServiceError && error.code === 'bad-request') return
-      void pause(retryMs, this.lease.signal).then(() => this.withdraw(path))
+      await this.takeBack(id, this.patience(this.lease.signal, 0))
+    } catch {
+      void pause(retryMs, this.lease.signal).then(() => this.withdraw(id))
     }
   }
 

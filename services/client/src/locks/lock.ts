@@ -58,8 +58,6 @@ interface Status {
   readonly tokens?: Grant['tokens']
 }
 
-export const requestPath = ({ path }: Commands, id: string): string => `${path}/requests/${id}`
-
 /**
  * Acquires locks with one request, which waits in the service's queue. Withdraws the request before it throws an error.
  *
@@ -93,14 +91,14 @@ export async function acquire(
     isAccepted = true
     while (answer.status === 'waiting')
       answer = await commands.send(
-        () => ({ method: 'GET', path: requestPath(commands, id), holdMs }),
+        () => ({ method: 'GET', path: commands.requestPath(id), holdMs }),
         patience,
       )
   } catch (error) {
     // A refused request need not be withdrawn, unless a node may still apply an earlier attempt of it. That is possible
     // if a command got no answer, which increases `generation`.
     const isRefused = !isAccepted && error instanceof ServiceError && error.outcome === 'unapplied'
-    if (!isRefused || commands.generation !== generation) await commands.withdraw(requestPath(commands, id))
+    if (!isRefused || commands.generation !== generation) await commands.withdraw(id)
     throw error
   }
   // If this process was paused before it could read the answer, others may have got the locks since.
@@ -171,7 +169,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * @throws {ServiceError} `not-holder`, `session-ended`
    */
   async proclaim(value: string | null): Promise<void> {
-    const path = `${requestPath(this.#commands, this.#id)}/value`
+    const path = `${this.#commands.requestPath(this.#id)}/value`
     await this.#commands.send(() => ({ method: 'PUT', path, body: { value } }))
   }
 
@@ -198,7 +196,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
       const { signal } = this.#commands.lease
       if (signal.aborted) this.lose(signal.reason)
       this.#lease?.[Symbol.dispose]()
-      this.#releasing = this.#commands.takeBack(requestPath(this.#commands, this.#id)).catch((error) => {
+      this.#releasing = this.#commands.takeBack(this.#id).catch((error) => {
         this.#releasing = undefined
         throw error
       })
@@ -216,7 +214,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * succeeds or the session ends.
    */
   [Symbol.dispose](): void {
-    this.release().catch(() => this.#commands.withdraw(requestPath(this.#commands, this.#id)))
+    this.release().catch(() => this.#commands.withdraw(this.#id))
   }
 
   /** Records why the lock was lost. Called by the session. */

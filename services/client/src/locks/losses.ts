@@ -5,7 +5,7 @@ import { ServiceError } from '../base/errors.ts'
 import { follow } from '../base/event-stream.ts'
 import { pause } from '../base/nodes.ts'
 import type { Commands } from './commands.ts'
-import { type Lock, requestPath } from './lock.ts'
+import type { Lock } from './lock.ts'
 
 const retryMs = 5_000
 
@@ -57,7 +57,7 @@ export class Losses {
   /** Checks all locks, because some events may have been missed. */
   async #look(): Promise<void> {
     for (const id of [...this.#locks.keys()]) {
-      const path = requestPath(this.#commands, id)
+      const path = this.#commands.requestPath(id)
       const { status } = await this.#commands.send<{ status: string }>(() => ({ method: 'GET', path }))
       // The client may have released the lock meanwhile.
       if (status === 'none' && this.#locks.has(id)) this.#lose(id)

@@ -6,7 +6,6 @@ import { checkDuration } from '../base/encode.ts'
 import { resultOf, ServiceError } from '../base/errors.ts'
 import type { Nodes } from '../base/nodes.ts'
 import { randomId } from '../base/random-id.ts'
-import { type ArriveOptions, arrive } from './barriers.ts'
 import { Commands } from './commands.ts'
 import { KeepAlive, type Opening } from './keep-alive.ts'
 import { defaultGraceMs, type Outage, shortSessionWarning } from './lifetimes.ts'
@@ -166,16 +165,6 @@ export class Session implements AsyncDisposable {
    */
   campaign(election: string, value: string, options: CampaignOptions = {}): Promise<Lock> {
     return this.acquire(election, { ...options, value })
-  }
-
-  /**
-   * Waits at a barrier until `parties` have arrived. All of them must give the same number.
-   *
-   * @throws {ServiceError} `session-ended`, or `parties-differ` if others gave another number
-   * @throws the signal's reason
-   */
-  arrive(barrier: string, parties: number, options: ArriveOptions = {}): Promise<void> {
-    return arrive(this.#commands, `${++this.#lastId}`, { barrier, parties }, options)
   }
 
   /** Releases all locks, and fires their signals. If no node answers, the session expires by itself. */

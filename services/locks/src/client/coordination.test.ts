@@ -1,7 +1,6 @@
-// Elections, barriers, countdowns, fences, and what others see of a lock.
+// Elections, fences, and what others see of a lock.
 
 import { createServer } from 'node:http'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Fence, LockClient, ServiceError, type Session, shared } from '@quorate/client'
 import { eventText, listen } from '@quorate/server'
 import { equal, is, ok, throws } from 'uvu/assert'
@@ -30,35 +29,6 @@ test('observers of an election see each leader, and each change of its value', a
   is(await next(), 'at a again')
   is((await first.proclaim('late').catch((error) => error)).code, 'not-holder')
   await observed.return(undefined)
-})
-
-test('a barrier opens when all have arrived, even after one arrival was withdrawn', async (context) => {
-  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
-  const controller = new AbortController()
-  const gaveUp = a.arrive('start', 2, { signal: controller.signal }).catch((error) => error)
-  while (context.nodes.replica().state.barriers.get('start')?.arrived !== 1) await sleep(2)
-  controller.abort('late')
-  is(await gaveUp, 'late')
-  await Promise.all([a.arrive('start', 2), b.arrive('start', 2)])
-  is(
-    (await a.arrive('start', 2, { signal: AbortSignal.abort('no') }).catch((error) => error)) as string,
-    'no',
-  )
-  is(context.nodes.replica().state.barriers.size, 0)
-})
-
-test('a countdown opens when all parties have counted', async ({ client }) => {
-  const countdown = client.countdown('parts')
-  is(await countdown.begin(2), 2)
-  const opened = countdown.wait()
-  is(await countdown.countDown('a'), 1)
-  is(await countdown.countDown('a'), 1)
-  is(await countdown.countDown(), 0)
-  await opened
-  await countdown.begin(2)
-  const openedByOther = countdown.wait()
-  await countdown.open()
-  await openedByOther
 })
 
 test('a fence and the service both reject the token of a former holder', async (context) => {

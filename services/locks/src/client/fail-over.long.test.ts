@@ -202,7 +202,7 @@ test('a release that fails at the end of a `using` block is repeated', async ({ 
   proxy.close()
 })
 
-test('a failed withdrawal from a lock queue or a barrier is repeated', async ({ nodes, urls }) => {
+test('a failed withdrawal from a lock queue is repeated', async ({ nodes, urls }) => {
   const refused: string[] = []
   const proxy = refusingProxy(urls[0] ?? '', 2, refused)
   const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...patience })
@@ -210,13 +210,13 @@ test('a failed withdrawal from a lock queue or a barrier is repeated', async ({ 
   await session.acquire('queue')
   const controller = new AbortController()
   const { signal } = controller
-  const calls = [session.acquire('queue', { signal }), session.arrive('gate', 2, { signal })]
+  const calls = [session.acquire('queue', { signal }), session.acquire('queue', { signal })]
   const failures = calls.map((call) => call.catch((error) => error))
-  while (nodes.replica().state.waiting === 0 || nodes.replica().state.barriers.size === 0) await sleep(2)
+  while (nodes.replica().state.waiting < 2) await sleep(2)
   controller.abort('enough')
   equal(await Promise.all(failures), ['enough', 'enough'])
   is(refused.length, 2)
-  while (nodes.replica().state.waiting > 0 || nodes.replica().state.barriers.size > 0) await sleep(2)
+  while (nodes.replica().state.waiting > 0) await sleep(2)
   await client.close()
   proxy.closeAllConnections()
   proxy.close()

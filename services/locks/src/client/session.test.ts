@@ -74,6 +74,12 @@ test('a request leaves the queue when it times out or its signal fires', async (
   ok(await b.tryAcquire('busy'))
 })
 
+test('a call with an aborted signal acquires nothing', async (context) => {
+  const [a, b] = (await openSessions(context, 2)) as [Session, Session]
+  is(await a.acquire('aborted', { signal: AbortSignal.abort('no') }).catch((error) => error), 'no')
+  ok(await b.tryAcquire('aborted'))
+})
+
 test('many calls can share a signal without a warning', async (context) => {
   const [session] = (await openSessions(context, 1)) as [Session]
   const warnings: Error[] = []
@@ -82,7 +88,6 @@ test('many calls can share a signal without a warning', async (context) => {
   const { signal } = new AbortController()
   const names = Array.from({ length: 20 }, (_, i) => `signal ${i}`)
   await Promise.all(names.map((name) => session.acquire(name, { signal })))
-  await Promise.all(names.map(() => session.arrive('signals', names.length, { signal })))
   process.off('warning', note)
   equal(warnings, [])
 })

@@ -187,27 +187,16 @@ function checkMode(want: Want): void {
     )
 }
 
-/** @throws {Rejection} `too-many-requests`, `too-many-bytes`: the session or its client would exceed a limit */
-export function checkRequests(
-  state: Draft,
-  { requests, client }: Session,
-  more: number,
-  bytes: number,
-): void {
-  checkBytes(state, client, bytes)
-  const { requestsPerSessionMax } = state.config
-  if (requests + more > requestsPerSessionMax)
+function checkBounds(state: Draft, { requests, client }: Session, request: Request): void {
+  const { wants } = request
+  const { locks } = state
+  const { requestsPerSessionMax, locksMax } = state.config
+  checkBytes(state, client, bytesOfRequest(request))
+  if (requests + wants.length > requestsPerSessionMax)
     reject(
       'too-many-requests',
-      `The session uses ${requests} of ${requestsPerSessionMax} locks and barriers (requestsPerSessionMax): release some first`,
+      `The session uses ${requests} of ${requestsPerSessionMax} locks (requestsPerSessionMax): release some first`,
     )
-}
-
-function checkBounds(state: Draft, session: Session, request: Request): void {
-  const { wants } = request
-  checkRequests(state, session, wants.length, bytesOfRequest(request))
-  const { locks } = state
-  const { locksMax } = state.config
   const added = wants.filter(({ lock }) => !locks.has(lock)).length
   if (added > 0 && locks.size + added > locksMax)
     reject('too-many-locks', `${locks.size} of ${locksMax} locks are in use (locksMax): try again later`)

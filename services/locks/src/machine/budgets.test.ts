@@ -77,7 +77,7 @@ test('the memory of an ended session is free once its lock delays are over', () 
   is(stage.state.bytes, 0)
 })
 
-test('values and countdowns count as memory of the client that made them', () => {
+test('named values count as memory of the client that set them', () => {
   const stage = stageFor('a', 'b')
   const { bytes } = stage.state
   const value = { lock: 'x', name: 'position', value: 'a'.repeat(4_000) }
@@ -91,16 +91,15 @@ test('values and countdowns count as memory of the client that made them', () =>
   ask(stage, 'a', exclusive('x'))
   stage.submit.setValue({ ...value, session: 'a', id: 'a', value: null })
   stage.submit.release({ session: 'a', id: 'a' })
-  stage.submit.beginCountdown({ countdown: 'start', count: 2, client: 'a' })
-  isRejected(
-    () => stage.submit.beginCountdown({ countdown: 'more', count: 1_000, client: 'a' }),
-    'too-many-bytes',
-  )
-  for (const party of ['p', 'q']) {
-    assertInvariants(stage.state, party, stage.nowMs)
-    stage.submit.countDown({ countdown: 'start', party })
-  }
   is(stage.state.bytes, bytes)
+})
+
+test('a named value is rejected if its client has no memory left', () => {
+  const stage = stageFor('a')
+  ask(stage, 'a', exclusive('x'))
+  fill(stage, 'a')
+  const value = { lock: 'x', name: 'position', value: 'v'.repeat(4_000) }
+  isRejected(() => stage.submit.setValue({ ...value, session: 'a', id: 'a' }), 'too-many-bytes')
 })
 
 test('the value of a hold counts as memory', () => {

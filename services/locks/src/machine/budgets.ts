@@ -8,7 +8,7 @@
 
 import type { Config } from './config.ts'
 import type { LockContext } from './events.ts'
-import { idLengthMax, reject } from './rejections.ts'
+import { reject } from './rejections.ts'
 import type { Client, Effort, Request, Session } from './state.ts'
 import type { Draft } from './tables.ts'
 
@@ -35,10 +35,6 @@ export function bytesOfRequest({ session, id, owner, value, wants }: Request): n
   const locks = wants.reduce((sum, { lock }) => sum + 3 * entryBytes + 3 * textBytes(lock) + 2 * name, 0)
   return 3 * entryBytes + 4 * name + textBytes(value ?? '') + locks
 }
-
-/** Returns the bytes of a countdown with room for all parties, so that none of them is refused later. */
-export const bytesOfCountdown = (name: string, count: number): number =>
-  bytesOfName(name) + count * (2 * idLengthMax + 50)
 
 const nobody: Client = { sessions: 0, bytes: 0 }
 
@@ -71,7 +67,7 @@ export function checkBytes(state: Draft, name: string, more: number): void {
 }
 
 const workMax = {
-  /** Work to check, grant or remove requests: one unit per lock. Removing an arrival from a barrier is one unit too. */
+  /** Work to check, grant or remove requests: one unit per lock. */
   served: 1_000,
   /** Requests and locks that deadlock searches look at. */
   searched: 20_000,

@@ -29,8 +29,6 @@ export type LockEvent =
   /** The holders, waiters or values of a lock have changed, or the lock is no longer blocked (`lockDelayMs`). */
   | { readonly type: 'changed'; readonly lock: string }
   | { readonly type: 'session-ended'; readonly session: string; readonly reason: SessionEnd }
-  | { readonly type: 'barrier-opened'; readonly barrier: string }
-  | { readonly type: 'countdown-changed'; readonly countdown: string; readonly left: number }
 
 /** The context of the machine's functions. Its `emit` accepts only the events above. */
 export type LockContext = Context<AnyTimers, AnyEffects, LockEvent>

@@ -1,8 +1,8 @@
 // Checks what must be true of the state after every command. The checks count the stored requests again, and compare
 // the results with the counts that the reducers keep.
 
-import { bytesOfCountdown, bytesOfName, bytesOfRequest, bytesOfSession, bytesOfValue } from './budgets.ts'
-import { type ReadonlyLockState, type Request, requestKey, separator, tokenKey } from './state.ts'
+import { bytesOfName, bytesOfRequest, bytesOfSession, bytesOfValue } from './budgets.ts'
+import { type ReadonlyLockState, type Request, tokenKey } from './state.ts'
 import { lockOf, permitsOf } from './tables.ts'
 
 /** The part of the state that the invariants concern. */
@@ -42,8 +42,7 @@ export function assertInvariants(state: Seen, when: string, nowMs: number): void
     check(sessionOf(state, session) !== undefined, 'a request has outlived its session')
   for (const [id, { requests: counted }] of [...state.sessions, ...state.ended]) {
     const own = requests.filter(({ session }) => session === id).flatMap(({ wants }) => wants)
-    const arrivals = [...state.arrivals.prefix(requestKey(id, ''))]
-    check(counted === own.length + arrivals.length, `session '${id}' has a wrong count of requests`)
+    check(counted === own.length, `session '${id}' has a wrong count of requests`)
   }
   for (const [id, { expiresAtMs }] of state.sessions)
     check(expiresAtMs > nowMs, `session '${id}' has outlived its lease`)
@@ -87,13 +86,9 @@ function checkBytes(state: Seen, check: Check): void {
   for (const [id, session] of [...state.sessions, ...state.ended])
     add(session.client, bytesOfSession(id, session))
   for (const [, request] of state.requests) add(clientOf(request.session), bytesOfRequest(request as Request))
-  for (const [key, { barrier }] of state.arrivals)
-    add(clientOf(key.split(separator)[0] as string), bytesOfName(key, barrier))
   for (const [name, { delayedUntilMs, delayedFor }] of state.locks)
     if (delayedUntilMs > 0) add(delayedFor, bytesOfName(name))
   for (const [key, { client, value }] of state.values) add(client, bytesOfValue(key, value))
-  for (const [name, { client, left, parties }] of state.countdowns)
-    add(client, bytesOfCountdown(name, left + parties.length))
   const total = [...charged.values()].reduce((sum, bytes) => sum + bytes, 0)
   check(state.bytes === total, `${state.bytes} bytes are charged instead of ${total}`)
   for (const [name, bytes] of charged)

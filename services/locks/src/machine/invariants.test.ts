@@ -35,8 +35,6 @@ const acts: readonly ((stage: Stage, draw: Random, session: string, id: string) 
   (stage, draw) => stage.submit.pause({ paused: draw.below(3) === 0, by: 'operator' }),
   (stage, draw, session, id) =>
     stage.submit.proclaim({ session, id, value: draw.pick([null, 'short', 'a longer one']) }),
-  (stage, draw, session, id) => stage.submit.arrive({ session, id, barrier: draw.pick(names), parties: 2 }),
-  (stage, _, session, id) => stage.submit.leave({ session, id }),
   (stage, draw, session) =>
     stage.submit.openSession({
       id: session,

@@ -5,7 +5,6 @@ import { declareEvents, defineMachine, type Replica } from '@quorate/core'
 // The built declarations of this machine name types of immer.
 import type {} from 'immer'
 import { acquire, giveUp, release } from './acquire.ts'
-import { arrive, beginCountdown, countDown, leave, openCountdown } from './barriers.ts'
 import { timersMax, timersPerEntryMax } from './config.ts'
 import type { LockEvent } from './events.ts'
 import { grantNext } from './grant.ts'
@@ -45,11 +44,6 @@ export const locks = defineMachine({
     release,
     proclaim,
     setValue,
-    arrive,
-    leave,
-    beginCountdown,
-    countDown,
-    openCountdown,
     forceRelease,
     endSession,
     pause,

@@ -23,8 +23,6 @@ export const rejections = [
   'upgrade-refused',
   /** The lock is in use with another number of permits. */
   'permits-differ',
-  /** The barrier or countdown exists with another number of parties. */
-  'parties-differ',
   /** `locks.sessionsMax` or `locks.sessionsPerClientMax` is reached. */
   'too-many-sessions',
   /** The session has reached `locks.requestsPerSessionMax`. */

@@ -101,7 +101,6 @@ function crowded(): Stage {
   }
   for (const session of ['b', 'c'])
     for (const id of contested) ask(stage, session, exclusive(`${id} 0`), { id })
-  stage.submit.arrive({ session: 'a', id: 'arrival', barrier: 'gate', parties: 2 })
   stage.takeEvents()
   return stage
 }
@@ -114,14 +113,13 @@ test('a session with very many locks loses them over several log entries, and ca
   equal(eventsOf(stage, 'session-ended').length, 1)
   is(stage.submit.release({ session: 'a', id: '99' }).released, false)
   stage.submit.closeSession('a')
-  stage.submit.leave({ session: 'a', id: 'arrival' })
   for (const act of [
     () => ask(stage, 'a', exclusive('new')),
     () => stage.submit.openSession({ ...open, id: 'a', client: 'a' }),
     () => stage.submit.endSession({ session: 'a', by: 'operator' }),
   ])
     isRejected(act, 'session-ended')
-  equal([holders(stage, '99 0'), stage.state.barriers.size], [['a/99'], 1])
+  equal(holders(stage, '99 0'), ['a/99'])
 })
 
 test('a replica that joins while a session is being cleared reaches the same state as the others', () => {
@@ -134,8 +132,8 @@ test('a replica that joins while a session is being cleared reaches the same sta
     is(joined.digest(), stage.digest())
   }
   stage.advance(0)
-  const { barriers, clients, holders: held } = stage.state
-  equal([barriers.size, clients.has('a'), held.size], [0, false, contested.length])
+  const { clients, holders: held } = stage.state
+  equal([clients.has('a'), held.size], [false, contested.length])
   for (const id of contested)
     equal([holders(stage, `${id} 0`), waiters(stage, `${id} 0`)], [[`b/${id}`], [`c/${id}`]])
   assertInvariants(stage.state, 'at the end', stage.nowMs)

@@ -2,7 +2,6 @@
 // timer fires before the lease ends, the timer is set again.
 
 import { locksOf } from './acquire.ts'
-import { arrivalsOf, removeArrival } from './barriers.ts'
 import { bytesOfSession, charge, checkBytes, clientOf, countWork, hasBudget } from './budgets.ts'
 import type { LockContext, SessionEnd } from './events.ts'
 import { drop, grantNext, isExpired } from './grant.ts'
@@ -115,13 +114,13 @@ export function terminate(state: Draft, ctx: LockContext, id: string, reason: Se
   clearSession(state, id, ctx)
 }
 
-/** Removes an ended session's requests and arrivals. A timer continues work that is too much for one log entry. */
+/** Removes an ended session's requests. A timer continues work that is too much for one log entry. */
 export function clearSession(state: Draft, id: string, ctx: LockContext): void {
   const session = state.ended.get(id) as Session
   const { client, lockDelayMs } = session
   for (const request of requestsOf(state, id)) {
     if (!hasBudget(state, ctx, 'served')) {
-      clearLater(ctx, id)
+      ctx.schedule(timerOf(id), { afterMs: 0 }, 'clearSession', id)
       return
     }
     // `grantNext` may have dropped this request already.
@@ -131,20 +130,9 @@ export function clearSession(state: Draft, id: string, ctx: LockContext): void {
     else revoke(state, ctx, request, 'session-ended', lockDelayMs)
     grantNext(state, ctx, locksOf(request))
   }
-  for (const arrival of arrivalsOf(state, id)) {
-    if (!hasBudget(state, ctx, 'served')) {
-      clearLater(ctx, id)
-      return
-    }
-    countWork(state, ctx, 'served', 1)
-    removeArrival(state, id, arrival)
-  }
   state.ended.delete(id)
   charge(state, client, -bytesOfSession(id, session))
 }
-
-const clearLater = (ctx: LockContext, id: string): void =>
-  ctx.schedule(timerOf(id), { afterMs: 0 }, 'clearSession', id)
 
 /** Takes all locks of a request away, and notifies its client. */
 export function revoke(

@@ -16,7 +16,7 @@ export interface Session {
   readonly expiresAtMs: number
   /** How long its locks stay blocked if it expires or is ended by an operator; 0 frees them at once. */
   readonly lockDelayMs: number
-  /** Number of locks that it holds or waits for, plus its arrivals at barriers. */
+  /** Number of locks that it holds or waits for. */
   readonly requests: number
   /** Highest generation in its commands so far. A command with a lower one is refused: see `RequestName`. */
   readonly generation: number
@@ -92,35 +92,6 @@ export interface Client {
   readonly bytes: number
 }
 
-/** Makes parties wait until enough of them have arrived. Then it opens. Later parties wait until it opens again. */
-export interface Barrier {
-  readonly parties: number
-  /** Arrivals since it last opened. */
-  readonly arrived: number
-  /** Number of times it has opened. */
-  readonly opened: number
-  /** Parties that have arrived and not left yet. When the last one leaves, the barrier is deleted. */
-  readonly present: number
-}
-
-export interface Arrival {
-  readonly barrier: string
-  /** Value of the barrier's `opened` when the party arrived. The party waits until the barrier opens next. */
-  readonly opened: number
-}
-
-/** Opens when a given number of parties has counted down. Its record is then deleted. */
-export interface Countdown {
-  /** Differs from the ids of all earlier countdowns with the same name. */
-  readonly id: number
-  /** Number of parties that still have to count down. */
-  readonly left: number
-  /** Parties that have counted down. Each can do so only once. */
-  readonly parties: readonly string[]
-  /** Client that created it. */
-  readonly client: string
-}
-
 export interface AuditRecord {
   readonly atMs: number
   readonly by: string
@@ -168,10 +139,6 @@ export interface LockState {
   readonly audit: Table<AuditRecord>
   /** Number of the last audit record; 0 if there is none. */
   audited: number
-  readonly countdowns: Table<Countdown>
-  readonly barriers: Table<Barrier>
-  /** Arrivals by `requestKey`. */
-  readonly arrivals: Table<Arrival>
 }
 
 /** The state for code that only reads, inside or outside of reducers. */
@@ -197,9 +164,6 @@ export const initialState = (): LockState => ({
   tokens: new Table<number>(),
   audit: new Table<AuditRecord>(),
   audited: 0,
-  countdowns: new Table<Countdown>(),
-  barriers: new Table<Barrier>(),
-  arrivals: new Table<Arrival>(),
 })
 
 /** Separates the parts of a key. Names cannot contain it. */

@@ -24,17 +24,13 @@ export type Draft = DraftState<LockState>
 
 const keyOf = ({ session, id }: Request): string => requestKey(session, id)
 
-/** Adds `by` to the number of a session's requests, and `bytes` to the memory that its client uses. */
-export function countRequests(state: Draft, id: string, by: number, bytes: number): void {
-  const sessions = state.sessions.has(id) ? state.sessions : state.ended
-  const session = sessions.get(id) as Session
-  sessions.set(id, { ...session, requests: session.requests + by })
-  charge(state, session.client, bytes)
+/** Counts a request in its session, once for each of its locks, and in the memory that its client uses. */
+function count(state: Draft, request: Request, by: 1 | -1): void {
+  const sessions = state.sessions.has(request.session) ? state.sessions : state.ended
+  const session = sessions.get(request.session) as Session
+  sessions.set(request.session, { ...session, requests: session.requests + by * request.wants.length })
+  charge(state, session.client, by * bytesOfRequest(request))
 }
-
-/** Counts a request once for each of its locks. */
-const count = (state: Draft, request: Request, by: 1 | -1): void =>
-  countRequests(state, request.session, by * request.wants.length, by * bytesOfRequest(request))
 
 export function* requestsOf({ requests }: Draft, session: string): Iterable<Request> {
   for (const [, request] of requests.prefix(requestKey(session, ''))) yield request

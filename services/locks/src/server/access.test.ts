@@ -46,14 +46,11 @@ test('each route requires its role', async ({ nodes: { ask } }) => {
 test('a client can use only its own sessions, and an operator can end any session', async ({ nodes }) => {
   const session = await nodes.openSession(by('ann'))
   const path = pathOf(session)
-  const body = { session, id: 'x' }
   const uses = [
     ['PUT', `${path}/alive`],
     ['POST', `${path}/requests`, { id: 'x', wants: [{ mode: 'exclusive', lock: 'x' }] }],
     ['PUT', `${path}/requests/x/value`, { value: 'v' }],
-    ['PUT', '/locks/x/values/v', { ...body, value: 'v' }],
-    ['POST', '/barriers/b/arrivals', { ...body, parties: 2 }],
-    ['DELETE', `/barriers/b/arrivals/${encodeURIComponent(session)}/x`],
+    ['PUT', '/locks/x/values/v', { session, id: 'x', value: 'v' }],
     ['DELETE', `${path}/requests/x`],
     ['DELETE', path],
   ] as const

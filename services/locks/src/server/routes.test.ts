@@ -6,13 +6,9 @@ import { nodesSuite, pathOf } from './service.test-support.ts'
 const test = nodesSuite('routes')
 
 const routes = `
-  DELETE /barriers/{barrier}/arrivals/{session}/{id}
-  DELETE /countdowns/{countdown}
   DELETE /operator/sessions/{session}
   DELETE /sessions/{session}
   DELETE /sessions/{session}/requests/{id}
-  GET /countdowns
-  GET /countdowns/{countdown}
   GET /events
   GET /locks
   GET /locks/{lock}
@@ -23,12 +19,9 @@ const routes = `
   GET /sessions
   GET /sessions/{session}
   GET /sessions/{session}/requests/{id}
-  POST /barriers/{barrier}/arrivals
-  POST /countdowns/{countdown}/parties
   POST /operator/force-release
   POST /sessions
   POST /sessions/{session}/requests
-  PUT /countdowns/{countdown}
   PUT /locks/{lock}/values/{name}
   PUT /operator/paused
   PUT /sessions/{session}/alive
@@ -46,9 +39,7 @@ test('the OpenAPI document describes the parameters and answers of every route',
       ...operation,
     })),
   )
-  const own = operations.filter(({ path }) =>
-    /^\/(barriers|countdowns|events|locks|operator|sessions)/.test(path),
-  )
+  const own = operations.filter(({ path }) => /^\/(events|locks|operator|sessions)/.test(path))
   equal(own.map(({ name }) => name).sort(), routes.trim().split(/\n */))
   for (const { name, path, summary, parameters = [], responses, security } of operations) {
     ok(summary, name)

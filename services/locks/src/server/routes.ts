@@ -5,7 +5,6 @@ import { config } from '../machine/config.ts'
 import type { RejectionCode } from '../machine/rejections.ts'
 import { measure } from './metrics.ts'
 import { requestRoutes } from './routes/acquire-locks.ts'
-import { barrierRoutes, countdownRoutes } from './routes/barriers.ts'
 import { eventRoutes } from './routes/events.ts'
 import { operatorRoutes } from './routes/operators.ts'
 import { sessionRoutes } from './routes/sessions.ts'
@@ -23,7 +22,6 @@ const statuses: Readonly<Record<RejectionCode, number>> = {
   deadlock: 409,
   'upgrade-refused': 409,
   'permits-differ': 409,
-  'parties-differ': 409,
   'too-many-sessions': 429,
   'too-many-requests': 429,
   'too-many-waiters': 429,
@@ -41,8 +39,6 @@ export async function lockRoutes(app: Routes, node: LockNode): Promise<void> {
   sessionRoutes(app, node)
   requestRoutes(app, node, waits)
   showRoutes(app, node, waits)
-  barrierRoutes(app, node, waits)
-  countdownRoutes(app, node, waits)
   eventRoutes(app, node, waits)
   operatorRoutes(app, node)
   measure(node, waits)

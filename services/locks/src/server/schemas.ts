@@ -22,7 +22,7 @@ const id = text(idLengthMax)
 const value = z.string().max(valueLengthMax).nullable()
 const milliseconds = z.number().int().min(0)
 
-/** Parameter of a session's commands about lock requests, arrivals at barriers and named values. */
+/** Parameter of a session's commands about lock requests and named values. */
 export const commandQuery = strict({
   generation: z.coerce
     .number()
@@ -39,9 +39,6 @@ export const sessionPath = strict({ session })
 export const requestPath = strict({ session, id })
 export const lockPath = strict({ lock: lockName })
 export const namedValuePath = lockPath.extend({ name: text(idLengthMax) })
-export const barrierPath = strict({ barrier: lockName })
-export const arrivalPath = barrierPath.extend({ session, id })
-export const countdownPath = strict({ countdown: lockName })
 
 export const requestQuery = hold.extend({
   until: z
@@ -111,17 +108,6 @@ export const requestBody = strict({
 
 export const valueBody = strict({ value })
 export const namedValueBody = strict({ session, id, value })
-export const arrivalBody = strict({ session, id, parties: z.number().int().min(1) })
-export const countdownBody = strict({ count: z.number().int().min(1) })
-const whichCountdown =
-  'Id of the countdown, as GET returns it. If this countdown has ended, `left` is 0 in the answer, even if there is a new countdown with the same name. Default: the present countdown'
-export const partyBody = strict({
-  party: id,
-  id: z.number().int().min(0).optional().describe(whichCountdown),
-})
-export const countdownQuery = hold.extend({
-  id: z.coerce.number().int().min(0).optional().describe(whichCountdown),
-})
 export const forceReleaseBody = strict({ lock: lockName })
 export const pausedBody = strict({ paused: z.boolean() })
 
@@ -234,15 +220,6 @@ export const validity = z.object({ valid: z.boolean() })
 const after = z.string().nullable()
 export const lockList = z.object({ locks: z.array(lockInfo), after })
 export const sessionList = z.object({ sessions: z.array(sessionInfo), after })
-
-export const arrivalStatus = z.object({ isOpen: z.boolean() })
-export const countdownLeft = z.object({ left: z.number() })
-/** `id` is `null` if no countdown has this name and the request gave no id. */
-export const countdownStatus = countdownLeft.extend({ id: z.number().nullable() })
-export const countdownList = z.object({
-  countdowns: z.array(countdownLeft.extend({ countdown: z.string(), count: z.number() })),
-  after,
-})
 
 export const forced = z.object({ requests: z.number() })
 export const audit = z.object({

@@ -123,7 +123,7 @@ export interface Context {
   nodes: Nodes
 }
 
-/** Returns a suite. All its tests use the same nodes, so each test must use its own names for locks, barriers, etc. */
+/** Returns a suite. All its tests use the same nodes, so each test must use its own lock names. */
 export function nodesSuite(name: string, options?: DevOptions): Test<Context> {
   const test = suite<Context>(name)
   test.before(async (context) => {

@@ -12,31 +12,9 @@ import { requestKey } from '../machine/state.ts'
 export type LockNode = ServiceNode<typeof locks>
 
 /** Event that an HTTP request can wait for. */
-export type Topic =
-  | `request ${string}`
-  | `session ${string}`
-  | `lock ${string}`
-  | `barrier ${string}`
-  | `countdown ${string}`
+export type Topic = `request ${string}` | `lock ${string}`
 
 export const requestTopic = (session: string, id: string): Topic => `request ${requestKey(session, id)}`
-
-function topicOf(event: LockEvent): Topic {
-  switch (event.type) {
-    case 'granted':
-    case 'dropped':
-    case 'lost':
-      return requestTopic(event.session, event.id)
-    case 'changed':
-      return `lock ${event.lock}`
-    case 'session-ended':
-      return `session ${event.session}`
-    case 'barrier-opened':
-      return `barrier ${event.barrier}`
-    case 'countdown-changed':
-      return `countdown ${event.countdown}`
-  }
-}
 
 type Wake = () => void
 type Listener = (event: LockEvent | null) => void
@@ -126,7 +104,12 @@ export class Waits {
   }
 
   #notify(event: LockEvent): void {
-    for (const wake of this.#waiting.get(topicOf(event)) ?? []) wake()
+    // The end of a session needs no topic, because each of its requests gets an event.
+    if (event.type !== 'session-ended') {
+      const topic: Topic =
+        event.type === 'changed' ? `lock ${event.lock}` : requestTopic(event.session, event.id)
+      for (const wake of this.#waiting.get(topic) ?? []) wake()
+    }
     for (const listener of this.#listeners.get(null) ?? []) listener(event)
     if ('session' in event) for (const listener of this.#listeners.get(event.session) ?? []) listener(event)
   }

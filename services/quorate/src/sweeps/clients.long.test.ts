@@ -3,7 +3,6 @@
 
 import {
   type AcquireOptions,
-  type Countdown,
   JobClient,
   type Lock,
   LockClient,
@@ -105,7 +104,6 @@ const lockCalls: Calls<LockClient> = {
   },
   validate: ({ locks, text, number }) => locks.validate(text('lock'), number('token', 1)),
   observe: ({ locks, text }) => first(locks.observe(text('election lock'))),
-  countdown: ({ locks, text }) => locks.countdown(text('countdown')).wait(),
   look: ({ locks, text }) => locks.look(text('lock')),
   list: ({ locks, text }) => first(locks.list(text('prefix'))),
   async watch({ locks, text, signal }) {
@@ -127,22 +125,12 @@ const sessionCalls: Calls<Session> = {
   tryAcquire: ({ session, text }) => session.tryAcquire(text('lock')),
   campaign: ({ session, text, number }) =>
     session.campaign(text('election lock'), text('value'), { waitMs: number('waitMs', 60_000) }),
-  arrive: ({ session, text, number }) => session.arrive(text('barrier'), number('parties', 1)),
 }
 
 const heldCalls: Calls<Lock> = {
   proclaim: async ({ session, text }) => (await session.acquire(stage.newName())).proclaim(text('value')),
   setValue: async ({ session, text }) =>
     (await session.acquire(stage.newName())).setValue(text('name'), text('value')),
-}
-
-const countdownCalls: Calls<Countdown> = {
-  begin: ({ locks, number }) => locks.countdown(stage.newName()).begin(number('count', 1)),
-  async countDown({ locks, text }) {
-    const countdown = locks.countdown(stage.newName())
-    await countdown.begin(1)
-    await countdown.countDown(text('party'))
-  },
 }
 
 const jobCalls: Calls<JobClient> = {
@@ -190,7 +178,6 @@ const calls = Object.entries({
   LockClient: lockCalls,
   Session: sessionCalls,
   Lock: heldCalls,
-  Countdown: countdownCalls,
   JobClient: jobCalls,
 }).flatMap(([owner, own]) =>
   Object.entries<Call>(own).map(([name, call]) => [`${owner}.${name}`, call] as const),

@@ -98,7 +98,7 @@ test('a text reaches its route exactly, or is refused', async () => {
   faults.assertNone(5_000)
 })
 
-/** Creates a key, a job, a session and a countdown with this name, so that requests get as far as they can. */
+/** Creates a key, a job, a session and a lock with this name, so that requests get as far as they can. */
 async function createAll(name: string): Promise<void> {
   const create = async (method: string, template: string, body: unknown, query = {}): Promise<void> => {
     const isBodyText = typeof body === 'string'

@@ -16,8 +16,6 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
     'DELETE /sessions/{session}/requests/{id}',
     'PUT /sessions/{session}/requests/{id}/value',
     'PUT /locks/{lock}/values/{name}',
-    'POST /barriers/{barrier}/arrivals',
-    'DELETE /barriers/{barrier}/arrivals/{session}/{id}',
   ],
   'A copy renews the session again, or finds that it has ended': [
     'PUT /sessions/{session}/alive',
@@ -65,7 +63,7 @@ test('each route that changes something declares the header, or is known to need
   equal(others.toSorted(), Object.values(withoutKey).flat().toSorted())
 })
 
-/** Creates a key, a job with a run, a session with a lock, and a countdown. Returns a request that succeeds on them. */
+/** Creates a key, a job with a run, and a session with a lock. Returns a request that succeeds on them. */
 async function prepare(route: Route, { store, jobs, locks }: Clients): Promise<Parts> {
   const name = stage.newName()
   await store.put(name, 'a', { ttlMs: 600_000 })
@@ -73,7 +71,6 @@ async function prepare(route: Route, { store, jobs, locks }: Clients): Promise<P
   const [run] = await jobs.run(name)
   const session = await locks.openSession({ ttlMs: 60_000 })
   await session.acquire(name)
-  await locks.countdown(name).begin(1)
   const { path, query = {}, body } = sampleOf(route.schema, '', name) as Parts
   const isJob = titleOf(route) === 'PUT /jobs/{job}'
   return { path: { ...path, run, session: session.id }, query, body: isJob ? { handler: name } : body }
@@ -92,7 +89,7 @@ async function countCommands(): Promise<number> {
 test('with one key, a request has one effect and the same answer at two nodes', async () => {
   await using clients = new Clients(stage.url)
   const keyed = routes.filter(acceptsKey)
-  ok(keyed.length >= 15)
+  ok(keyed.length >= 12)
   for (const route of keyed) {
     const parts = { ...(await prepare(route, clients)), headers: { 'idempotency-key': stage.newName() } }
     const before = await countCommands()
@@ -132,9 +129,6 @@ test('if the answer to a change is lost, a client gets the first outcome from th
     [async ({ jobs }) => (await jobs.run(name)).length, 1],
     [({ jobs }) => jobs.delete(name), true],
     [({ locks }) => locks.forceRelease(name), 1],
-    [({ locks }) => locks.countdown(name).begin(2), 2],
-    [({ locks }) => locks.countdown(name).countDown(), 1],
-    [({ locks }) => locks.countdown(name).open(), undefined],
   ]
   for (const [change, expected] of changes) {
     await using clients = new Clients(proxy.url, stage.nodes.url(2))

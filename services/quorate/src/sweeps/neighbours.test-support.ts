@@ -11,7 +11,7 @@ import { service } from '../serve.ts'
 /** Occurs in the names and values of foreign things, and in no request of the sweep. */
 export const secret = 'secret'
 
-/** Each of these names a key, lock, barrier, countdown, session, job and handler at once. */
+/** Each of these names a key, lock, session, job and handler at once. */
 export const names = { own: 'app/thing', foreign: 'other/thing', unused: 'other/empty' } as const
 
 /** Foreign names that sort directly before and after the prefix `app/`. */
@@ -70,18 +70,16 @@ export class Neighbours {
     await ask('PUT', `/keys/${path(name)}?ttlMs=3600000`, text)
     await ask('PUT', `/jobs/${path(name)}`, { handler: name, input: text, overlap: 'allow' })
     await ask('PUT', `/jobs/${path(`${name}/hourly`)}`, { handler: name, input: text, every: '50m' })
-    await ask('PUT', `/countdowns/${path(name)}`, { count: 5 })
     await this.hold(token, name, text)
   }
 
-  /** Lets a client hold the lock with this name, and wait at the barrier, in a session with the same name. */
+  /** Lets a client hold the lock with this name, in a session with the same name. */
   async hold(token: string, name: string, text: string): Promise<void> {
     const ask = <T>(method: string, target: string, body?: unknown) =>
       this.ask<T>(token, method, target, body)
     const { session } = await ask<{ session: string }>('POST', '/sessions', { id: name, ttlMs: 300_000 })
     const wants = [{ mode: 'shared', lock: name }]
     await ask('POST', `/sessions/${path(session)}/requests`, { id: 'held', wants, value: text })
-    await ask('POST', `/barriers/${path(name)}/arrivals`, { session, id: 'held', parties: 100 })
   }
 
   /** Makes news of each kind about foreign things. Returns their name. */

@@ -93,7 +93,6 @@ const isOpenTo = ({ role: needed, prefixes }: Route, role: Role): boolean =>
 async function plantOwn(): Promise<void> {
   for (const role of ['client', 'operator'] as const)
     await group.ask(tokens[role], 'DELETE', `/sessions/${encodeURIComponent(`${role}:${names.own}`)}`)
-  await group.ask(tokens.operator, 'DELETE', `/countdowns/${encodeURIComponent(names.own)}`)
   await group.plant(tokens.operator, names.own, 'plain')
   await group.hold(tokens.client, names.own, 'plain')
 }
@@ -191,7 +190,7 @@ test('a role with prefixes can use its own names where the rule of the route say
 /** Fields that may contain a foreign name, because they only select, or describe something of the sender. */
 const plainTexts = new Set([
   ...['prefix', 'after', 'text', 'seen'].map((name) => `query.${name}`),
-  ...['id', 'owner', 'program', 'value', 'party', 'description', 'tag', 'output', 'message'].map(
+  ...['id', 'owner', 'program', 'value', 'description', 'tag', 'output', 'message'].map(
     (name) => `body.${name}`,
   ),
   'body.keys.value',
