@@ -2,6 +2,7 @@
 
 import type { Loop, Machine } from '@quorate/core/simulation'
 import { type Plan, type RunOptions, type RunResult, runPlan, wholePlan } from '../run.ts'
+import { RejectedWrite } from '../world/disk.ts'
 import type { FaultPlan } from '../world/faults.ts'
 import type { Statistics } from '../world/statistics.ts'
 import type { ReplicaEventKind } from './census.ts'
@@ -105,5 +106,6 @@ function isQuorate({ voters, quorate }: Setting, nodeids: readonly number[]): bo
 function invariantOf({ violation, error }: RunResult): Played['invariant'] {
   if (violation === undefined) return undefined
   if (error === undefined) return 'I7'
+  if (error instanceof RejectedWrite) return 'storage'
   return error instanceof Violation ? error.invariant : 'error'
 }

@@ -51,6 +51,8 @@ export class Replica implements Subject, LoopListener {
     try {
       return new Replica(place, group)
     } catch (error) {
+      if ((error as Partial<QuorateError>).code === 'Malformed')
+        throw new Violation('storage', `node ${place.nodeid} cannot start: ${(error as Error).message}`)
       if (!isTooOld(error)) throw error
       group.programs.installNewest(place.nodeid)
       return new Replica(place, group)

@@ -7,6 +7,7 @@
  * - `R5.12`: a participant has missed a message of its epoch.
  * - `R7.5`: a replica has counted a voter's ack that is above the limit in that voter's PROMISE.
  * - `stopped`: a replica has stopped, or has reported an obstacle that cannot occur in this run.
+ * - `storage`: a write does not fit the disk's contents, or a replica cannot load what it has stored.
  * - `machine`: a reducer has failed.
  * - `upgrade`: the group could not switch to the newest version of the machine.
  * - `your invariant`: the caller's own invariant.
@@ -16,6 +17,7 @@ export type InvariantName =
   | 'R5.12'
   | 'R7.5'
   | 'stopped'
+  | 'storage'
   | 'machine'
   | 'upgrade'
   | 'your invariant'

@@ -5,6 +5,9 @@ import type { StorageWrite, Stored } from '@quorate/core/ports'
 import { ChunkDecoder, DiskImage, type LoopStorage } from '@quorate/core/simulation'
 import type { Environment } from './environment.ts'
 
+/** A write does not fit the contents of the disk, so it breaks the contract of the storage port. */
+export class RejectedWrite extends Error {}
+
 type Done = (error?: Error) => void
 
 /** A finished write whose callback was not called yet. */
@@ -101,7 +104,11 @@ export class Disk {
   }
 
   #apply(write: StorageWrite): void {
-    this.#image.apply({ ...write, owner })
+    try {
+      this.#image.apply({ ...write, owner })
+    } catch (cause) {
+      throw new RejectedWrite((cause as Error).message, { cause })
+    }
     this.#life.kept += 1
   }
 
