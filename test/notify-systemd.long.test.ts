@@ -156,7 +156,13 @@ test('the watchdog is raised before a migration blocks the event loop, and lower
     },
   })
   const open = (nodeid: number) =>
-    openReplica({ machine: next, group: 'empty', transport: context.network.node(nodeid), voters: [1, 2], guard: false })
+    openReplica({
+      machine: next,
+      group: 'empty',
+      transport: context.network.node(nodeid),
+      voters: [1, 2],
+      guard: false,
+    })
   await using first = await open(1)
   const old = await context.open(2)
   notify(first, { ...context.environment, WATCHDOG_USEC: '10000000' })

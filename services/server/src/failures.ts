@@ -52,8 +52,8 @@ export function reportBug(
   request: FastifyRequest,
   error: unknown,
 ): { readonly code: string; readonly message: string; readonly stack?: string | undefined } {
-  const internal = { code: 'internal', message: 'Internal error', cause: error }
-  const { code, message, cause } = error instanceof ServiceBug ? error : internal
+  const { code, message, cause } =
+    error instanceof ServiceBug ? error : new ServiceBug(500, 'internal', 'Internal error', error)
   request.log.error(error)
   if (!request.server.showsBugs) return { code, message: `${message}. The log of this node has the details` }
   const { message: detail = String(cause), stack } = Object(cause) as Partial<Error>

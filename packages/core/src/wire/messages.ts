@@ -129,7 +129,7 @@ export interface Install extends Omit<ViewBody, 'type'> {
 }
 
 /** A higher version of the machine that all participants can run (R5.43). */
-export interface Upgrade {
+interface Upgrade {
   readonly version: number
   /** True if the participants try the migration in this epoch. Otherwise the group waits for voters to catch up. */
   readonly isTrial: boolean
