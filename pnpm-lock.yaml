@@ -19,7 +19,7 @@ importers:
         version: 1.14.7
       '@quorate/client':
         specifier: workspace:*
-        version: link:services/client
+        version: link:packages/client
       '@quorate/cmap-config':
         specifier: workspace:*
         version: link:packages/cmap-config
@@ -49,13 +49,13 @@ importers:
         version: link:services/locks
       '@quorate/page':
         specifier: workspace:*
-        version: link:services/page
+        version: link:packages/page
       '@quorate/privileged':
         specifier: workspace:*
         version: link:services/privileged
       '@quorate/server':
         specifier: workspace:*
-        version: link:services/server
+        version: link:packages/server
       '@quorate/storage':
         specifier: workspace:*
         version: link:packages/storage
@@ -131,6 +131,15 @@ importers:
       zod:
         specifier: 4.6.7
         version: 4.6.7
+
+  packages/client:
+    dependencies:
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../lease
+      eventsource-parser:
+        specifier: 3.1.1
+        version: 3.1.1
 
   packages/cmap-config:
     dependencies:
@@ -209,97 +218,7 @@ importers:
 
   packages/leased-process: {}
 
-  packages/storage:
-    dependencies:
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../core
-
-  packages/systemd:
-    dependencies:
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../core
-      '@quorate/corosync-ffi':
-        specifier: workspace:*
-        version: link:../corosync-ffi
-
-  packages/testkit:
-    dependencies:
-      '@quorate/cmap-config':
-        specifier: workspace:*
-        version: link:../cmap-config
-      '@quorate/command-line':
-        specifier: workspace:*
-        version: link:../command-line
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../core
-      tsx:
-        specifier: 4.23.15
-        version: 4.23.15
-
-  services/client:
-    dependencies:
-      '@quorate/lease':
-        specifier: workspace:*
-        version: link:../../packages/lease
-      eventsource-parser:
-        specifier: 3.1.1
-        version: 3.1.1
-
-  services/jobs:
-    dependencies:
-      '@quorate/client':
-        specifier: workspace:*
-        version: link:../client
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../../packages/core
-      '@quorate/lease':
-        specifier: workspace:*
-        version: link:../../packages/lease
-      '@quorate/privileged':
-        specifier: workspace:*
-        version: link:../privileged
-      '@quorate/server':
-        specifier: workspace:*
-        version: link:../server
-      immer:
-        specifier: 11.2.10
-        version: 11.2.10
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
-  services/locks:
-    dependencies:
-      '@quorate/client':
-        specifier: workspace:*
-        version: link:../client
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../../packages/core
-      '@quorate/lease':
-        specifier: workspace:*
-        version: link:../../packages/lease
-      '@quorate/server':
-        specifier: workspace:*
-        version: link:../server
-      immer:
-        specifier: 11.2.10
-        version: 11.2.10
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
-  services/page:
+  packages/page:
     devDependencies:
       '@codemirror/commands':
         specifier: 6.11.2
@@ -330,7 +249,7 @@ importers:
         version: link:../client
       '@quorate/core':
         specifier: workspace:*
-        version: link:../../packages/core
+        version: link:../core
       anser:
         specifier: 2.4.0
         version: 2.4.0
@@ -347,61 +266,7 @@ importers:
         specifier: 1.6.32
         version: 1.6.32
 
-  services/privileged:
-    dependencies:
-      '@quorate/leased-process':
-        specifier: workspace:*
-        version: link:../../packages/leased-process
-
-  services/quorate:
-    dependencies:
-      '@quorate/client':
-        specifier: workspace:*
-        version: link:../client
-      '@quorate/command-line':
-        specifier: workspace:*
-        version: link:../../packages/command-line
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../../packages/core
-      '@quorate/corosync-ffi':
-        specifier: workspace:*
-        version: link:../../packages/corosync-ffi
-      '@quorate/jobs':
-        specifier: workspace:*
-        version: link:../jobs
-      '@quorate/leased-process':
-        specifier: workspace:*
-        version: link:../../packages/leased-process
-      '@quorate/locks':
-        specifier: workspace:*
-        version: link:../locks
-      '@quorate/privileged':
-        specifier: workspace:*
-        version: link:../privileged
-      '@quorate/server':
-        specifier: workspace:*
-        version: link:../server
-      '@quorate/storage':
-        specifier: workspace:*
-        version: link:../../packages/storage
-      '@quorate/store':
-        specifier: workspace:*
-        version: link:../store
-      diff:
-        specifier: 9.0.0
-        version: 9.0.0
-      tsx:
-        specifier: 4.23.15
-        version: 4.23.15
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
-  services/server:
+  packages/server:
     dependencies:
       '@fastify/cors':
         specifier: 11.4.3
@@ -417,25 +282,25 @@ importers:
         version: link:../client
       '@quorate/cmap-config':
         specifier: workspace:*
-        version: link:../../packages/cmap-config
+        version: link:../cmap-config
       '@quorate/command-line':
         specifier: workspace:*
-        version: link:../../packages/command-line
+        version: link:../command-line
       '@quorate/core':
         specifier: workspace:*
-        version: link:../../packages/core
+        version: link:../core
       '@quorate/cpg-transport':
         specifier: workspace:*
-        version: link:../../packages/cpg-transport
+        version: link:../cpg-transport
       '@quorate/page':
         specifier: workspace:*
         version: link:../page
       '@quorate/storage':
         specifier: workspace:*
-        version: link:../../packages/storage
+        version: link:../storage
       '@quorate/systemd':
         specifier: workspace:*
-        version: link:../../packages/systemd
+        version: link:../systemd
       fastify:
         specifier: 5.12.8
         version: 5.12.8
@@ -464,17 +329,152 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
+  packages/storage:
+    dependencies:
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../core
+
+  packages/systemd:
+    dependencies:
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../core
+      '@quorate/corosync-ffi':
+        specifier: workspace:*
+        version: link:../corosync-ffi
+
+  packages/testkit:
+    dependencies:
+      '@quorate/cmap-config':
+        specifier: workspace:*
+        version: link:../cmap-config
+      '@quorate/command-line':
+        specifier: workspace:*
+        version: link:../command-line
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../core
+      tsx:
+        specifier: 4.23.15
+        version: 4.23.15
+
+  services/jobs:
+    dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../../packages/core
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
+      '@quorate/privileged':
+        specifier: workspace:*
+        version: link:../privileged
+      '@quorate/server':
+        specifier: workspace:*
+        version: link:../../packages/server
+      immer:
+        specifier: 11.2.10
+        version: 11.2.10
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
+  services/locks:
+    dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../../packages/core
+      '@quorate/lease':
+        specifier: workspace:*
+        version: link:../../packages/lease
+      '@quorate/server':
+        specifier: workspace:*
+        version: link:../../packages/server
+      immer:
+        specifier: 11.2.10
+        version: 11.2.10
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
+  services/privileged:
+    dependencies:
+      '@quorate/leased-process':
+        specifier: workspace:*
+        version: link:../../packages/leased-process
+
+  services/quorate:
+    dependencies:
+      '@quorate/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@quorate/command-line':
+        specifier: workspace:*
+        version: link:../../packages/command-line
+      '@quorate/core':
+        specifier: workspace:*
+        version: link:../../packages/core
+      '@quorate/corosync-ffi':
+        specifier: workspace:*
+        version: link:../../packages/corosync-ffi
+      '@quorate/jobs':
+        specifier: workspace:*
+        version: link:../jobs
+      '@quorate/leased-process':
+        specifier: workspace:*
+        version: link:../../packages/leased-process
+      '@quorate/locks':
+        specifier: workspace:*
+        version: link:../locks
+      '@quorate/privileged':
+        specifier: workspace:*
+        version: link:../privileged
+      '@quorate/server':
+        specifier: workspace:*
+        version: link:../../packages/server
+      '@quorate/storage':
+        specifier: workspace:*
+        version: link:../../packages/storage
+      '@quorate/store':
+        specifier: workspace:*
+        version: link:../store
+      diff:
+        specifier: 9.0.0
+        version: 9.0.0
+      tsx:
+        specifier: 4.23.15
+        version: 4.23.15
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
   services/store:
     dependencies:
       '@quorate/client':
         specifier: workspace:*
-        version: link:../client
+        version: link:../../packages/client
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core
       '@quorate/server':
         specifier: workspace:*
-        version: link:../server
+        version: link:../../packages/server
       fastify:
         specifier: 5.12.8
         version: 5.12.8

@@ -55,7 +55,7 @@ export async function buildProgram(source: string): Promise<void> {
  * needs no temporary file.
  */
 async function bundle(folder: string): Promise<void> {
-  await run(tool('vite'), ['build', 'services/page'])
+  await run(tool('vite'), ['build', 'packages/page'])
   await build({
     root: program,
     logLevel: 'warn',
@@ -72,7 +72,7 @@ async function bundle(folder: string): Promise<void> {
     },
   })
   // This build sees the page only as text, and so does not know its libraries.
-  copyFileSync(join(root, 'services/page/dist/licenses.md'), join(folder, 'dist/licenses-of-page.md'))
+  copyFileSync(join(root, 'packages/page/dist/licenses.md'), join(folder, 'dist/licenses-of-page.md'))
   copyFileSync(join(program, 'package.json'), join(folder, 'package.json'))
   const koffi = realpathSync(join(root, 'packages/corosync-ffi/node_modules/koffi'))
   cpSync(dirname(koffi), join(folder, 'node_modules'), {

@@ -24,7 +24,7 @@ const tools = {
   fix: [['biome', 'check', '--write']],
   build: [
     ['tsc', '-b', 'tsconfig.build.json'],
-    ['vite', 'build', 'services/page', '--logLevel', 'warn'],
+    ['vite', 'build', 'packages/page', '--logLevel', 'warn'],
   ],
 }
 

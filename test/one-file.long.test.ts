@@ -1,4 +1,4 @@
-// "Deploy it as one file" of services/server/README.md: its command bundles a service with the packages as they would
+// "Deploy it as one file" of packages/server/README.md: its command bundles a service with the packages as they would
 // be published. The bundle then runs far from any node_modules.
 
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -34,7 +34,7 @@ await serve(defineService({ machine, commands: { add: 'client' } }))
 
 /** Returns the path of the bundle, which is alone in its folder. */
 async function bundle(): Promise<string> {
-  const readme = readFileSync(join(root, 'services/server/README.md'), 'utf8')
+  const readme = readFileSync(join(root, 'packages/server/README.md'), 'utf8')
   const [command] = /^npx esbuild [^`]*/m.exec(readme) ?? []
   ok(command, 'the README has the command')
   const { workspace, tarballs } = await packCopy()

@@ -6,7 +6,7 @@ test('the types of the whole workspace are right', async () => {
 })
 
 test('the types of the web page are right', async () => {
-  await run(tool('tsc'), ['-p', 'services/page/app'])
+  await run(tool('tsc'), ['-p', 'packages/page/app'])
 })
 
 test('`npm run build` can write the declarations of each file from that file alone', async () => {

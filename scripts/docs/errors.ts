@@ -18,7 +18,7 @@ The body of an error is \`{ "error": { "code", "message", … } }\`.
 
 - **503** means that the command was not applied, and never will be. Ask another node.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same
-  [\`Idempotency-Key\`](../../services/server/README.md#exactly-once).
+  [\`Idempotency-Key\`](../../packages/server/README.md#exactly-once).
 - Both can also have a code of the [replica](#replicas), such as \`Deadline\`.
 - The rejections of your own machine have the status 409.
 
@@ -45,7 +45,7 @@ ${formatRejections('jobs')}
 
 ## Clients
 
-[The clients](../../services/client/README.md#errors) throw a \`ServiceError\`. It has the code of the answer, or one of these:
+[The clients](../../packages/client/README.md#errors) throw a \`ServiceError\`. It has the code of the answer, or one of these:
 
 ${formatClientErrors()}
 
@@ -59,7 +59,7 @@ ${formatReplicaErrors()}`
 
 function formatAnswers(): string {
   const pattern = /(?:new (?:RequestError|ServiceBug)\(\s*|status: )(\d{3}),\s*(?:code: )?'([\w-]+)'/g
-  const found = [...readSources('services').matchAll(pattern)]
+  const found = [...(readSources('packages/server') + readSources('services')).matchAll(pattern)]
   const listStatuses = (code: string): string =>
     [...new Set(found.filter((match) => match[2] === code).map(([, status]) => status))].sort().join(', ')
   const codes = found.map(([, , code = '']) => code)
@@ -70,7 +70,7 @@ function formatAnswers(): string {
 function formatOutages(): string {
   const sources =
     findPart(readSources('packages/core/src'), /type Obstacle =(.*?)\n\n/s) +
-    readFileSync(join(root, 'services/server/src/operator-messages.ts'), 'utf8')
+    readFileSync(join(root, 'packages/server/src/operator-messages.ts'), 'utf8')
   const codes = [...sources.matchAll(/(?:reason|code): '([\w-]+)'/g)].map(([, code = '']) => code)
   return formatMeanings(explain(codes, outageMeanings))
 }
@@ -85,7 +85,7 @@ function formatRejections(service: string): string {
 }
 
 function formatClientErrors(): string {
-  const found = readSources('services/client/src').matchAll(/new ServiceError\(\s*'([\w-]+)'/g)
+  const found = readSources('packages/client/src').matchAll(/new ServiceError\(\s*'([\w-]+)'/g)
   const codes = [...found].map(([, code = '']) => code)
   return formatMeanings(explain(codes, clientMeanings))
 }

@@ -12,7 +12,7 @@ import { run, tool } from '../../tools.ts'
  */
 export async function packPackages(workspace: string, folder: string): Promise<void> {
   await run(tool('tsc'), ['-b', 'tsconfig.build.json'], workspace)
-  await run(tool('vite'), ['build', 'services/page'], workspace)
+  await run(tool('vite'), ['build', 'packages/page'], workspace)
   mkdirSync(folder, { recursive: true })
   const { packageManager } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const pnpm = ['--yes', '--prefer-offline', packageManager]

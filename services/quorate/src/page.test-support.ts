@@ -27,7 +27,7 @@ export function pageSuite(name: string): { readonly suite: uvu.Test<PageContext>
     return { suite, test: suite.skip }
   }
   suite.before(async (context) => {
-    await build({ root: 'services/page', logLevel: 'warn' })
+    await build({ root: 'packages/page', logLevel: 'warn' })
     context.group = await DevGroup.open(service, { log: null })
     context.browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
     context.show = async (address, options = {}) => {

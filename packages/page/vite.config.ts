@@ -3,7 +3,7 @@ import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defaultClientConditions, defineConfig, type Plugin } from 'vite'
 
-/** Node that answers the page's requests during `npx vite services/page`. */
+/** Node that answers the page's requests during `npx vite packages/page`. */
 const target = process.env['QUORATE_URL'] ?? 'http://127.0.0.1:8090'
 
 const types: Readonly<Record<string, string>> = {
