@@ -23,9 +23,6 @@ importers:
       '@quorate/cmap-config':
         specifier: workspace:*
         version: link:packages/cmap-config
-      '@quorate/command-line':
-        specifier: workspace:*
-        version: link:packages/command-line
       '@quorate/core':
         specifier: workspace:*
         version: link:packages/core
@@ -62,9 +59,6 @@ importers:
       '@quorate/store':
         specifier: workspace:*
         version: link:services/store
-      '@quorate/systemd':
-        specifier: workspace:*
-        version: link:packages/systemd
       '@quorate/testkit':
         specifier: workspace:*
         version: link:packages/testkit
@@ -155,15 +149,6 @@ importers:
       leven:
         specifier: 4.1.0
         version: 4.1.0
-
-  packages/command-line:
-    dependencies:
-      '@commander-js/extra-typings':
-        specifier: 14.0.0
-        version: 14.0.0(commander@14.0.3)
-      commander:
-        specifier: 14.0.3
-        version: 14.0.3
 
   packages/core:
     dependencies:
@@ -268,6 +253,9 @@ importers:
 
   packages/server:
     dependencies:
+      '@commander-js/extra-typings':
+        specifier: 14.0.0
+        version: 14.0.0(commander@14.0.3)
       '@fastify/cors':
         specifier: 11.4.3
         version: 11.4.3
@@ -283,12 +271,12 @@ importers:
       '@quorate/cmap-config':
         specifier: workspace:*
         version: link:../cmap-config
-      '@quorate/command-line':
-        specifier: workspace:*
-        version: link:../command-line
       '@quorate/core':
         specifier: workspace:*
         version: link:../core
+      '@quorate/corosync-ffi':
+        specifier: workspace:*
+        version: link:../corosync-ffi
       '@quorate/cpg-transport':
         specifier: workspace:*
         version: link:../cpg-transport
@@ -298,9 +286,9 @@ importers:
       '@quorate/storage':
         specifier: workspace:*
         version: link:../storage
-      '@quorate/systemd':
-        specifier: workspace:*
-        version: link:../systemd
+      commander:
+        specifier: 14.0.3
+        version: 14.0.3
       fastify:
         specifier: 5.12.8
         version: 5.12.8
@@ -335,26 +323,17 @@ importers:
         specifier: workspace:*
         version: link:../core
 
-  packages/systemd:
-    dependencies:
-      '@quorate/core':
-        specifier: workspace:*
-        version: link:../core
-      '@quorate/corosync-ffi':
-        specifier: workspace:*
-        version: link:../corosync-ffi
-
   packages/testkit:
     dependencies:
       '@quorate/cmap-config':
         specifier: workspace:*
         version: link:../cmap-config
-      '@quorate/command-line':
-        specifier: workspace:*
-        version: link:../command-line
       '@quorate/core':
         specifier: workspace:*
         version: link:../core
+      '@quorate/server':
+        specifier: workspace:*
+        version: link:../server
       tsx:
         specifier: 4.23.15
         version: 4.23.15
@@ -421,9 +400,6 @@ importers:
       '@quorate/client':
         specifier: workspace:*
         version: link:../../packages/client
-      '@quorate/command-line':
-        specifier: workspace:*
-        version: link:../../packages/command-line
       '@quorate/core':
         specifier: workspace:*
         version: link:../../packages/core

@@ -1,6 +1,6 @@
 // `npm run check`: runs the tests of scripts/checks, except the long ones.
 
-import { createProgram, main } from '@quorate/command-line'
+import { createProgram, main } from '@quorate/server/command-line'
 import { selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
 

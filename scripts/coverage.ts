@@ -2,7 +2,7 @@
 // reports.
 
 import { join } from 'node:path'
-import { createProgram, main, UsageError } from '@quorate/command-line'
+import { createProgram, main, UsageError } from '@quorate/server/command-line'
 import { installCorosync } from './install-packages.ts'
 import { root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'

@@ -1,7 +1,14 @@
 // `npm run nemesis`: runs replicas on real Corosync daemons under random faults, and checks what clients saw.
 // Design: docs/nemesis.md.
 
-import { createProgram, main, Option, positiveNumber, UsageError, wholeNumber } from '@quorate/command-line'
+import {
+  createProgram,
+  main,
+  Option,
+  positiveNumber,
+  UsageError,
+  wholeNumber,
+} from '@quorate/server/command-line'
 import { clusterUnavailable, runNemesis } from '@quorate/testkit'
 import { all } from '../test/nemesis/all/workload.ts'
 import { jobs } from '../test/nemesis/jobs/workload.ts'

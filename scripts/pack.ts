@@ -1,7 +1,7 @@
 // `npm run pack`: the packages as tarballs, for hosts without a clone.
 
 import { resolve } from 'node:path'
-import { createProgram, main } from '@quorate/command-line'
+import { createProgram, main } from '@quorate/server/command-line'
 import { packPackages } from './checks/packages/tarballs.ts'
 import { root } from './root.ts'
 

@@ -1,7 +1,7 @@
 // `npm run package:deb`: the program `quorate` as a Debian package, for hosts without a clone.
 
 import { resolve } from 'node:path'
-import { createProgram, main } from '@quorate/command-line'
+import { createProgram, main } from '@quorate/server/command-line'
 import { buildDeb } from './build-deb.ts'
 import { installBuildTools } from './install-packages.ts'
 

@@ -1,7 +1,7 @@
 // `npm run simulate`: plays the protocol in simulated clusters with faults. Design: docs/simulation.md.
 
 import { availableParallelism } from 'node:os'
-import { createProgram, main, Option, UsageError, wholeNumber } from '@quorate/command-line'
+import { createProgram, main, Option, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { simulateFile } from '@quorate/testkit/simulation'
 import { seededFaultNames } from '../packages/core/seeded-faults/catalogue.ts'
 import { faultParser } from './parse-fault.ts'

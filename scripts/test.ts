@@ -1,6 +1,6 @@
 // `npm test` and `npm run test:all`.
 
-import { createProgram, main, UsageError } from '@quorate/command-line'
+import { createProgram, main, UsageError } from '@quorate/server/command-line'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
 import { noTests, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'

@@ -10,6 +10,7 @@ const modules = [
   'core/ports',
   'core/contracts',
   'server',
+  'server/systemd',
   'client',
   'client/base',
   'testkit',
@@ -18,7 +19,6 @@ const modules = [
   'cmap-config',
   'lease',
   'leased-process',
-  'systemd',
 ].map((name) => {
   const [, folder, subpath] = /^([^/]+)(.*)/.exec(name)
   const path = realpathSync(`../../node_modules/@quorate/${folder}`)

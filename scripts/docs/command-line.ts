@@ -1,6 +1,6 @@
 // The reference of the command line: the help of each command of `quorate`.
 
-import type { AnyCommand } from '@quorate/command-line'
+import type { AnyCommand } from '@quorate/server/command-line'
 import type { Io } from '../../services/quorate/src/io.ts'
 import { createQuorate } from '../../services/quorate/src/program.ts'
 

@@ -1,8 +1,8 @@
 // The commands that the programs of all services have. This file is an entry point of its own, because loading the rest
 // of the server would make each command of the shell slow.
 
-import type { Command } from '@quorate/command-line'
 import { type Shell, tokenCommands } from './access/commands.ts'
+import type { Command } from './command-line/index.ts'
 import { configCommands } from './settings/commands.ts'
 import { tlsCommands } from './tls/commands.ts'
 

@@ -1,5 +1,4 @@
 export type { Identity } from '@quorate/client'
-export { main } from '@quorate/command-line'
 // These two modules add fields to the types of Fastify, which the published declarations would otherwise lack.
 export type {} from './access/audit.ts'
 export { describeRequest, writeAudit } from './access/audit.ts'
@@ -11,6 +10,7 @@ export type { Authenticate, User } from './access/users.ts'
 export type { AccessOptions, ServiceRoutes } from './app.ts'
 export { readBackup } from './backup.ts'
 export { limitGarbage } from './bounds/garbage.ts'
+export { main } from './command-line/index.ts'
 export { conditionOf, tagOf } from './conditions.ts'
 export { defineService, type Query, query, type ServiceDefinition } from './derived/define-service.ts'
 export { DevGroup, type DevOptions } from './dev-group.ts'

@@ -4,6 +4,12 @@ import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { Cmap, CorosyncError, liveConfig, nodeList } from '@quorate/cmap-config'
+import { type Machine, QuorateError, type Replica } from '@quorate/core'
+import { cpgTransport } from '@quorate/cpg-transport'
+import { openStorage } from '@quorate/storage'
+import { destination, type Logger, pino } from 'pino'
+import type { AccessOptions, ServiceRoutes } from './app.ts'
+import { limitGarbage } from './bounds/garbage.ts'
 import {
   type Command,
   createProgram,
@@ -14,15 +20,8 @@ import {
   seconds,
   UsageError,
   wholeNumber,
-} from '@quorate/command-line'
-import { defaultSocket } from '@quorate/command-line/nodes'
-import { type Machine, QuorateError, type Replica } from '@quorate/core'
-import { cpgTransport } from '@quorate/cpg-transport'
-import { openStorage } from '@quorate/storage'
-import { notifySystemd } from '@quorate/systemd'
-import { destination, type Logger, pino } from 'pino'
-import type { AccessOptions, ServiceRoutes } from './app.ts'
-import { limitGarbage } from './bounds/garbage.ts'
+} from './command-line/index.ts'
+import { defaultSocket } from './command-line/nodes.ts'
 import type { DefinedService } from './derived/define-service.ts'
 import { addVerbs } from './derived/verbs.ts'
 import { DevGroup } from './dev-group.ts'
@@ -31,6 +30,7 @@ import { isLoopback } from './listen.ts'
 import { openNode, type Service } from './node.ts'
 import { openOperatorSocket } from './operator-socket.ts'
 import { watchDisk } from './status/disk.ts'
+import { notifySystemd } from './systemd/index.ts'
 import { Tls } from './tls/files.ts'
 
 /** `Own` is the type of the options that only this service has. */

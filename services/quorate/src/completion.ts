@@ -13,8 +13,8 @@ import {
   createProgram,
   type Option,
   ProgramError,
-} from '@quorate/command-line'
-import { readNodeOptions } from '@quorate/command-line/nodes'
+} from '@quorate/server/command-line'
+import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { listSettings } from '@quorate/server/commands'
 import { addConnectionOptions, collect } from './connection.ts'
 import type { Io } from './io.ts'

@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import { type LockClientOptions, ServiceError } from '@quorate/client'
-import { type AnyCommand, ProgramError } from '@quorate/command-line'
+import { type AnyCommand, ProgramError } from '@quorate/server/command-line'
 import {
   addNodeOptions,
   defaultSocket,
@@ -10,7 +10,7 @@ import {
   explainUnavailable,
   findOwnNode,
   readNodeOptions,
-} from '@quorate/command-line/nodes'
+} from '@quorate/server/command-line/nodes'
 import type { Io } from './io.ts'
 
 /** Socket file that a node of the Debian package opens. */

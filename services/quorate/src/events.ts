@@ -2,7 +2,7 @@
 
 import type { GroupEvent } from '@quorate/client'
 import { follow, resultOf } from '@quorate/client/base'
-import { type Command, InvalidArgumentError, plain } from '@quorate/command-line'
+import { type Command, InvalidArgumentError, plain } from '@quorate/server/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'

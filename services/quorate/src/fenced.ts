@@ -2,7 +2,7 @@
 
 import { ServiceError } from '@quorate/client'
 import { pause, resultOf } from '@quorate/client/base'
-import { type Command, InvalidArgumentError } from '@quorate/command-line'
+import { type Command, InvalidArgumentError } from '@quorate/server/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { findNode } from './node.ts'

@@ -2,6 +2,7 @@
 
 import { pathToFileURL } from 'node:url'
 import { failureOf, NoAnswer, Node } from '@quorate/client/base'
+import type { ForceOrder } from '@quorate/core'
 import {
   type Command,
   nodeids,
@@ -10,8 +11,7 @@ import {
   readEnvironment,
   UsageError,
   wholeNumber,
-} from '@quorate/command-line'
-import type { ForceOrder } from '@quorate/core'
+} from '@quorate/server/command-line'
 import { operatorSocket } from './connection.ts'
 import type { Io } from './io.ts'
 import { quote } from './job/shell-words.ts'

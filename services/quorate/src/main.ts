@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { addAbortSignal } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { plain, print } from '@quorate/command-line'
+import { plain, print } from '@quorate/server/command-line'
 import { readIgnoredSignals } from './ignored-signals.ts'
 import { sameSignalMs } from './lock/forward-signals.ts'
 

@@ -2,7 +2,7 @@
 
 import type { NodeReport, Status, VotersAnswer } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, plain, table, UsageError } from '@quorate/command-line'
+import { type Command, plain, table, UsageError } from '@quorate/server/command-line'
 import { showStatus, stateText } from '@quorate/server/commands'
 import { shellOf } from './access.ts'
 import { addConnectionOptions, withClient } from './connection.ts'

@@ -3,7 +3,7 @@
 import { hostname } from 'node:os'
 import { type Drain, type DrainAnswer, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, ProgramError, plain, seconds, UsageError } from '@quorate/command-line'
+import { type Command, ProgramError, plain, seconds, UsageError } from '@quorate/server/command-line'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'

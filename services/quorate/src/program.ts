@@ -1,7 +1,7 @@
 // The program `quorate`. Its commands are in files and folders of their own.
 
 import { constants } from 'node:os'
-import { type AnyCommand, createProgram, runProgram } from '@quorate/command-line'
+import { type AnyCommand, createProgram, runProgram } from '@quorate/server/command-line'
 import { accessCommands, statusCommand } from '@quorate/server/commands'
 import { shellOf } from './access.ts'
 import { completionCommands } from './completion.ts'

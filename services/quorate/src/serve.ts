@@ -1,10 +1,10 @@
 // `quorate serve`: a node with all services, which share one replica.
 
-import type { Command } from '@quorate/command-line'
 import { type CombinedMachine, combine } from '@quorate/core'
 import { jobRoutes, jobs } from '@quorate/jobs'
 import { lockHolder, lockRoutes, locks } from '@quorate/locks'
 import { type Routes, type Service, type ServiceNode, serveCommand } from '@quorate/server'
+import type { Command } from '@quorate/server/command-line'
 import { store, storeRoutes } from '@quorate/store'
 import { prefixKinds } from './access.ts'
 import { serveCluster } from './cluster/service.ts'

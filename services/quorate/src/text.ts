@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { ProgramError, plain } from '@quorate/command-line'
+import { ProgramError, plain } from '@quorate/server/command-line'
 import type { Io } from './io.ts'
 
 export const describeFile = (file: string): string => (file === '-' ? 'The standard input' : file)

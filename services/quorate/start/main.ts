@@ -3,8 +3,8 @@
 
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { createProgram, main, UsageError, wholeNumber } from '@quorate/command-line'
 import { interruption } from '@quorate/server'
+import { createProgram, main, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { clusterUnavailable } from '@quorate/testkit'
 import { type Tell, tellJson, tellText } from '../../store/tour/narrator.ts'
 import { nodes, type Stage, takeTour } from '../../store/tour/tour.ts'

@@ -2,7 +2,7 @@
 
 import type { IdentityInfo, PageAccess, Prefixes } from '@quorate/client'
 import { failureOf, type Nodes, parseDuration, resultOf } from '@quorate/client/base'
-import { type AnyCommand, type Command, InvalidArgumentError, Option, table } from '@quorate/command-line'
+import { type AnyCommand, type Command, InvalidArgumentError, Option, table } from '../command-line/index.ts'
 import { generateToken, hashToken } from './tokens.ts'
 
 /** The program that has the commands. */

@@ -12,14 +12,14 @@ import {
   ProgramError,
   print,
   UsageError,
-} from '@quorate/command-line'
+} from '../command-line/index.ts'
 import {
   addNodeOptions,
   explainUnauthorized,
   explainUnavailable,
   findOwnNode,
   readNodeOptions,
-} from '@quorate/command-line/nodes'
+} from '../command-line/nodes.ts'
 import { accessCommands, type Shell, statusCommand } from '../commands.ts'
 import type { DefinedService } from './define-service.ts'
 import type { Interface } from './routes.ts'

@@ -2,8 +2,8 @@
 
 import { describeSource, type Setting } from '@quorate/client'
 import { type Nodes, type Request, resultOf } from '@quorate/client/base'
-import { type Command, ProgramError, plain, table, UsageError } from '@quorate/command-line'
 import type { Shell } from '../access/commands.ts'
+import { type Command, ProgramError, plain, table, UsageError } from '../command-line/index.ts'
 
 const notes = `
 A setting of the group changes on all nodes at once, and outlasts restarts. A setting of one node changes on the

@@ -2,8 +2,8 @@
 
 import type { NodeReport, Status } from '@quorate/client'
 import { resultOf } from '@quorate/client/base'
-import { type Command, ProgramError, plain, table } from '@quorate/command-line'
 import type { Shell } from '../access/commands.ts'
+import { type Command, ProgramError, plain, table } from '../command-line/index.ts'
 
 export function statusCommand(program: Command, shell: Shell): void {
   showStatus(

@@ -4,8 +4,8 @@ import { createHash, generateKeyPairSync } from 'node:crypto'
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { type Nodes, resultOf } from '@quorate/client/base'
-import { type Command, UsageError } from '@quorate/command-line'
 import { addCredentialOptions, identityPath, readCredentialOptions, type Shell } from '../access/commands.ts'
+import { type Command, UsageError } from '../command-line/index.ts'
 import type { Enabled, Issued } from './routes.ts'
 
 const enableNotes = `

@@ -10,8 +10,8 @@ import {
   plain,
   table,
   UsageError,
-} from '@quorate/command-line'
-import { readGivenFile } from '@quorate/command-line/nodes'
+} from '@quorate/server/command-line'
+import { readGivenFile } from '@quorate/server/command-line/nodes'
 import { addConnectionOptions, defaultPort, forShell, unlessAborted, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeTolerance } from '../members.ts'

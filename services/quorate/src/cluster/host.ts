@@ -9,8 +9,8 @@ import { isIPv6 } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { ProgramError, plain, UsageError } from '@quorate/command-line'
 import { findDaemon } from '@quorate/corosync-ffi'
+import { ProgramError, plain, UsageError } from '@quorate/server/command-line'
 import {
   findClusterId,
   formatClusterName,

@@ -1,8 +1,8 @@
 // `quorate doctor`: checks this host before and after the set-up. It needs no running service, and changes nothing.
 
 import { resolve } from 'node:path'
-import { type Command, Option, ProgramError, plain, readEnvironment } from '@quorate/command-line'
-import { readNodeOptions } from '@quorate/command-line/nodes'
+import { type Command, Option, ProgramError, plain, readEnvironment } from '@quorate/server/command-line'
+import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { hostPaths } from '../cluster/conf.ts'
 import { addConnectionOptions, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'

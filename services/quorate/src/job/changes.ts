@@ -2,8 +2,8 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quorate/client'
-import { ProgramError, plain } from '@quorate/command-line'
 import { previewTimes } from '@quorate/jobs/spec'
+import { ProgramError, plain } from '@quorate/server/command-line'
 import { structuredPatch } from 'diff'
 import type { Io } from '../io.ts'
 import { nextTimesText } from './output.ts'

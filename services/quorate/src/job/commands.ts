@@ -1,6 +1,7 @@
 // `quorate job`: schedules commands, and shows how they ran.
 
 import { JobClient, type RunInfo, type RunStatus } from '@quorate/client'
+import { jobSpec } from '@quorate/jobs/spec'
 import {
   type Command,
   InvalidArgumentError,
@@ -8,8 +9,7 @@ import {
   ProgramError,
   UsageError,
   wholeNumber,
-} from '@quorate/command-line'
-import { jobSpec } from '@quorate/jobs/spec'
+} from '@quorate/server/command-line'
 import { addConnectionOptions, collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { exportAndApply, importCommand } from './files.ts'

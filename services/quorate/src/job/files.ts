@@ -2,8 +2,8 @@
 
 import { readFile } from 'node:fs/promises'
 import { JobClient } from '@quorate/client'
-import { Argument, type Command, ProgramError, UsageError } from '@quorate/command-line'
 import { jobSpec } from '@quorate/jobs/spec'
+import { Argument, type Command, ProgramError, UsageError } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { decodeText, describeFile, readFileOrInput } from '../text.ts'

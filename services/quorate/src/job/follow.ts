@@ -1,7 +1,7 @@
 // Follows a run until it has ended.
 
 import type { JobClient, RunInfo } from '@quorate/client'
-import { plain } from '@quorate/command-line'
+import { plain } from '@quorate/server/command-line'
 import type { Io } from '../io.ts'
 import { messageOf, warnAbout } from './output.ts'
 

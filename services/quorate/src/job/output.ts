@@ -2,7 +2,7 @@
 
 import type { JobClient, JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
 import { formatElapsed } from '@quorate/client/base'
-import { plain, table } from '@quorate/command-line'
+import { plain, table } from '@quorate/server/command-line'
 import type { Io } from '../io.ts'
 import { brief } from '../text.ts'
 import { yamlOf } from './yaml.ts'

@@ -1,4 +1,4 @@
-import { createProgram } from '@quorate/command-line'
+import { createProgram } from '@quorate/server/command-line'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { addJobOptions } from './serve-options.ts'

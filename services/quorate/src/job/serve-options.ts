@@ -1,8 +1,8 @@
 // Options of `quorate serve` that say which jobs its node runs. They are not part of the replicated state, because
 // every user whom Corosync admits can change that state.
 
-import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/command-line'
 import { type JobKind, jobKinds, type RunnerOptions } from '@quorate/jobs'
+import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/server/command-line'
 
 export interface JobOptions {
   readonly privileged?: string | undefined

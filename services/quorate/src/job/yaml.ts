@@ -2,8 +2,8 @@
 
 import type { JobSpec } from '@quorate/client'
 import { encodeJson } from '@quorate/client/base'
-import { ProgramError } from '@quorate/command-line'
 import { type jobSpec, jobSpecs } from '@quorate/jobs/spec'
+import { ProgramError } from '@quorate/server/command-line'
 import { parse, stringify, type YAMLParseError } from 'yaml'
 
 export type Jobs = Readonly<Record<string, JobSpec>>

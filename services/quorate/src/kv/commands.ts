@@ -9,7 +9,7 @@ import {
   seconds,
   UsageError,
   wholeNumber,
-} from '@quorate/command-line'
+} from '@quorate/server/command-line'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { followCommand } from './follow.ts'

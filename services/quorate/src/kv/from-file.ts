@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { KeyContent } from '@quorate/client'
-import { ProgramError } from '@quorate/command-line'
+import { ProgramError } from '@quorate/server/command-line'
 import { keyContent } from '@quorate/store'
 
 /** Checks the whole file before anything is changed. */

@@ -1,7 +1,7 @@
 // `quorate kv history`, `rollback` and `compact`.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
-import { type Command, ProgramError, table, wholeNumber } from '@quorate/command-line'
+import { type Command, ProgramError, table, wholeNumber } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeValue } from './output.ts'

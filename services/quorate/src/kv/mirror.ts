@@ -22,7 +22,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { ProgramError } from '@quorate/command-line'
+import { ProgramError } from '@quorate/server/command-line'
 
 const ownFolder = '.quorate'
 

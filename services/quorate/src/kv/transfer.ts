@@ -1,7 +1,7 @@
 // `quorate kv export` and `import`. A file has one key on each line, as JSON.
 
 import { type KeyContent, ServiceError, StoreClient } from '@quorate/client'
-import { type Command, ProgramError, UsageError } from '@quorate/command-line'
+import { type Command, ProgramError, UsageError } from '@quorate/server/command-line'
 import { withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeFile, readFileOrInput } from '../text.ts'

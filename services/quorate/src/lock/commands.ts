@@ -2,8 +2,8 @@
 
 import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
-import { type Command, seconds, UsageError, wholeNumber } from '@quorate/command-line'
-import { readNodeOptions } from '@quorate/command-line/nodes'
+import { type Command, seconds, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { detailsOf, leaderText, lineOf } from './output.ts'

@@ -3,9 +3,9 @@
 
 import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
-import type { AnyCommand } from '@quorate/command-line'
-import { readNodeOptions } from '@quorate/command-line/nodes'
 import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
+import type { AnyCommand } from '@quorate/server/command-line'
+import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
 import { forShell } from '../connection.ts'
 import type { Io } from '../io.ts'

@@ -1,7 +1,7 @@
 // The commands for the storage of a stopped replica: inspect, log, replay and restore. Also `backup`, which reads such a
 // storage or asks a running group.
 
-import { type Command, nodeids, Option, UsageError, wholeNumber } from '@quorate/command-line'
+import { type Command, nodeids, Option, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { addConnectionOptions } from '../connection.ts'
 import type { Io } from '../io.ts'
 

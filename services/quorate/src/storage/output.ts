@@ -1,8 +1,8 @@
 // Results of the commands for storages, as objects and as text.
 
-import { table } from '@quorate/command-line'
 import type { StorageOwner, StorageRecord } from '@quorate/core/ports'
 import { asJson, asText, describeBallot, endOf, type StateAt } from '@quorate/core/tools'
+import { table } from '@quorate/server/command-line'
 import type { BackupSummary } from '@quorate/storage'
 import type { Source } from './source.ts'
 

@@ -5,10 +5,10 @@ import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { extname, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { UsageError } from '@quorate/command-line'
 import type { Machine } from '@quorate/core'
 import type { Stored } from '@quorate/core/ports'
 import { type StateAt, stateAtEnd } from '@quorate/core/tools'
+import { UsageError } from '@quorate/server/command-line'
 
 type Tools = typeof import('@quorate/core/tools')
 

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { AnyCommand, Argument, Option } from '@quorate/command-line'
+import type { AnyCommand, Argument, Option } from '@quorate/server/command-line'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'

@@ -2,7 +2,7 @@
 
 import { extname } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { UsageError } from '@quorate/command-line'
+import { UsageError } from '@quorate/server/command-line'
 import { type SimulateOptions, SimulationFailure, type SimulationResult } from '../replicas/simulate.ts'
 import { serveJobs } from '../workers.ts'
 
