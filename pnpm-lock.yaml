@@ -38,9 +38,6 @@ importers:
       '@quorate/lease':
         specifier: workspace:*
         version: link:packages/lease
-      '@quorate/leased-process':
-        specifier: workspace:*
-        version: link:packages/leased-process
       '@quorate/locks':
         specifier: workspace:*
         version: link:services/locks
@@ -200,8 +197,6 @@ importers:
         version: link:../corosync-ffi
 
   packages/lease: {}
-
-  packages/leased-process: {}
 
   packages/page:
     devDependencies:
@@ -391,9 +386,9 @@ importers:
 
   services/privileged:
     dependencies:
-      '@quorate/leased-process':
+      '@quorate/lease':
         specifier: workspace:*
-        version: link:../../packages/leased-process
+        version: link:../../packages/lease
 
   services/quorate:
     dependencies:
@@ -409,9 +404,9 @@ importers:
       '@quorate/jobs':
         specifier: workspace:*
         version: link:../jobs
-      '@quorate/leased-process':
+      '@quorate/lease':
         specifier: workspace:*
-        version: link:../../packages/leased-process
+        version: link:../../packages/lease
       '@quorate/locks':
         specifier: workspace:*
         version: link:../locks

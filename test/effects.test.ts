@@ -11,7 +11,7 @@ import {
   QuorateError,
   Rejection,
 } from '@quorate/core'
-import { spawnLeased } from '@quorate/leased-process'
+import { spawnLeased } from '@quorate/lease/process'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
 import { assertNoticed } from '../packages/core/seeded-faults/assert-noticed.ts'

@@ -18,7 +18,7 @@ const modules = [
   'cpg-transport',
   'cmap-config',
   'lease',
-  'leased-process',
+  'lease/process',
 ].map((name) => {
   const [, folder, subpath] = /^([^/]+)(.*)/.exec(name)
   const path = realpathSync(`../../node_modules/@quorate/${folder}`)

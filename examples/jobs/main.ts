@@ -4,7 +4,7 @@
 
 import { EventEmitter, once } from 'node:events'
 import { type EffectAttempt, MemoryNetwork, openReplica, type Transport } from '@quorate/core'
-import { spawnLeased } from '@quorate/leased-process'
+import { spawnLeased } from '@quorate/lease/process'
 import { type Job, jobs } from './machine.ts'
 
 const voters = [1, 2, 3]

@@ -9,7 +9,7 @@
 
 import { allowManyListeners } from './listeners.ts'
 
-/** A lease as its holder sees it. `spawnLeased` of `@quorate/leased-process` accepts it. */
+/** A lease as its holder sees it. `spawnLeased` of `@quorate/lease/process` accepts it. */
 export interface HeldLease {
   /**
    * Fires when the holder must end its work. If the lease ended while the process was paused, `aborted` is true even

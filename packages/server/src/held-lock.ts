@@ -3,7 +3,7 @@
 
 import type { HeldLease } from '@quorate/core'
 
-/** A lock that this node holds. Child processes can use it as their lease: see `@quorate/leased-process`. */
+/** A lock that this node holds. Child processes can use it as their lease: see `@quorate/lease/process`. */
 export interface HeldLock extends HeldLease {
   /** Fires when the lock is released or lost, or may be lost soon. */
   readonly signal: AbortSignal

@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net'
 import { constants } from 'node:os'
 import type { Writable } from 'node:stream'
-import type { Lease } from '@quorate/leased-process'
+import type { Lease } from '@quorate/lease/process'
 
 export interface LaunchOptions {
   /** The command is killed before this lease expires, even if this process hangs. */

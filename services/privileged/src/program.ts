@@ -20,7 +20,7 @@
 // namespace:
 //   unshare --pid --fork --mount-proc --kill-child npm test -- services/privileged
 
-import type { SystemCalls } from '@quorate/leased-process/perl'
+import type { SystemCalls } from '@quorate/lease/process/perl'
 
 /** Returns the text of the launcher, for a processor with these system calls. */
 export const launcherProgram = ({ clockGettime, pipe2, prctl }: SystemCalls): string => String.raw`

@@ -157,7 +157,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * Returns the time at which the group may give the lock to others, on the clock of `process.hrtime.bigint()`. Each
    * renewal of the session postpones this time.
    *
-   * `spawnLeased` of `@quorate/leased-process` accepts the lock as its option `lease`, and calls this method.
+   * `spawnLeased` of `@quorate/lease/process` accepts the lock as its option `lease`, and calls this method.
    */
   expiresAtNs(): bigint {
     return this.#commands.lease.expiresAtNs()

@@ -19,7 +19,7 @@
 //
 // CAUTION: if root runs this program, a mistake in it can end every process of the host. Try out changes in a PID
 // namespace:
-//   unshare --pid --fork --mount-proc --kill-child npm test -- packages/leased-process
+//   unshare --pid --fork --mount-proc --kill-child npm test -- packages/lease/src/process
 
 import type { SystemCalls } from './perl.ts'
 
