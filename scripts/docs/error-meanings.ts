@@ -1,7 +1,7 @@
 // The meanings of the error codes that no type lists. errors.ts finds these codes in the sources, and fails if this file
 // lacks one or has one too many.
 
-/** Codes of `RequestError`, and of the other answers in packages/server/src/failures.ts. */
+/** Codes of `RequestError`, and of the other answers in packages/server/src/http/failures.ts. */
 export const answerMeanings: Readonly<Record<string, string>> = {
   'answer-compacted': 'The request was applied, but a compaction has dropped what its answer needs.',
   'authenticate-failed':

@@ -70,7 +70,7 @@ function formatAnswers(): string {
 function formatOutages(): string {
   const sources =
     findPart(readSources('packages/core/src'), /type Obstacle =(.*?)\n\n/s) +
-    readFileSync(join(root, 'packages/server/src/operator-messages.ts'), 'utf8')
+    readFileSync(join(root, 'packages/server/src/operator/operator-messages.ts'), 'utf8')
   const codes = [...sources.matchAll(/(?:reason|code): '([\w-]+)'/g)].map(([, code = '']) => code)
   return formatMeanings(explain(codes, outageMeanings))
 }

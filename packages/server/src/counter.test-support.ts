@@ -3,12 +3,12 @@
 import { defineMachine, Rejection } from '@quorate/core'
 import { z } from 'zod'
 import { allow } from './access/rules.ts'
-import { DevGroup, type DevOptions } from './dev-group.ts'
-import { eventText } from './event-streams.ts'
-import { answerRejections } from './failures.ts'
-import { idempotencyHeaders } from './idempotency.ts'
-import { events, failures, hold, type Routes, stale, strict } from './schemas.ts'
-import type { ServiceNode } from './service-node.ts'
+import { eventText } from './http/event-streams.ts'
+import { answerRejections } from './http/failures.ts'
+import { idempotencyHeaders } from './http/idempotency.ts'
+import { events, failures, hold, type Routes, stale, strict } from './http/schemas.ts'
+import { DevGroup, type DevOptions } from './node/dev-group.ts'
+import type { ServiceNode } from './node/service-node.ts'
 
 export const settings = z.object({ most: z.number().int().default(1_000) })
 

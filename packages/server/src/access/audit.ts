@@ -5,7 +5,7 @@
 import type { Identity } from '@quorate/client'
 import type { FastifyBaseLogger, FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
 import { MinuteSums } from '../bounds/log-limits.ts'
-import { RequestError } from '../failures.ts'
+import { RequestError } from '../http/failures.ts'
 import { usesOperatorSocket } from './authenticate.ts'
 
 declare module 'fastify' {

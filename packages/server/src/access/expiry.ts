@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto'
 import type { IdentityInfo } from '@quorate/client'
-import type { ServiceNode } from '../service-node.ts'
+import type { ServiceNode } from '../node/service-node.ts'
 import type { FoundProblem } from '../status/problems.ts'
 import type { Endpoint } from '../tls/endpoint.ts'
 

@@ -6,7 +6,7 @@ import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { z } from 'zod'
 import { defineService, query } from '../derived/define-service.ts'
-import { DevGroup } from '../dev-group.ts'
+import { DevGroup } from '../node/dev-group.ts'
 import { Scope } from './prefixes.ts'
 import { allow } from './rules.ts'
 

@@ -3,9 +3,9 @@
 
 import type { IdentityInfo, PageAccess, Permissions } from '@quorate/client'
 import { z } from 'zod'
-import { RequestError } from '../failures.ts'
-import { type Describes, failures, type Routes, stale, strict } from '../schemas.ts'
-import type { ServiceNode } from '../service-node.ts'
+import { RequestError } from '../http/failures.ts'
+import { type Describes, failures, type Routes, stale, strict } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
 import { anybody, checkProven, operator, usesOperatorSocket } from './authenticate.ts'
 import { allow, identityRoles } from './rules.ts'
 

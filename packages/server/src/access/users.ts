@@ -4,7 +4,7 @@ import { inspect } from 'node:util'
 import type { Identity } from '@quorate/client'
 import type { Caller } from '@quorate/core'
 import { z } from 'zod'
-import { ServiceBug } from '../failures.ts'
+import { ServiceBug } from '../http/failures.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {

@@ -6,8 +6,8 @@ import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { allow } from '../access/rules.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { notes } from '../derived/notes.test-support.ts'
-import { DevGroup } from '../dev-group.ts'
-import type { Routes } from '../schemas.ts'
+import type { Routes } from '../http/schemas.ts'
+import { DevGroup } from '../node/dev-group.ts'
 import { answerLengthMax, openCallsMax } from './route.ts'
 
 const test = suite('batches')

@@ -7,9 +7,9 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { findClient } from '../bounds/bound-clients.ts'
 import type { Turns } from '../bounds/turns.ts'
-import { RequestError } from '../failures.ts'
-import { failures, type Routes, strict } from '../schemas.ts'
-import type { ServiceNode } from '../service-node.ts'
+import { RequestError } from '../http/failures.ts'
+import { failures, type Routes, strict } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
 import { CallRequest, CallResponse, findBatch } from './call.ts'
 
 declare module 'fastify' {

@@ -8,8 +8,8 @@ import { chromium } from 'playwright-core'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup } from '../dev-group.ts'
-import { listen } from '../listen.ts'
+import { listen } from '../http/listen.ts'
+import { DevGroup } from '../node/dev-group.ts'
 import { notes } from './notes.test-support.ts'
 
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()

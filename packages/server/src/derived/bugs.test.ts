@@ -9,7 +9,7 @@ import { test } from 'uvu'
 import { equal, is, match, not } from 'uvu/assert'
 import { z } from 'zod'
 import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup } from '../dev-group.ts'
+import { DevGroup } from '../node/dev-group.ts'
 import { defineService, query } from './define-service.ts'
 
 function secretBug(): never {

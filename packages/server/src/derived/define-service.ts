@@ -17,8 +17,8 @@ import type {
 } from '@quorate/core'
 import { type Role, roles } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
-import type { ServiceRoutes } from '../app.ts'
-import type { Service } from '../node.ts'
+import type { ServiceRoutes } from '../http/app.ts'
+import type { Service } from '../node/node.ts'
 import { type Callable, derivedRoutes, type FindNames, type Interface, type Selection } from './routes.ts'
 
 type InputOf<S extends Schema> = NonNullable<S['~standard']['types']>['input']

@@ -3,8 +3,8 @@
 
 import type { Codec } from '@quorate/client/base'
 import { type History, type HistoryEntry, type ReadonlyTable, type Replica, Table } from '@quorate/core'
-import { type EventFeed, eventText } from '../event-streams.ts'
-import { RequestError } from '../failures.ts'
+import { type EventFeed, eventText } from '../http/event-streams.ts'
+import { RequestError } from '../http/failures.ts'
 
 type Encoder = Pick<Codec, 'encode'>
 

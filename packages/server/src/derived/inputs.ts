@@ -4,7 +4,7 @@ import { type Codec, fromPlainForm, plainJson, typedJson } from '@quorate/client
 import { parseInput as parseWithSchema, QuorateError, type Schema } from '@quorate/core'
 import type { FastifyRequest } from 'fastify'
 import type { z } from 'zod'
-import { RequestError, ServiceBug } from '../failures.ts'
+import { RequestError, ServiceBug } from '../http/failures.ts'
 
 /** The type of a request's body also decides the format of the answer. */
 export const chooseCodec = ({ headers }: FastifyRequest): Codec =>

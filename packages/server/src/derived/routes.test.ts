@@ -7,7 +7,7 @@ import { equal, is, match, ok, throws } from 'uvu/assert'
 import { z } from 'zod'
 import { roles } from '../access/rules.ts'
 import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup } from '../dev-group.ts'
+import { DevGroup } from '../node/dev-group.ts'
 import { defineService, query } from './define-service.ts'
 import { notes } from './notes.test-support.ts'
 

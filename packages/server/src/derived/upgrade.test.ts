@@ -6,7 +6,7 @@ import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { z } from 'zod'
 import { patientLimits } from '../counter.test-support.ts'
-import { DevGroup } from '../dev-group.ts'
+import { DevGroup } from '../node/dev-group.ts'
 import { defineService } from './define-service.ts'
 
 const one = defineMachine({

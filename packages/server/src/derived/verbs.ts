@@ -20,7 +20,7 @@ import {
   findOwnNode,
   readNodeOptions,
 } from '../command-line/nodes.ts'
-import { accessCommands, type Shell, statusCommand } from '../commands.ts'
+import { accessCommands, type Shell, statusCommand } from '../program/commands.ts'
 import type { DefinedService } from './define-service.ts'
 import type { Interface } from './routes.ts'
 

@@ -5,7 +5,7 @@ import { follow, Nodes } from '@quorate/client/base'
 import { combine, defineMachine, Rejection, Table } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { DevGroup } from '../dev-group.ts'
+import { DevGroup } from '../node/dev-group.ts'
 
 const notes = defineMachine({
   name: 'notes',

@@ -2,7 +2,7 @@
 
 import type { ChangePage, LogPage, StatePart } from '@quorate/client'
 import { z } from 'zod'
-import type { Describes } from '../schemas.ts'
+import type { Describes } from '../http/schemas.ts'
 
 const index = z.int().min(0)
 

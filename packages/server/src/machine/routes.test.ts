@@ -5,7 +5,7 @@ import { combine, defineMachine, type EffectOutcome, Table } from '@quorate/core
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { DevGroup } from '../dev-group.ts'
+import { DevGroup } from '../node/dev-group.ts'
 
 interface Book {
   readonly authors: readonly string[]

@@ -2,7 +2,7 @@
 
 import type { EffectInfo, MachineList, MachineShapes, TableRow, TimerInfo } from '@quorate/client'
 import { z } from 'zod'
-import type { Describes } from '../schemas.ts'
+import type { Describes } from '../http/schemas.ts'
 
 const shortened = z.unknown().describe('Long values are shortened')
 

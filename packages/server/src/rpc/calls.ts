@@ -6,8 +6,8 @@ import { QuorateError } from '@quorate/core'
 import { type Audit, type AuditedRequest, pick } from '../access/audit.ts'
 import { checkUnrestricted } from '../access/prefixes.ts'
 import { checkRole } from '../access/rules.ts'
-import { RequestError } from '../failures.ts'
-import { type HttpLimits, Quota } from '../limits.ts'
+import { RequestError } from '../http/failures.ts'
+import { type HttpLimits, Quota } from '../http/limits.ts'
 
 /** The status codes of gRPC: https://grpc.io/docs/guides/status-codes/ */
 export const rpcCodes = {

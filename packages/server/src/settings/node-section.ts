@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
 import type { z } from 'zod'
-import { RequestError } from '../failures.ts'
+import { RequestError } from '../http/failures.ts'
 import { type Field, listFields, readValue, type Values } from './fields.ts'
 import { recordChange, refuseValue, type Section, type SettingsHost } from './section.ts'
 

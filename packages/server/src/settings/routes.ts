@@ -3,8 +3,8 @@
 import type { Setting } from '@quorate/client'
 import { z } from 'zod'
 import { allow } from '../access/rules.ts'
-import { type Describes, failures, type Routes, stale, strict } from '../schemas.ts'
-import type { ServiceNode } from '../service-node.ts'
+import { type Describes, failures, type Routes, stale, strict } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
 
 const value = z.union([z.number(), z.boolean(), z.string()])
 

@@ -4,7 +4,7 @@ import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
 import type { Replica } from '@quorate/core'
 import type { FastifyBaseLogger } from 'fastify'
-import { RequestError } from '../failures.ts'
+import { RequestError } from '../http/failures.ts'
 import { formatValue } from './fields.ts'
 import type { LocalMap } from './local-map.ts'
 

@@ -9,8 +9,8 @@ import { test } from 'uvu'
 import { equal, is, match, not, ok } from 'uvu/assert'
 import { z } from 'zod'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import type { ServiceRoutes } from '../app.ts'
-import { type OpenNode, openNode } from '../node.ts'
+import type { ServiceRoutes } from '../http/app.ts'
+import { type OpenNode, openNode } from '../node/node.ts'
 
 const schema = z
   .object({

@@ -12,7 +12,7 @@ import {
 import { QuorateError } from '@quorate/core'
 import leven from 'leven'
 import type { z } from 'zod'
-import { RequestError } from '../failures.ts'
+import { RequestError } from '../http/failures.ts'
 import type { FoundProblem } from '../status/problems.ts'
 import { findConflict, formatValue, listFields, type Values } from './fields.ts'
 import { GroupSection, type GroupValues } from './group-section.ts'

@@ -4,7 +4,7 @@ import type { Identity, Problem, Status } from '@quorate/client'
 import { formatBytes } from '@quorate/client/base'
 import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { Scope } from '../access/prefixes.ts'
-import { describeFinding, type Finding } from '../operator-messages.ts'
+import { describeFinding, type Finding } from '../operator/operator-messages.ts'
 import { shorten, type Timeline } from './timeline.ts'
 
 /** A problem as a service reports it. */

@@ -2,7 +2,7 @@
 
 import { formatBytes } from '@quorate/client/base'
 import { describeWarning, type Replica, type ReplicaEventMap } from '@quorate/core'
-import { logQuorum, nameNodes } from '../operator-messages.ts'
+import { logQuorum, nameNodes } from '../operator/operator-messages.ts'
 import type { GroupStatus } from './group-status.ts'
 import type { NewEvent, Timeline } from './timeline.ts'
 

@@ -2,8 +2,8 @@
 
 import { z } from 'zod'
 import { allow } from '../access/rules.ts'
-import { events, failures, type Routes } from '../schemas.ts'
-import type { ServiceNode } from '../service-node.ts'
+import { events, failures, type Routes } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
 import type { GroupStatus } from './group-status.ts'
 import { groupEvent, sample, status } from './schemas.ts'
 import type { Timeline } from './timeline.ts'

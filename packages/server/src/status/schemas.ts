@@ -2,7 +2,7 @@
 
 import type { GroupEvent, Sample, Status } from '@quorate/client'
 import { z } from 'zod'
-import type { Describes } from '../schemas.ts'
+import type { Describes } from '../http/schemas.ts'
 
 const standing = z.object({
   ok: z.boolean(),

@@ -5,7 +5,7 @@ import { defineMachine } from '@quorate/core'
 import { test } from 'uvu'
 import { match, not } from 'uvu/assert'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { DevGroup } from '../dev-group.ts'
+import { DevGroup } from '../node/dev-group.ts'
 
 const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
 

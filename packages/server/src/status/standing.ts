@@ -2,7 +2,7 @@
 
 import type { NodeReport, Problem, Standing, Status } from '@quorate/client'
 import type { ReplicaStatus } from '@quorate/core'
-import { describeFinding, explainOutage, type Finding } from '../operator-messages.ts'
+import { describeFinding, explainOutage, type Finding } from '../operator/operator-messages.ts'
 
 /** A disk or a node that lags by more than this is too slow. */
 export const lagMs = 5_000

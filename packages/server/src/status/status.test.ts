@@ -5,7 +5,7 @@ import type { NodeReport, Sample, Status } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { type CounterGroup, type counter, openCounters } from '../counter.test-support.ts'
-import type { OpenNode } from '../node.ts'
+import type { OpenNode } from '../node/node.ts'
 
 interface Context {
   group: CounterGroup

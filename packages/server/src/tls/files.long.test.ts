@@ -91,7 +91,7 @@ test('a client rejects an unusable pair, and a CA without a certificate', () => 
 
 test('after SIGHUP with a key of another type, a node serves its old certificate and reports the problem', async () => {
   const { cert, key } = install(rsa)
-  const program = fileURLToPath(new URL('../program.test-support.ts', import.meta.url))
+  const program = fileURLToPath(new URL('../program/program.test-support.ts', import.meta.url))
   const args = ['--dev', '--port', '0', '--tls-cert', cert, '--tls-key', key]
   const child = spawn(process.execPath, [...process.execArgv, program, ...args])
   let log = ''

@@ -2,7 +2,7 @@
 
 import { isIP, isIPv6 } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
-import { isWildcard } from '../listen.ts'
+import { isWildcard } from '../http/listen.ts'
 
 /** Returns the given host names and addresses, and all that this host has at present, sorted. */
 export function listNames(given: readonly string[]): string[] {

@@ -25,8 +25,8 @@ import {
   openCounters,
   patientLimits,
 } from '../counter.test-support.ts'
-import { listen } from '../listen.ts'
-import { type NodeOptions, type OpenNode, openNode } from '../node.ts'
+import { listen } from '../http/listen.ts'
+import { type NodeOptions, type OpenNode, openNode } from '../node/node.ts'
 import { ensureAuthority, findAuthority } from './authority.ts'
 import { certifyClient, certifyNode } from './certificates.ts'
 import { Tls } from './files.ts'

@@ -9,7 +9,7 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
 import { counter } from '../counter.test-support.ts'
-import { type OpenNode, openNode } from '../node.ts'
+import { type OpenNode, openNode } from '../node/node.ts'
 import { listRemoved } from './removed.ts'
 import { changeVoters } from './routes.ts'
 

@@ -4,9 +4,9 @@ import type { VotersAnswer } from '@quorate/client'
 import { type ChangeVotersOptions, QuorateError } from '@quorate/core'
 import { z } from 'zod'
 import { allow } from '../access/rules.ts'
-import { RequestError } from '../failures.ts'
-import { type Describes, failures, type Routes, strict } from '../schemas.ts'
-import type { ServiceNode } from '../service-node.ts'
+import { RequestError } from '../http/failures.ts'
+import { type Describes, failures, type Routes, strict } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
 import { updateRemoved } from './removed.ts'
 
 /** Corosync supports far fewer nodes. */

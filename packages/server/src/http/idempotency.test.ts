@@ -2,7 +2,7 @@ import { ServiceError } from '@quorate/client'
 import { askOnce, errorOf, NoAnswer, Nodes, type Request, resultOf } from '@quorate/client/base'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { type CounterGroup, openCounters } from './counter.test-support.ts'
+import { type CounterGroup, openCounters } from '../counter.test-support.ts'
 
 interface Context {
   group: CounterGroup

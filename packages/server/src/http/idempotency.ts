@@ -4,9 +4,9 @@
 import type { Idempotency } from '@quorate/core'
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
+import type { ServiceNode } from '../node/service-node.ts'
 import { keyedRequests, RequestError } from './failures.ts'
 import { failures, type Routes } from './schemas.ts'
-import type { ServiceNode } from './service-node.ts'
 
 /** The `headers` in the schema of a route that uses `ServiceNode.submitFor`. */
 export const idempotencyHeaders = z.looseObject({

@@ -8,8 +8,7 @@ import { type Machine, QuorateError, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import { destination, type Logger, pino } from 'pino'
-import type { AccessOptions, ServiceRoutes } from './app.ts'
-import { limitGarbage } from './bounds/garbage.ts'
+import { limitGarbage } from '../bounds/garbage.ts'
 import {
   type Command,
   createProgram,
@@ -20,18 +19,19 @@ import {
   seconds,
   UsageError,
   wholeNumber,
-} from './command-line/index.ts'
-import { defaultSocket } from './command-line/nodes.ts'
-import type { DefinedService } from './derived/define-service.ts'
-import { addVerbs } from './derived/verbs.ts'
-import { DevGroup } from './dev-group.ts'
-import { drainBeforeStop } from './drains.ts'
-import { isLoopback } from './listen.ts'
-import { openNode, type Service } from './node.ts'
-import { openOperatorSocket } from './operator-socket.ts'
-import { watchDisk } from './status/disk.ts'
-import { notifySystemd } from './systemd/index.ts'
-import { Tls } from './tls/files.ts'
+} from '../command-line/index.ts'
+import { defaultSocket } from '../command-line/nodes.ts'
+import type { DefinedService } from '../derived/define-service.ts'
+import { addVerbs } from '../derived/verbs.ts'
+import type { AccessOptions, ServiceRoutes } from '../http/app.ts'
+import { isLoopback } from '../http/listen.ts'
+import { DevGroup } from '../node/dev-group.ts'
+import { openNode, type Service } from '../node/node.ts'
+import { drainBeforeStop } from '../operator/drains.ts'
+import { openOperatorSocket } from '../operator/operator-socket.ts'
+import { watchDisk } from '../status/disk.ts'
+import { notifySystemd } from '../systemd/index.ts'
+import { Tls } from '../tls/files.ts'
 
 /** `Own` is the type of the options that only this service has. */
 export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {

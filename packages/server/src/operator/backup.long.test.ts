@@ -12,9 +12,9 @@ import { stateAtEnd } from '@quorate/core/tools'
 import { openBackup, writeBackup } from '@quorate/storage'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { patientLimits } from '../counter.test-support.ts'
+import { DevGroup } from '../node/dev-group.ts'
 import { backupsMax } from './backup.ts'
-import { patientLimits } from './counter.test-support.ts'
-import { DevGroup } from './dev-group.ts'
 
 const test = suite('GET /backup')
 const folder = mkdtempSync(join(tmpdir(), 'quorate-backup-'))

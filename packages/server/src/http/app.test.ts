@@ -6,8 +6,8 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { waitUntil } from '../../../test/support/wait-until.ts'
-import { type CounterGroup, openCounters, patientLimits } from './counter.test-support.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { type CounterGroup, openCounters, patientLimits } from '../counter.test-support.ts'
 
 interface Context {
   group: CounterGroup

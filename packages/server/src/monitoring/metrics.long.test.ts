@@ -5,11 +5,11 @@ import { openStorage } from '@quorate/storage'
 import { Registry } from 'prom-client'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
-import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
-import { waitUntil } from '../../../test/support/wait-until.ts'
-import { DevGroup } from './dev-group.ts'
+import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { DevGroup } from '../node/dev-group.ts'
+import { type OpenNode, openNode } from '../node/node.ts'
 import { addGauges } from './metrics.ts'
-import { type OpenNode, openNode } from './node.ts'
 
 const machine = defineMachine({ name: 'idle', version: 1, initial: () => ({}), reducers: {} })
 const service = { machine, routes: () => {} }

@@ -6,8 +6,8 @@ import { readFileSync } from 'node:fs'
 import type { Server as HttpServer } from 'node:http'
 import { createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:tls'
+import type { TlsPair } from '../tls/files.ts'
 import { isLoopback, listen } from './listen.ts'
-import type { TlsPair } from './tls/files.ts'
 
 export interface PortLimits {
   /** Further connections are closed at once. */

@@ -2,10 +2,10 @@
 
 import { setImmediate } from 'node:timers/promises'
 import { z } from 'zod'
-import { allow } from './access/rules.ts'
-import { RequestError } from './failures.ts'
-import { failures, type Routes, strict } from './schemas.ts'
-import type { ServiceNode } from './service-node.ts'
+import { allow } from '../access/rules.ts'
+import { RequestError } from '../http/failures.ts'
+import { failures, type Routes, strict } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
 
 export function fencingRoute(app: Routes, { replica }: ServiceNode): void {
   app.post(

@@ -2,11 +2,11 @@
 
 import { QuorateError } from '@quorate/core'
 import { z } from 'zod'
-import { allow } from './access/rules.ts'
-import { RequestError } from './failures.ts'
-import { whyNot } from './operator-messages.ts'
-import { failures, type Routes } from './schemas.ts'
-import type { ServiceNode } from './service-node.ts'
+import { allow } from '../access/rules.ts'
+import { RequestError } from '../http/failures.ts'
+import { failures, type Routes } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
+import { whyNot } from '../operator/operator-messages.ts'
 
 export function monitoringRoutes(app: Routes, node: ServiceNode): void {
   const { replica, metrics } = node

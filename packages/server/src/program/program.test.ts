@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { QuorateError, type Replica } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { listen } from './listen.ts'
+import { listen } from '../http/listen.ts'
 import { untilEnd } from './program.ts'
 
 const program = fileURLToPath(new URL('./program.test-support.ts', import.meta.url))

@@ -1,5 +1,5 @@
 import { test } from 'uvu'
-import { sweepSettings } from '../../../test/support/sweep.ts'
+import { sweepSettings } from '../../../../test/support/sweep.ts'
 import { httpLimits } from './limits.ts'
 
 test('a setting counts exactly, or is refused', () => sweepSettings(httpLimits))

@@ -11,10 +11,10 @@ import { errorOf, follow, Nodes, resultOf } from '@quorate/client/base'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { type CounterGroup, counter, counterRoutes, openCounters } from './counter.test-support.ts'
-import { openNode } from './node.ts'
+import { type CounterGroup, counter, counterRoutes, openCounters } from '../counter.test-support.ts'
+import { openNode } from '../node/node.ts'
+import { Tls } from '../tls/files.ts'
 import { openOperatorSocket } from './operator-socket.ts'
-import { Tls } from './tls/files.ts'
 
 interface Context {
   path: string

@@ -4,11 +4,11 @@ import type { Drain, DrainAnswer } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
 import type { FastifyBaseLogger } from 'fastify'
 import { z } from 'zod'
-import { allow } from './access/rules.ts'
-import { RequestError } from './failures.ts'
-import { type Describes, failures, type Routes, strict } from './schemas.ts'
-import type { ServiceNode } from './service-node.ts'
-import { drain } from './status/schemas.ts'
+import { allow } from '../access/rules.ts'
+import { RequestError } from '../http/failures.ts'
+import { type Describes, failures, type Routes, strict } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
+import { drain } from '../status/schemas.ts'
 
 const params = strict({ nodeid: z.coerce.number().int().min(1).describe('Node id') })
 

@@ -18,19 +18,19 @@ import { combine, defineMachine, MemoryNetwork } from '@quorate/core'
 import { pino } from 'pino'
 import { suite } from 'uvu'
 import { equal, is, match, throws, unreachable } from 'uvu/assert'
-import { certify } from '../../../test/support/self-signed-certificate.ts'
-import { allow } from './access/rules.ts'
+import { certify } from '../../../../test/support/self-signed-certificate.ts'
+import { allow } from '../access/rules.ts'
 import {
   type CounterGroup,
   counter,
   counterRoutes,
   openCounters,
   patientLimits,
-} from './counter.test-support.ts'
+} from '../counter.test-support.ts'
+import type { Routes } from '../http/schemas.ts'
+import { Tls } from '../tls/files.ts'
 import { DevGroup, type DevOptions } from './dev-group.ts'
 import { openNode } from './node.ts'
-import type { Routes } from './schemas.ts'
-import { Tls } from './tls/files.ts'
 
 interface Context {
   folder: string

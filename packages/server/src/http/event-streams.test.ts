@@ -6,7 +6,7 @@ import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { test } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
-import { Turns } from './bounds/turns.ts'
+import { Turns } from '../bounds/turns.ts'
 import { type EventFeed, EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits } from './limits.ts'
 

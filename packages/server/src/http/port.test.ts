@@ -8,8 +8,8 @@ import { text } from 'node:stream/consumers'
 import { connect as connectTls } from 'node:tls'
 import { test } from 'uvu'
 import { equal, is, unreachable } from 'uvu/assert'
+import { certifyNode, createAuthority } from '../tls/certificates.ts'
 import { Port, type PortLimits, readPortLimits } from './port.ts'
-import { certifyNode, createAuthority } from './tls/certificates.ts'
 
 const authority = await createAuthority()
 const pair = await certifyNode(authority, 1, ['127.0.0.1', '127.0.0.2'])

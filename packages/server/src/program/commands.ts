@@ -1,13 +1,13 @@
 // The commands that the programs of all services have. This file is an entry point of its own, because loading the rest
 // of the server would make each command of the shell slow.
 
-import { type Shell, tokenCommands } from './access/commands.ts'
-import type { Command } from './command-line/index.ts'
-import { configCommands } from './settings/commands.ts'
-import { tlsCommands } from './tls/commands.ts'
+import { type Shell, tokenCommands } from '../access/commands.ts'
+import type { Command } from '../command-line/index.ts'
+import { configCommands } from '../settings/commands.ts'
+import { tlsCommands } from '../tls/commands.ts'
 
-export { listSettings } from './settings/commands.ts'
-export { showStatus, stateText, statusCommand } from './status/commands.ts'
+export { listSettings } from '../settings/commands.ts'
+export { showStatus, stateText, statusCommand } from '../status/commands.ts'
 export type { Shell }
 
 /** Adds the commands `config`, `token`, `page` and `tls` to a program. */

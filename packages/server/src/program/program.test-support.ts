@@ -1,8 +1,8 @@
 // The program that program.test.ts runs: a counter as a service, with the additional option `--greeting`.
 
-import { allow } from './access/rules.ts'
-import { main } from './command-line/index.ts'
-import { counter, counterRoutes } from './counter.test-support.ts'
+import { allow } from '../access/rules.ts'
+import { main } from '../command-line/index.ts'
+import { counter, counterRoutes } from '../counter.test-support.ts'
 import { serveCommand } from './program.ts'
 
 await main(

@@ -4,8 +4,8 @@
 import { Readable } from 'node:stream'
 import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { findClient } from './bounds/bound-clients.ts'
-import type { Turns } from './bounds/turns.ts'
+import { findClient } from '../bounds/bound-clients.ts'
+import type { Turns } from '../bounds/turns.ts'
 import { RequestError } from './failures.ts'
 import { type HttpLimits, Quota } from './limits.ts'
 

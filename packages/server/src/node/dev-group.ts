@@ -2,8 +2,8 @@
 // everything when they end.
 
 import { type Machine, MemoryNetwork } from '@quorate/core'
-import type { TokenOptions } from './access/identities.ts'
-import { generateToken } from './access/tokens.ts'
+import type { TokenOptions } from '../access/identities.ts'
+import { generateToken } from '../access/tokens.ts'
 import { type NodeOptions, type OpenNode, openNode, type Service } from './node.ts'
 
 export interface DevOptions

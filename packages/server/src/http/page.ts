@@ -2,7 +2,7 @@
 
 import { loadPageFiles } from '@quorate/page'
 import type { FastifyReply } from 'fastify'
-import { allow } from './access/rules.ts'
+import { allow } from '../access/rules.ts'
 import { RequestError } from './failures.ts'
 import type { Routes } from './schemas.ts'
 
