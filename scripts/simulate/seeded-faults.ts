@@ -80,7 +80,7 @@ const protocol = 'packages/core/src/protocol'
 const tests = readdirSync(join(root, protocol), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts'))
   .map((name) => join(protocol, name))
-  .concat('test/effects.test.ts')
+  .concat('test/replica/effects.test.ts')
   .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 
 /** Returns the test file that runs a scenario with the fault; `null` if there is none. */

@@ -237,7 +237,7 @@ test('the folder is removed', () => {
 })
 
 // The next tests check which entries are read from a file, and which line an error names. For corosync.conf,
-// test/cmap-file.long.test.ts compares the entries with those of a daemon.
+// test/corosync/cmap-file.long.test.ts compares the entries with those of a daemon.
 
 const lines = (entries: CmapEntry[]): string[] =>
   entries.map(({ key, type, value }) => `${key} ${type} ${value}`)

@@ -1,4 +1,4 @@
-// Tests addresses, errors and `unixListener`. test/notify-systemd.long.test.ts shows that datagrams arrive.
+// Tests addresses, errors and `unixListener`. test/deploy/notify-systemd.long.test.ts shows that datagrams arrive.
 
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'

@@ -1,4 +1,4 @@
-// The routes of `quorate cluster`, on one node in this process. test/deploy.long.test.ts runs the commands on real hosts.
+// The routes of `quorate cluster`, on one node in this process. test/deploy/deploy.long.test.ts runs the commands on real hosts.
 
 import { writeFileSync } from 'node:fs'
 import { MemoryNetwork } from '@quorate/core'

@@ -1,4 +1,4 @@
-// Cases that the daemons of test/doctor.long.test.ts do not show.
+// Cases that the daemons of test/operations/doctor.long.test.ts do not show.
 
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'

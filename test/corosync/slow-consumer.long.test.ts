@@ -1,0 +1,114 @@
+// If a process hangs (SIGSTOP), the memory of its node's daemon grows. Nothing becomes slower, so nobody would notice.
+// A replica on the same node warns about the process, even if the process belongs to another group.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { CorosyncCluster } from '@quorate/testkit'
+import type { ReplicaProcess } from '@quorate/testkit/nemesis'
+import { equal, is, ok } from 'uvu/assert'
+import { clusterTest } from '../support/cluster-test.ts'
+import { type CpgProgram, eventsOf, joinGroup, startCpg } from '../support/programs/cpg-client.ts'
+import { startReplica } from '../support/replicas.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest('a slow consumer')
+
+const group = 'consumers'
+/** In this time, a replica looks for slow consumers several times. */
+const quietMs = 6000
+/**
+ * Highest number of messages to send before the warning. The first ones cause no warning, because they fit into the
+ * buffer between the daemon and the process.
+ */
+const fillMax = 20_000
+
+let cluster: CorosyncCluster
+let replica: ReplicaProcess
+let consumer: CpgProgram
+let distant: CpgProgram
+
+const warnings = () => replica.reports.filter(({ event }) => event === 'warning')
+const slowNow = async (): Promise<readonly number[] | undefined> =>
+  (await replica.order('status', null))?.slowConsumers
+
+/** Sends messages to the group of the consumer until the replica warns. */
+async function trafficUntilWarned(): Promise<void> {
+  for (let sent = 0; warnings().length === 0 && sent < fillMax; sent += 500) {
+    await distant.call('flood', group, 500, 1000)
+    await sleep(500)
+  }
+  await waitUntil(() => warnings().length > 0)
+  is(warnings().length, 1)
+}
+
+/** Pauses the consumer during `work`, and continues it even if `work` fails. */
+async function whilePaused(work: () => Promise<void>): Promise<void> {
+  consumer.child.kill('SIGSTOP')
+  try {
+    await work()
+  } finally {
+    consumer.child.kill('SIGCONT')
+  }
+}
+
+test('a replica and a process of another group run on one node', async () => {
+  cluster = await CorosyncCluster.start({ nodes: 2, tokenMs: 500 })
+  replica = startReplica(cluster, 1, { voters: [1] })
+  consumer = await startCpg(cluster.node(1))
+  distant = await startCpg(cluster.node(2))
+  await joinGroup(consumer, group)
+  await joinGroup(distant, group)
+  await replica.waitForStatus('primary', ({ primary }) => primary)
+})
+
+test('a process that reads its messages is never reported, under any load', async () => {
+  const endMs = performance.now() + quietMs
+  for (let sent = 500; performance.now() < endMs; sent += 500) {
+    await distant.call('flood', group, 500, 1000)
+    // Wait for the process, which could fall behind on a busy host.
+    await consumer.waitFor('all messages', () => eventsOf(consumer, 'deliver', group).length >= sent)
+  }
+  equal(warnings(), [])
+  equal(await slowNow(), [])
+})
+
+test('a process that hangs is reported with its pid and the size of its queue, and the replica continues', async () => {
+  await whilePaused(async () => {
+    await trafficUntilWarned()
+    const { notice, pid, name, queued, text } = JSON.parse(warnings()[0]?.text ?? '')
+    equal([notice, pid, name], ['slow-consumer', consumer.pid, 'node'])
+    ok(queued > 1000, `queued: ${queued}`)
+    ok(text.startsWith(`Process ${consumer.pid} (node) on this node has ${queued} unread messages`), text)
+    equal(await slowNow(), [consumer.pid])
+    is((await replica.perform({ type: 'write', key: 'a/x', id: 1 }, hangLimitMs)).became, 'ok')
+  })
+})
+
+test('a process that continues is no longer reported after it has read its messages', async () => {
+  await replica.waitForStatus('without slow consumers', ({ slowConsumers }) => slowConsumers.length === 0)
+  is(warnings().length, 1)
+})
+
+test('if the daemon hangs during a check for slow consumers, the replica still answers, and its process can end', async () => {
+  const { daemon } = cluster.node(1)
+  await daemon.kill('SIGSTOP')
+  try {
+    await sleep(quietMs)
+    const answer = await Promise.race([
+      replica.order('status', null),
+      sleep(hangLimitMs, 'none', { ref: false }),
+    ])
+    is.not(answer, 'none', 'the replica hangs')
+    await replica.order('close', null)
+    await waitUntil(() => !replica.alive)
+    ok(!replica.alive, 'the process does not end')
+  } finally {
+    await daemon.kill('SIGCONT')
+  }
+})
+
+test('the cluster ends', async () => {
+  is(replica.stderr, '')
+  await cluster.close()
+})
+
+test.run()

@@ -1,0 +1,10 @@
+// The only tests on real Corosync daemons that `npm test` runs. The suites share one cluster, because starting one
+// takes seconds. You can also run a single suite: node --import tsx --conditions=@quorate/source test/daemons/cpg.ts
+
+import './cpg.ts'
+import './worker-end.ts'
+import './transport-contract.ts'
+import './cmap-tracking.ts'
+import './replica-faults.ts'
+import './replica-restart.ts'
+import './serve.ts'

@@ -1,0 +1,47 @@
+// The lock service and the configuration store behind a real nginx. It buffers and compresses answers, and
+// replaces the Host header.
+
+import { lockRoutes, locks } from '@quorate/locks'
+import { DevGroup } from '@quorate/server'
+import { store, storeRoutes } from '@quorate/store'
+import * as uvu from 'uvu'
+import { is, match } from 'uvu/assert'
+import { changes } from '../../services/store/tour/visitor.ts'
+import { hasNginx, Nginx } from '../support/nginx.ts'
+
+const test = hasNginx ? uvu.test : uvu.test.skip
+
+test('events of the lock service pass the proxy at once', async () => {
+  const group = await DevGroup.open({ machine: locks, routes: lockRoutes })
+  {
+    await using nginx = await Nginx.open(group.url(1))
+    const { body } = await fetch(`${nginx.url}/events?lock=`)
+    const reader = body?.pipeThrough(new TextDecoderStream()).getReader()
+    match((await reader?.read())?.value ?? '', /^event: current/)
+    await reader?.cancel()
+  }
+  await group.close()
+})
+
+test('changes of the configuration store pass the proxy at once, and entity tags still work', async () => {
+  const limits = { deadlineMs: 60_000 }
+  const group = await DevGroup.open({ machine: store, routes: storeRoutes }, { limits })
+  {
+    await using nginx = await Nginx.open(group.url(1))
+    const put = (value: string, headers = {}) =>
+      fetch(`${nginx.url}/keys/a`, { method: 'PUT', headers, body: value })
+    const watched = changes(`${nginx.url}/watch`, new AbortController().signal)
+    is((await watched.next()).value?.change, 'current')
+    is((await put('x')).status, 201)
+    let change = await watched.next()
+    while (change.value?.change === 'current') change = await watched.next()
+    is(change.value?.data.value, 'x')
+    const tag = (await fetch(`${nginx.url}/keys/a`)).headers.get('etag') ?? ''
+    match(tag, /^W/)
+    is((await put('y', { 'if-match': tag })).status, 200)
+    await watched.return()
+  }
+  await group.close()
+})
+
+uvu.test.run()

@@ -1,0 +1,132 @@
+// "Deploy it as one file" of packages/server/README.md: its command bundles a service with the packages as they would
+// be published. The bundle then runs far from any node_modules.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { copyFileSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { CorosyncCluster } from '@quorate/testkit'
+import { test } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { install } from '../../scripts/checks/packages/installed.ts'
+import { packCopy } from '../../scripts/checks/packages/tarballs.ts'
+import { root } from '../../scripts/root.ts'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { run } from '../../scripts/tools.ts'
+import { clusterTest } from '../support/cluster-test.ts'
+import { waitUntil } from '../support/wait-until.ts'
+
+const service = `
+import { defineMachine } from '@quorate/core'
+import { defineService, serve } from '@quorate/server'
+import { z } from 'zod'
+
+const machine = defineMachine({
+  name: 'counter',
+  version: 1,
+  initial: () => ({ count: 0 }),
+  inputs: { add: z.void() },
+  reducers: { add: (state) => ++state.count },
+})
+
+await serve(defineService({ machine, commands: { add: 'client' } }))
+`
+
+/** Returns the path of the bundle, which is alone in its folder. */
+async function bundle(): Promise<string> {
+  const readme = readFileSync(join(root, 'packages/server/README.md'), 'utf8')
+  const [command] = /^npx esbuild [^`]*/m.exec(readme) ?? []
+  ok(command, 'the README has the command')
+  const { workspace, tarballs } = await packCopy()
+  const project = temporaryFolder('project')
+  await install(tarballs, project, workspace)
+  symlinkSync(
+    realpathSync(join(root, 'node_modules/esbuild/bin/esbuild')),
+    join(project, 'node_modules/.bin/esbuild'),
+  )
+  symlinkSync(realpathSync(join(root, 'node_modules/zod')), join(project, 'node_modules/zod'))
+  writeFileSync(join(project, 'main.ts'), service)
+  await run('sh', ['-ec', command], project)
+  const path = join(temporaryFolder('host'), 'service.mjs')
+  copyFileSync(join(project, 'service.mjs'), path)
+  return path
+}
+
+const program = await bundle()
+/** Without the variables of the test run, such as NODE_PATH. */
+const env = { PATH: process.env['PATH'] }
+
+/** Waits until the program has printed `expected`, or has ended. Returns the first group of the match. */
+async function waitForOutput(child: ChildProcess, expected: RegExp): Promise<string | undefined> {
+  let [output, hasEnded] = ['', false]
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (output += text))
+  child.on('close', () => (hasEnded = true))
+  await waitUntil(() => hasEnded || expected.test(output))
+  match(output, expected, output)
+  return expected.exec(output)?.[1]
+}
+
+async function stop(child: ChildProcess): Promise<void> {
+  if (child.exitCode === null && child.kill()) await once(child, 'exit')
+}
+
+test('with --dev, the bundle answers commands, and serves the page with its assets', async () => {
+  const child = spawn(process.execPath, [program, '--dev', '--port', '0'], { env, cwd: '/' })
+  try {
+    const url = await waitForOutput(child, /Open (http:[^#]*)\/#token/)
+    equal(await (await fetch(`${url}/commands/add`, { method: 'POST' })).json(), { result: 1 })
+    is((await fetch(`${url}/openapi.json`)).status, 200)
+    const page = await (await fetch(`${url}/`)).text()
+    for (const [ending, type] of [
+      ['js', 'text/javascript'],
+      ['css', 'text/css'],
+    ]) {
+      const answer = await fetch(`${url}/${new RegExp(`assets/[\\w-]+\\.${ending}`).exec(page)}`)
+      is(answer.headers.get('content-type'), `${type}; charset=utf-8`)
+      ok((await answer.text()).length > 1000)
+    }
+  } finally {
+    await stop(child)
+  }
+  is(child.exitCode, 0)
+})
+
+test('if the native code cannot be loaded, the error says what to do', async () => {
+  const child = spawn(process.execPath, [program], { env: { ...env, TMPDIR: '/nowhere' }, cwd: '/' })
+  await waitForOutput(child, /cannot be loaded from \/nowhere .* Set TMPDIR/)
+  await stop(child)
+})
+
+test.run()
+
+const onCorosync = clusterTest('one file')
+
+onCorosync(
+  'on Corosync, the bundle keeps state and tokens in --storage, and leaves no temporary file',
+  async () => {
+    await using cluster = await CorosyncCluster.start({ nodes: 1 })
+    const node = cluster.node(1)
+    const [storage, TMPDIR] = [temporaryFolder('storage'), temporaryFolder('native')]
+    let token: string | undefined
+    for (const count of [1, 2]) {
+      const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
+      await waitForOutput(child, /^(?=.*answers at)(?=.*part of a majority)/s)
+      const create = [program, 'token', 'create', 'ann', '--role', 'client']
+      token ??= (await node.exec(process.execPath, create, { env })).stdout.trim()
+      const { stdout } = await node.exec('curl', [
+        '--silent',
+        '--oauth2-bearer',
+        token,
+        '-X',
+        'POST',
+        'http://127.0.0.1:8080/commands/add',
+      ])
+      equal(JSON.parse(stdout), { result: count })
+      equal(readdirSync(TMPDIR), [])
+      await stop(child)
+      is(child.exitCode, 0)
+    }
+  },
+)
+
+onCorosync.run()

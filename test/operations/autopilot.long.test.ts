@@ -1,0 +1,141 @@
+// The voters follow a node list that somebody else manages, as pcs and pvecm do: on real daemons, by reloads alone.
+
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Status, StoreClient } from '@quorate/client'
+import type { ConfSection } from '@quorate/cmap-config'
+import { CorosyncCluster } from '@quorate/testkit'
+import { equal, is, match, not } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { port, ServiceProcess } from '../support/service-process.ts'
+import { hangLimitMs } from '../support/wait-until.ts'
+
+const test = clusterTest('the autopilot on daemons')
+
+const folder = temporaryFolder('autopilot')
+const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
+
+let cluster: CorosyncCluster
+/** The blocks `node { … }` of all hosts, in the order of their ids. */
+let entries: ConfSection[]
+const services = new Map<number, ServiceProcess>()
+const log: string[] = []
+const crashes: string[] = []
+
+function startService(nodeid: number): void {
+  const service = new ServiceProcess(cluster.node(nodeid), {
+    storage: join(folder, `${nodeid}`),
+    options: ['--operator', socketOn(nodeid)],
+    note: (line) => log.push(line),
+    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+  })
+  services.set(nodeid, service)
+}
+
+async function startHost(nodeid: number): Promise<void> {
+  await cluster.node(nodeid).daemon.start()
+  startService(nodeid)
+}
+
+async function stopHost(nodeid: number): Promise<void> {
+  await services.get(nodeid)?.kill('SIGKILL')
+  await cluster.node(nodeid).daemon.stop()
+}
+
+async function list(...nodeids: readonly number[]): Promise<void> {
+  const listed = nodeids.map((nodeid) => entries[nodeid - 1] as ConfSection)
+  cluster.configure((conf) => conf.sections('nodelist')[0]?.entries.splice(0, entries.length, ...listed))
+  await cluster.node(1).reload()
+}
+
+/** Waits until the status of a node fulfils a condition, and returns it. */
+async function untilStatus(nodeid: number, holds: (status: Status) => boolean): Promise<Status> {
+  for (const endMs = performance.now() + hangLimitMs; ; await sleep(200)) {
+    const { stdout } = await cluster
+      .node(nodeid)
+      .exec('curl', ['--fail', '--silent', `127.0.0.1:${port}/status`])
+    if (stdout !== '' && holds(JSON.parse(stdout))) return JSON.parse(stdout)
+    if (performance.now() > endMs) throw new Error(`${holds}\n${stdout}\n${log.slice(-20).join('\n')}`)
+  }
+}
+
+/** Waits until node 1 shows these voters, and these standbys that are ready. */
+const untilRoles = (expected: string): Promise<Status> =>
+  untilStatus(1, ({ voters, nodes }) => {
+    const standbys = nodes.filter(({ role, state }) => role === 'standby' && state === 'ready')
+    return voters.next === null && `${voters.nodeids} + ${standbys.map(({ node }) => node)}` === expected
+  })
+
+const connect = (nodeid: number): StoreClient =>
+  new StoreClient({ urls: [`unix:${socketOn(nodeid)}`], answerMs: hangLimitMs, deadlineMs: hangLimitMs })
+
+test('a group begins on three hosts', async () => {
+  cluster = await CorosyncCluster.start({
+    nodes: 6,
+    tokenMs: longTokenMs,
+    daemons: [1, 2, 3],
+    // With real-time priority, five daemons that form a ring can take all processor time from everything else.
+    realtime: false,
+    configure: (conf) => {
+      conf.set('quorate.voters.replaceAfterMs', 3_600_000)
+      entries = conf.sections('nodelist')[0]?.entries.splice(0) as ConfSection[]
+      conf.sections('nodelist')[0]?.entries.push(...entries.slice(0, 3))
+    },
+  })
+  for (const nodeid of [1, 2, 3]) startService(nodeid)
+  await untilStatus(1, ({ standing }) => standing.ok)
+})
+
+test('running nodes notice a reload with a fourth node', async () => {
+  await list(1, 2, 3, 4)
+  const { nodes } = await untilStatus(2, ({ nodes }) => nodes.length === 4)
+  equal([nodes[3]?.role, nodes[3]?.state], ['standby', 'silent'])
+  await startHost(4)
+  await untilRoles('1,2,3,4 + ')
+})
+
+test('a voter that was off during two changes rejoins, and a sixth node stays a standby', async () => {
+  await stopHost(3)
+  await list(1, 2, 3, 4, 5)
+  await startHost(5)
+  await untilRoles('1,2,3,4,5 + ')
+  await stopHost(2)
+  await list(1, 3, 4, 5)
+  await untilRoles('1,3,4,5 + ')
+  await using client = connect(5)
+  await client.put('missed', 'yes')
+  await startHost(3)
+  await using returned = connect(3)
+  is(`${(await returned.get('missed'))?.value}`, 'yes')
+  await list(1, 2, 3, 4, 5, 6)
+  await startHost(2)
+  await untilRoles('1,2,3,4,5 + ')
+  await startHost(6)
+  await untilRoles('1,2,3,4,5 + 6')
+})
+
+test('a standby that is cut off says so, and does not recommend `force`', async () => {
+  await cluster.partition([[1, 2, 3, 4, 5]])
+  const { standing } = await untilStatus(6, ({ standing }) => standing.code === 'cut-off')
+  not.match(standing.message, /force|has not begun/)
+  await cluster.heal()
+  await untilRoles('1,2,3,4,5 + 6')
+})
+
+test('a standby takes the place of a voter that stays away, which returns as a standby', async () => {
+  await cluster.node(1).exec('corosync-cmapctl', ['-s', 'quorate.voters.replaceAfterMs', 'u32', '3000'])
+  await stopHost(4)
+  await untilRoles('1,2,3,5,6 + ')
+  await startHost(4)
+  await untilRoles('1,2,3,5,6 + 4')
+  match(log.join('\n'), /to 1, 2, 3, 5, 6, because node 4 has been away/)
+  equal(crashes, [])
+})
+
+test.after(async () => {
+  for (const service of services.values()) await service.kill('SIGKILL')
+  await cluster?.close()
+})
+
+test.run()

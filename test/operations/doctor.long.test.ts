@@ -1,0 +1,178 @@
+// `quorate doctor` on real Corosync daemons, with real faults.
+
+import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { CorosyncCluster } from '@quorate/testkit'
+import { equal, is, match } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { program, ServiceProcess } from '../support/service-process.ts'
+import { waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest('quorate doctor')
+
+let cluster: CorosyncCluster
+let storage: string
+
+const conf = '/etc/corosync/corosync.conf'
+const key = '/etc/corosync/authkey'
+const serviceId = 61_234
+
+async function shell(command: string, nodeid = 1): Promise<void> {
+  const { code, stderr } = await cluster.node(nodeid).exec('sh', ['-ec', command])
+  is(code, 0, stderr)
+}
+
+test.before(async () => {
+  cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs, crypto: true })
+  storage = temporaryFolder('doctor')
+  // Only node 1 knows the user of the service.
+  await shell(`cp /etc/passwd /run/passwd
+    sed -i /^quorate:/d /run/passwd
+    echo quorate:x:${serviceId}:${serviceId}::/:/bin/false >>/run/passwd
+    mount --bind /run/passwd /etc/passwd`)
+  await admitService(true)
+})
+test.after(() => cluster?.close())
+
+async function admitService(isAdmitted: boolean): Promise<void> {
+  await shell(
+    `corosync-cmapctl ${isAdmitted ? '-s' : '-d'} uidgid.uid.${serviceId} ${isAdmitted ? 'u8 1' : ''}`,
+  )
+}
+
+interface Diagnosis {
+  readonly ok: boolean
+  readonly findings: readonly { check: string; result: string; message: string; remedy: string | null }[]
+}
+
+interface Way {
+  readonly nodeid?: number
+  /** A command that runs the program. */
+  readonly through?: readonly string[]
+}
+
+/** Returns each finding as `RESULT: MESSAGE. REMEDY`, by its check. Verifies what holds for all results. */
+async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(check: string) => string> {
+  const [command = '', ...args] = [...through, process.execPath, ...process.execArgv, program]
+  const { code, stdout, stderr } = await cluster
+    .node(nodeid)
+    .exec(command, [...args, 'doctor', '--json', '--storage', join(storage, 'not/yet')])
+  is(stderr, '')
+  const { ok, findings }: Diagnosis = JSON.parse(stdout)
+  const hasFailed = findings.some(({ result }) => result === 'failed')
+  equal([ok, code], [!hasFailed, hasFailed ? 1 : 0])
+  for (const { result, remedy } of findings)
+    if (result === 'failed' || result === 'warning') is.not(remedy, null)
+  return (check) => {
+    const found = findings.find((each) => each.check === check)
+    return `${found?.result}: ${found?.message}. ${found?.remedy}`
+  }
+}
+
+/** Diagnoses until a finding matches. */
+async function awaitFinding(check: string, expected: RegExp): Promise<void> {
+  let found = ''
+  await waitUntil(async () => {
+    found = (await diagnose())(check)
+    return expected.test(found)
+  })
+  match(found, expected)
+}
+
+test('a healthy host passes without a service, and nothing is left behind', async () => {
+  await awaitFinding('links', /^ok: .*\(2\)/)
+  const listShm = (): string[] => readdirSync(cluster.node(1).path('/dev/shm'))
+  const finding = await diagnose()
+  for (const check of ['corosync', 'configuration', 'encryption', 'daemon', 'access', 'shm'])
+    match(finding(check), /^ok: /)
+  match(finding('group-clock'), /^skipped: .*--url/)
+  match(finding('disk'), /^(ok|warning): (A sync in .* ms|.* is in RAM)/)
+  equal(readdirSync(storage), [])
+  await waitUntil(() => listShm().length === 2)
+  is(listShm().length, 2)
+})
+
+test('a user who is not root learns what could not be checked', async () => {
+  // The capability only lets this user read the sources, wherever they are.
+  const capability = ['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search']
+  const user = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', ...capability]
+  const finding = await diagnose({ through: [...user, 'env', 'TSX_DISABLE_CACHE=1'] })
+  match(finding('daemon'), /^ok: /)
+  for (const check of ['configuration', 'access', 'links']) match(finding(check), /^skipped: .*as root$/)
+  match(finding('disk'), /^skipped: .*as root$|is in RAM/)
+})
+
+test('Corosync does not admit the user of the service', async () => {
+  await admitService(false)
+  match((await diagnose())('access'), /^failed: .*CS_ERR_ACCESS.*uidgid/)
+  await admitService(true)
+})
+
+test('a mistake in corosync.conf, and a key that is missing or public', async () => {
+  const [confPath, keyPath] = [cluster.node(1).path(conf), cluster.node(1).path(key)]
+  const [text, secret] = [readFileSync(confPath, 'utf8'), readFileSync(keyPath)]
+  writeFileSync(confPath, `${text}\ntotem {\n`)
+  chmodSync(keyPath, 0o644)
+  const finding = await diagnose()
+  match(finding('configuration'), /^failed: .*closing brace/)
+  match(finding('encryption'), /^failed: .*chmod/)
+  rmSync(keyPath)
+  match((await diagnose())('encryption'), /^failed: .*is missing/)
+  writeFileSync(keyPath, secret, { mode: 0o400 })
+  writeFileSync(confPath, text.replace(/crypto_cipher: \w+/, 'crypto_cipher: none'))
+  match((await diagnose())('encryption'), /^warning: .*does not encrypt/)
+  writeFileSync(confPath, text)
+})
+
+test('the clock is compared with a service that answers', async () => {
+  const options = { note: () => {}, onCrash: () => {} }
+  const services = cluster.nodes.map(
+    (node) => new ServiceProcess(node, { ...options, storage: temporaryFolder('doctor-storage') }),
+  )
+  try {
+    await awaitFinding('group-clock', /^ok: /)
+    const ahead = 'data:text/javascript,{const{now}=Date;Date.now=()=>now()+6e5}'
+    const finding = await diagnose({ through: ['env', `NODE_OPTIONS=--import=${ahead}`] })
+    match(finding('group-clock'), /^failed: The clock is \d+ s ahead of that of node 1.*NTP/)
+  } finally {
+    await Promise.all(services.map((each) => each.kill('SIGKILL')))
+  }
+})
+
+test('a cut link is named', async () => {
+  await cluster.partition([[1, 2], [3]])
+  await awaitFinding('links', /^failed: Not connected: link 0 to node 3\. .*5405/)
+  await cluster.heal()
+})
+
+test('a hung daemon is reported, and does not hang the command', async () => {
+  await cluster.node(1).daemon.kill('SIGSTOP')
+  const finding = await diagnose()
+  match(finding('daemon'), /^failed: .*has not answered/)
+  match(finding('links'), /^skipped: /)
+})
+
+test('a killed daemon is reported, and the remedy deletes the files that it has left', async () => {
+  await cluster.node(1).daemon.kill('SIGKILL')
+  const finding = await diagnose()
+  match(finding('daemon'), /^failed: Corosync does not run.*systemctl start corosync/)
+  match(finding('shm'), /^warning: .*leftover/)
+  await shell(/rm -r .*/.exec(finding('shm'))?.[0] ?? 'false')
+  equal(readdirSync(cluster.node(1).path('/dev/shm')), [])
+})
+
+test('a /dev/shm that is too small', async () => {
+  await shell('mount -t tmpfs -o size=16m tmpfs /dev/shm')
+  match((await diagnose())('shm'), /^failed: .*too little.*remount/)
+})
+
+test('before the set-up, Corosync need not run', async () => {
+  await cluster.node(2).daemon.stop()
+  await shell(`rm ${conf} ${key}`, 2)
+  const finding = await diagnose({ nodeid: 2 })
+  match(finding('configuration'), /^warning: .*quorate cluster init/)
+  match(finding('daemon'), /^ok: .*not run yet/)
+})
+
+test.run()

@@ -1,0 +1,213 @@
+// Incidents on real daemons with Corosync's default timeouts. For each, `quorate status` and the log must name the
+// cause and the remedy, and the shipped alert rules must fire for the metrics of the nodes.
+
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { CorosyncCluster } from '@quorate/testkit'
+import { equal, is, match, not } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { NodeService } from '../nemesis/jobs/node-service.ts'
+import { listFiringAlerts, promtoolProblem } from '../support/alerts.ts'
+import { clusterTest } from '../support/cluster-test.ts'
+import { port, program } from '../support/service-process.ts'
+import { hangLimitMs } from '../support/wait-until.ts'
+
+const test = clusterTest('incidents', promtoolProblem)
+
+const nodeids = [1, 2, 3]
+let cluster: CorosyncCluster
+const services = new Map<number, NodeService>()
+/** The messages in the log of each node, since the last incident. */
+const logs = new Map<number, string[]>(nodeids.map((nodeid) => [nodeid, []]))
+const crashes: string[] = []
+
+const service = (nodeid: number): NodeService => services.get(nodeid) as NodeService
+
+/** Starts a service with an empty disk. */
+function startBlank(nodeid: number): void {
+  const started = new NodeService(cluster.node(nodeid), {
+    folder: join(temporaryFolder('incidents'), 'node'),
+    aheadMs: 0,
+    note: (line) => logs.get(nodeid)?.push(line.startsWith('{') ? JSON.parse(line).msg : line),
+    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+  })
+  services.set(nodeid, started)
+}
+
+/** Runs `quorate` on a node. Returns its exit code and its output. */
+async function quorate(nodeid: number, ...args: string[]): Promise<string> {
+  const env = { ...process.env, QUORATE_URL: service(nodeid).url }
+  const { code, stdout, stderr } = await cluster
+    .node(nodeid)
+    .exec(process.execPath, [...process.execArgv, program, ...args], { env })
+  return `${code}: ${stdout}${stderr}`
+}
+
+async function until(pattern: RegExp, read: () => string | Promise<string>): Promise<string> {
+  for (const endMs = performance.now() + hangLimitMs; ; await sleep(200)) {
+    const text = await read()
+    if (pattern.test(text)) return text
+    if (performance.now() > endMs) throw new Error(`No match for ${pattern} in:\n${text}`)
+  }
+}
+
+const untilStatus = (nodeid: number, pattern: RegExp): Promise<string> =>
+  until(pattern, () => quorate(nodeid, 'status'))
+
+const untilLogged = (nodeid: number, pattern: RegExp): Promise<string> =>
+  until(pattern, () => logs.get(nodeid)?.join('\n') ?? '')
+
+/** Waits until `quorate status` and the log of a node say the same. Returns the status. */
+async function untilReported(nodeid: number, cause: string, remedy: string): Promise<string> {
+  const pattern = new RegExp(`${cause}.*\\.\\s+.*${remedy}`)
+  await untilLogged(nodeid, pattern)
+  return untilStatus(nodeid, pattern)
+}
+
+async function request(nodeid: number, path: string, ...options: string[]): Promise<string> {
+  const curl = ['--silent', '--max-time', '60', ...options, `http://127.0.0.1:${port}${path}`]
+  return (await cluster.node(nodeid).exec('curl', curl)).stdout
+}
+
+/** Returns the metrics of each node; `null` for one that does not answer. */
+const scrape = (): Promise<(string | null)[]> =>
+  Promise.all(nodeids.map(async (nodeid) => (await request(nodeid, '/metrics')) || null))
+
+let calmMetrics: (string | null)[]
+
+/** Checks which alerts would fire if the present state lasted. */
+async function assertAlerts(...expected: readonly string[]): Promise<void> {
+  equal(
+    await listFiringAlerts(calmMetrics, await scrape()),
+    expected.map((name) => `Quorate${name}`),
+  )
+}
+
+async function untilCalm(): Promise<void> {
+  for (const nodeid of nodeids)
+    await until(/"message":"All nodes are ready"/, () => request(nodeid, '/status'))
+  calmMetrics = await scrape()
+  for (const lines of logs.values()) lines.length = 0
+}
+
+test.before(async () => {
+  cluster = await CorosyncCluster.start({
+    nodes: 3,
+    tokenMs: 3_000,
+    configure: (conf) => conf.set('totem.token_coefficient', 650).set('quorate.http.deadlineMs', hangLimitMs),
+  })
+  for (const nodeid of nodeids) startBlank(nodeid)
+})
+test.before.each(untilCalm)
+
+test('a dead host', async () => {
+  await cluster.node(3).daemon.kill()
+  await service(3).kill('SIGKILL')
+  // Until Corosync has excluded the host, no node can know which one has died.
+  await untilLogged(1, /delivered nothing for \d+ s, so a host has probably died.* Wait .* up to 8 s/)
+  match(await untilReported(1, 'Node 3 has not reported', 'Start the node and its Corosync'), /^1: /)
+  const log = await untilLogged(
+    2,
+    /Node 3 has left the group: its host has died.*ring \S+ of nodes 1, 2\n.*epoch \S+ of nodes 1, 2 /s,
+  )
+  not.match(log, /Corosync runs there|another node/)
+  await assertAlerts('NodeUnreachable', 'VoterMissing')
+  await cluster.node(3).daemon.start()
+  await service(3).start()
+  await untilLogged(1, /This has ended: Node 3 has not reported/)
+})
+
+test('a partition', async () => {
+  await cluster.partition([[1, 2], [3]])
+  await untilReported(1, 'Node 3 has not reported', 'restore the network')
+  await untilReported(3, 'nodes 1, 2 are missing', 'restore the network')
+  await assertAlerts('NoQuorum', 'VoterMissing')
+  await cluster.heal()
+  await untilLogged(3, /ring \S+ of nodes 1, 2, 3\n.*part of a majority/s)
+})
+
+test('a blank node that joins', async () => {
+  await service(3).kill('SIGKILL')
+  await untilLogged(1, /Node 3 has left the group: its service has died/)
+  const value = join(temporaryFolder('value'), 'value')
+  await cluster.node(1).exec('sh', ['-c', `head -c 1000000 /dev/urandom >${value}`])
+  for (let key = 0; key < 10; key++) await request(1, `/keys/${key}`, '--upload-file', value)
+  await cluster.impair({ delayMs: 50 })
+  startBlank(3)
+  // The command would take too long to start. It prints this field.
+  await until(
+    /Node 3: This replica is catching up from entry \d+ to \d+, and has received .* from node [12]\. Wait/,
+    async () => JSON.parse(await request(1, '/status')).standing.message,
+  )
+  await cluster.unimpair()
+  const transfer = /Node 3 has caught up: it received .* from node [12], \d+\.\d MiB in \d+ ms/
+  for (const nodeid of nodeids) await untilLogged(nodeid, transfer)
+  match(await quorate(2, 'events', 'transfer'), transfer)
+  await untilStatus(1, /^0: All nodes are ready\./)
+  await assertAlerts()
+})
+
+test('a full store', async () => {
+  match(await quorate(2, 'config', 'set', 'store.bytesMax', '1000000'), /^0: /)
+  const status = await untilReported(1, 'The store is full, with .* of 976.6 KiB', 'quorate kv compact')
+  match(status, /^0: All nodes are ready, but 1 problem needs attention/)
+  await assertAlerts('StoreFull')
+  await quorate(2, 'config', 'unset', 'store.bytesMax')
+})
+
+test('a job that keeps failing', async () => {
+  await quorate(1, 'job', 'add', 'broken', '--every', '1s', '--', 'sh', '-c', 'exit 7')
+  await untilReported(
+    2,
+    "The job 'broken' is failing. Run \\d+ has failed on node \\d: .*7",
+    'quorate job logs',
+  )
+  await untilLogged(3, /^Run \d+ of the job 'broken' has failed on node \d/m)
+  await assertAlerts('JobFailing')
+  await quorate(1, 'job', 'rm', 'broken')
+})
+
+test('a job that no node can run', async () => {
+  await quorate(1, 'job', 'add', 'train', '--cron', '0 0 1 1 *', '--tag', 'gpu', '--', 'true')
+  await untilReported(
+    2,
+    "The job 'train' cannot run, because no present node has .*tag gpu",
+    'give a node its tag',
+  )
+  await assertAlerts('JobUnrunnable')
+  await quorate(1, 'job', 'rm', 'train')
+})
+
+test('a setting that is refused', async () => {
+  const key = 'quorate.locks.ttlMaxMs'
+  await cluster.node(2).exec('corosync-cmapctl', ['-s', key, 'str', 'soon'])
+  await untilReported(1, 'Node 2: .*locks.ttlMaxMs.*soon', 'quorate config set')
+  await assertAlerts('SettingRefused')
+  await cluster.node(2).exec('corosync-cmapctl', ['-d', key])
+})
+
+test('a setting that differs', async () => {
+  await quorate(2, 'config', 'set', 'http.pollsPerClientMax', '5')
+  await untilReported(1, 'http.pollsPerClientMax differs: the default on node 1, 5 on node 2', 'same value')
+  await quorate(2, 'config', 'unset', 'http.pollsPerClientMax')
+})
+
+test('a wrong clock', async () => {
+  service(2).setClock(3_600_000)
+  await untilReported(1, 'Node 2: The clock of this host differs', 'NTP')
+  await untilLogged(2, /The clock of node 2 is 3600 s ahead/)
+  await assertAlerts('WrongClock')
+  service(2).setClock(0)
+})
+
+test('no service has ended by itself', () => {
+  equal(crashes, [])
+  is(services.size, 3)
+})
+
+test.after(async () => {
+  for (const each of services.values()) await each.kill('SIGKILL')
+  await cluster?.close()
+})
+
+test.run()

@@ -1,0 +1,263 @@
+// The weekly events of a cluster, on real daemons with Corosync's default timeouts: a host dies, the timeouts are
+// reloaded, the nodes restart one after the other. None of this may cost work on a healthy host.
+
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { SessionInfo, Status } from '@quorate/client'
+import { JobClient, type RunInfo } from '@quorate/client'
+import { Nodes, resultOf } from '@quorate/client/base'
+import { CorosyncCluster } from '@quorate/testkit'
+import { equal, is, match, ok } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest } from '../support/cluster-test.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest('an ordinary week')
+const folder = temporaryFolder('week')
+const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
+const patience = { answerMs: hangLimitMs, deadlineMs: hangLimitMs }
+
+let cluster: CorosyncCluster
+const services = new Map<number, { readonly child: ChildProcess; readonly log: Promise<string> }>()
+
+const socketOf = (nodeid: number): string => join(folder, `${nodeid}.socket`)
+const jobClient = (nodeid: number): JobClient =>
+  new JobClient({ urls: [`unix:${socketOf(nodeid)}`], ...patience })
+
+/** Asks a node, and waits until it answers. */
+async function get<T>(nodeid: number, path: string): Promise<T> {
+  const nodes = new Nodes([`unix:${socketOf(nodeid)}`], patience)
+  try {
+    return resultOf(await nodes.ask(() => ({ method: 'GET', path })))
+  } finally {
+    nodes.close()
+  }
+}
+
+async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  let hasHeld = false
+  await waitUntil(async () => {
+    await sleep(200)
+    hasHeld = await holds()
+    return hasHeld
+  })
+  ok(hasHeld, what)
+}
+
+const untilStatus = (nodeid: number, what: string, holds: (status: Status) => boolean): Promise<void> =>
+  until(what, async () => holds(await get(nodeid, '/status')))
+
+const untilReady = (nodeid: number): Promise<void> =>
+  untilStatus(nodeid, 'all are ready', ({ standing }) =>
+    /^All nodes are ready(,[^.]*)?$/.test(standing.message),
+  )
+
+function start(nodeid: number, ...more: string[]): void {
+  const options = [
+    ...[
+      '--host',
+      '0.0.0.0',
+      '--insecure',
+      '--storage',
+      join(folder, `${nodeid}`),
+      '--operator',
+      socketOf(nodeid),
+    ],
+    ...['--job-kinds', 'command,request,handler', '--job-tags', nodeid === 1 ? 'doomed' : 'healthy', ...more],
+  ]
+  const child = cluster.node(nodeid).spawn(process.execPath, [...quorate, 'serve', ...options])
+  child.stderr.pipe(process.stderr, { end: false })
+  services.set(nodeid, { child, log: text(child.stdout) })
+}
+
+/** Stops a node as systemd does. Returns its log. */
+async function stop(nodeid: number): Promise<string> {
+  const { child, log } = services.get(nodeid) ?? { child: null }
+  ok(child)
+  child.kill('SIGTERM')
+  equal(await once(child, 'exit'), [0, null])
+  return log
+}
+
+async function runsOf(nodeid: number, prefix: string): Promise<RunInfo[]> {
+  await using client = jobClient(nodeid)
+  const runs = []
+  for await (const run of client.runs()) if (run.job.startsWith(prefix)) runs.push(run)
+  return runs
+}
+
+/** Returns a command that notes its beginning in the file `began`, and runs until the file `gate` exists. */
+const waitFor = (gate: string, name: string): string =>
+  `echo ${name} >>${folder}/began; while [ ! -e ${folder}/${gate} ]; do sleep 1; done`
+
+const began = (prefix: string): string[] =>
+  existsSync(join(folder, 'began'))
+    ? readFileSync(join(folder, 'began'), 'utf8')
+        .split('\n')
+        .filter((line) => line.startsWith(prefix))
+    : []
+
+const open = (gate: string): void => writeFileSync(join(folder, gate), '')
+
+test('three nodes start, and their leases follow the timeouts of Corosync', async () => {
+  cluster = await CorosyncCluster.start({
+    nodes: 3,
+    tokenMs: 3_000,
+    configure: (conf) => conf.set('totem.token_coefficient', 650),
+  })
+  for (const { id } of cluster.nodes) start(id)
+  await untilReady(2)
+  is((await get<Status>(2, '/status')).leaseMs, 27_075)
+})
+
+test('a dead host ends no work on the others, before and after a reload to a longer token timeout', async () => {
+  const count = 20
+  const urls = (first: number) =>
+    [first, 1, 2, 3].flatMap((nodeid) => ['--url', `http://10.0.0.${nodeid}:8090`])
+  const commands = []
+  await using client = jobClient(2)
+  await using application = jobClient(3)
+  const working = new AbortController()
+  const handler = async ({ job, signal }: { readonly job: string; readonly signal: AbortSignal }) => {
+    writeFileSync(join(folder, 'began'), `${job}\n`, { flag: 'a' })
+    while (!existsSync(join(folder, 'end'))) await sleep(500, null, { signal })
+  }
+  const worked = application.work({ handler }, working.signal)
+  // One after the other, so that the renewals of their leases are spread. Some commands ask the doomed node first.
+  for (let place = 0; place < count; place++) {
+    const [lock, job] = [`work-lock-${place}`, `work-job-${place}`]
+    const args = ['lock', 'run', lock, ...urls(1 + (place % 3)), '--', 'sh', '-c', waitFor('end', lock)]
+    commands.push(cluster.node(2 + (place % 2)).exec(process.execPath, [...quorate, ...args]))
+    const work = place % 5 === 0 ? { handler: 'handler' } : { command: waitFor('end', job) }
+    await client.put(job, {
+      ...work,
+      tag: 'healthy',
+      whenLost: 'fail',
+      ...(place % 2 === 0 && { lock: job }),
+    })
+    await client.run(job)
+    await until(`${lock} and ${job} have begun`, () => began('work-').length === 2 * (place + 1))
+  }
+
+  const sessions = async () =>
+    (await get<{ sessions: SessionInfo[] }>(2, '/sessions')).sessions.filter(({ requests }) => requests > 0)
+  const loseHost = async (): Promise<void> => {
+    await cluster.partition([[2, 3]])
+    // A command that begins now, as from cron, waits for the group.
+    const late = cluster.node(3).exec(process.execPath, [...quorate, 'lock', 'run', 'late', '--', 'true'])
+    const backup = ['backup', join(folder, `backup-${performance.now()}`), '--url', `unix:${socketOf(2)}`]
+    const saved = cluster.node(2).exec(process.execPath, [...quorate, ...backup])
+    await cluster.waitForRing([2, 3])
+    for (const { code, stderr } of await Promise.all([late, saved])) equal([code, stderr], [0, ''])
+    const { clusterTimeMs } = await get<Status>(2, '/status')
+    await until('each session was renewed, or has ended', async () =>
+      (await sessions()).every(({ expiresAtMs, ttlMs }) => expiresAtMs - ttlMs > clusterTimeMs),
+    )
+    is((await sessions()).length, count + count / 2)
+    await cluster.heal()
+    await untilReady(2)
+  }
+  await loseHost()
+
+  cluster.configure((conf) => conf.set('totem.token', 10_000))
+  await cluster.node(2).reload()
+  await until('all sessions have the new default', async () =>
+    (await sessions()).every(({ ttlMs }) => ttlMs === 65_575),
+  )
+  await loseHost()
+
+  open('end')
+  for (const { code, stderr } of await Promise.all(commands)) equal([code, stderr], [0, ''])
+  await until('all runs have ended', async () => (await runsOf(2, 'work-')).every(({ endedMs }) => endedMs))
+  equal(
+    (await runsOf(2, 'work-')).map(({ status, attempt }) => [status, attempt]),
+    Array(count).fill(['succeeded', 1]),
+  )
+  is(began('work-').length, 2 * count)
+  working.abort()
+  await worked
+})
+
+test('a command that asks for a short lease is warned', async () => {
+  const args = ['lock', 'run', 'short', '--ttl', '20', '--', 'true']
+  const { code, stderr } = await cluster.node(2).exec(process.execPath, [...quorate, ...args])
+  is(code, 0)
+  match(
+    stderr,
+    /^quorate: With a ttl of 20 s, the death of any host .* about 23\.5 s .* 65\.6 s outlasts that\n$/,
+  )
+})
+
+test('a rolling restart loses and repeats no run', async () => {
+  await using client = jobClient(1)
+  const command = 'echo roll-$QUORATE_RUN >>began; sleep 5'
+  const kept = { command, directory: folder, every: '2s', overlap: 'allow', keepRuns: 1_000 } as const
+  const specs = {
+    'roll-retry': kept,
+    'roll-fail': { ...kept, whenLost: 'fail' },
+    'roll-locked': { ...kept, every: '7s', whenLost: 'fail', lock: 'roll' },
+    'roll-every': { ...kept, whenLost: 'fail', nodes: 'every' },
+  } as const
+  for (const [name, spec] of Object.entries(specs)) await client.put(name, spec)
+  for (const { id } of cluster.nodes) {
+    await until(`node ${id} is at work`, async () =>
+      (await runsOf(id, 'roll-')).some(({ node, status }) => node === id && status === 'running'),
+    )
+    match(await stop(id), /stops once its work has ended: jobs\/run \d+ of roll-/)
+    const awayMs = Date.now()
+    await until('a time passes while the node is away', async () =>
+      (await runsOf((id % 3) + 1, 'roll-every')).some(({ dueMs }) => dueMs > awayMs),
+    )
+    start(id)
+    await untilReady(id)
+  }
+  // Without a schedule, the jobs begin no more runs, and those that wait still take place.
+  for (const [name, { every: _, ...spec }] of Object.entries(specs)) await client.put(name, spec)
+  await until('all runs have ended', async () => (await runsOf(1, 'roll-')).every(({ endedMs }) => endedMs))
+  const runs = await runsOf(1, 'roll-')
+  equal([...new Set(runs.map(({ status }) => status))], ['succeeded'])
+  equal(began('roll-').sort(), runs.map(({ id }) => `roll-${id}`).sort())
+  const everywhere = runs.filter(({ job }) => job === 'roll-every')
+  const timesOn = (nodeid: number) =>
+    everywhere.filter(({ node }) => node === nodeid).map(({ dueMs }) => dueMs)
+  equal([timesOn(2), timesOn(3)], [timesOn(1), timesOn(1)])
+})
+
+test('a drained node stays drained through a restart, and sends applications to other nodes', async () => {
+  const run = (...args: string[]) => cluster.node(3).exec(process.execPath, [...quorate, ...args])
+  match((await run('node', 'drain', '3')).stdout, 'Node 3 is drained')
+  await stop(3)
+  start(3)
+  await untilStatus(3, 'node 3 is back', ({ standing }) =>
+    standing.message.endsWith('No new work goes to node 3'),
+  )
+  const refusal = await cluster
+    .node(3)
+    .exec('curl', ['-s', '-m', '30', 'http://127.0.0.1:8090/attempts?handler=a'])
+  match(refusal.stdout, '"code":"draining"')
+  is((await run('node', 'resume', '3')).stdout, 'Node 3 is resumed\n')
+})
+
+test('a node stops at the end of its drain time, or at a second signal', async () => {
+  await using client = jobClient(2)
+  await client.put('long', { command: waitFor('never', 'long'), tag: 'doomed' })
+  await client.run('long')
+  await until('the run has begun', () => began('long').length === 1)
+  const stopped = stop(1)
+  await untilStatus(2, 'node 1 drains', ({ nodes }) => nodes[0]?.drain?.until === 'restart')
+  // An earlier signal would count as a copy of the first.
+  await sleep(600)
+  services.get(1)?.child.kill('SIGTERM')
+  match(await stopped, /a second signal has arrived\. It aborts: .* of long/)
+  start(1, '--drain-timeout', '1')
+  await until('the run has begun again', () => began('long').length === 2)
+  match(await stop(1), /--drain-timeout is 1 s\. It aborts: .* of long/)
+})
+
+test.after(() => cluster?.close())
+
+test.run()

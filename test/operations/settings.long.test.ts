@@ -1,0 +1,170 @@
+// The settings of the group on real daemons: changes with corosync-cmapctl, restarts, reloads and a partition.
+
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Setting } from '@quorate/client'
+import { Nodes, resultOf } from '@quorate/client/base'
+import { CorosyncCluster } from '@quorate/testkit'
+import { equal, is, match } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { program, ServiceProcess } from '../support/service-process.ts'
+import { hangLimitMs } from '../support/wait-until.ts'
+
+const test = clusterTest('settings on daemons')
+
+const nodeids = [1, 2, 3]
+const folder = temporaryFolder('settings')
+const urlOn = (nodeid: number): string => `unix:${join(folder, `${nodeid}.socket`)}`
+
+let cluster: CorosyncCluster
+const services = new Map<number, ServiceProcess>()
+const log: string[] = []
+const crashes: string[] = []
+
+function startService(nodeid: number): void {
+  const service = new ServiceProcess(cluster.node(nodeid), {
+    storage: join(folder, `${nodeid}`),
+    options: ['--operator', urlOn(nodeid).slice('unix:'.length)],
+    note: (line) => log.push(`${nodeid}: ${line}`),
+    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+  })
+  services.set(nodeid, service)
+}
+
+async function until(holds: () => boolean | Promise<boolean>, what: string): Promise<void> {
+  for (const endMs = performance.now() + hangLimitMs; !(await holds()); await sleep(20))
+    if (performance.now() > endMs) throw new Error(`Not reached: ${what}\n${log.slice(-20).join('\n')}`)
+}
+
+async function ask<T>(nodeid: number, path: string): Promise<T> {
+  const nodes = new Nodes([urlOn(nodeid)], { answerMs: hangLimitMs, deadlineMs: hangLimitMs })
+  try {
+    return resultOf(await nodes.ask(() => ({ method: 'GET', path })))
+  } finally {
+    nodes.close()
+  }
+}
+
+const show = (nodeid: number, name: string): Promise<Setting> => ask(nodeid, `/settings/${name}?stale=true`)
+
+const cmapctl = async (nodeid: number, ...args: string[]): Promise<string> =>
+  (await cluster.node(nodeid).exec('corosync-cmapctl', args)).stdout
+
+/** Waits until these nodes use a value, and have written it into their maps. */
+async function holds(name: string, value: number, hosts = nodeids): Promise<void> {
+  for (const nodeid of hosts) {
+    await until(async () => (await show(nodeid, name)).value === value, `${name} is ${value} on ${nodeid}`)
+    const isWritten = async () =>
+      (await cmapctl(nodeid, '-g', `quorate.${name}`)).endsWith(`(i64) = ${value}\n`)
+    await until(isWritten, `the map of ${nodeid} has ${name} = ${value}`)
+  }
+}
+
+const [ttl, jobs, away] = ['locks.ttlMinMs', 'jobs.jobsMax', 'voters.replaceAfterMs']
+
+test('a new group begins with the values of corosync.conf', async () => {
+  cluster = await CorosyncCluster.start({
+    nodes: 3,
+    tokenMs: longTokenMs,
+    configure: (conf) =>
+      conf
+        .set('quorate.http.deadlineMs', hangLimitMs)
+        .set(`quorate.${ttl}`, 3_000)
+        .set(`quorate.${jobs}`, 500)
+        .set(`quorate.${away}`, 0),
+  })
+  for (const nodeid of nodeids) startService(nodeid)
+  await holds(ttl, 3_000)
+  await holds(away, 0)
+  const all = await ask<Setting[]>(1, '/settings')
+  equal(
+    all.filter(({ description }) => description === ''),
+    [],
+  )
+})
+
+test('a change on any node holds on all nodes', async () => {
+  // At least two of these nodes do not lead.
+  for (const nodeid of nodeids) {
+    const [value, startMs] = [4_000 + nodeid, performance.now()]
+    await cmapctl(nodeid, '-s', `quorate.${ttl}`, 'u32', `${value}`)
+    await holds(ttl, value)
+    console.log(
+      `A change on node ${nodeid} was on all nodes after ${Math.round(performance.now() - startMs)} ms`,
+    )
+  }
+  const args = [...process.execArgv, program, 'config', 'unset', away, '--url', urlOn(2)]
+  is(
+    (await cluster.node(2).exec(process.execPath, args)).stdout,
+    `${away} is 300000 (the default) on all nodes\n`,
+  )
+  await holds(away, 300_000)
+})
+
+test('it still holds after every host has been restarted in turn, with the old values in corosync.conf', async () => {
+  for (const nodeid of nodeids) {
+    await services.get(nodeid)?.kill('SIGKILL')
+    await cluster.node(nodeid).daemon.stop()
+    await cluster.node(nodeid).daemon.start()
+    match(await cmapctl(nodeid, '-g', `quorate.${ttl}`), /= 3000$/m)
+    startService(nodeid)
+    await holds(ttl, 4_003)
+    await holds(away, 300_000)
+  }
+  match(log.join('\n'), /^3: .*started with locks.ttlMinMs = '3000', but the group keeps 4003/m)
+})
+
+test('it still holds after Corosync has been restarted under a running service', async () => {
+  await cluster.node(2).daemon.stop()
+  await cluster.node(2).daemon.start()
+  await holds(ttl, 4_003)
+  // A daemon that stops must not look like a person who deletes the keys.
+  await holds(jobs, 500)
+})
+
+test('a reload changes only the keys that have changed in the file, also after a restart of the service', async () => {
+  await services.get(3)?.kill('SIGKILL')
+  startService(3)
+  await ask(3, '/settings')
+  cluster.configure((conf) => conf.set(`quorate.${jobs}`, 600))
+  await cluster.node(1).reload()
+  await holds(jobs, 600)
+  await holds(ttl, 4_003)
+  await holds(away, 300_000)
+  cluster.configure((conf) => conf.set(`quorate.${ttl}`, 5_000))
+  await cluster.node(2).reload()
+  await holds(ttl, 5_000)
+  await until(async () => (await show(3, ttl)).source === 'file', 'the source is the file')
+})
+
+test('a change on a node without a majority is reported and dropped', async () => {
+  await cluster.partition([[1, 2], [3]])
+  await cmapctl(3, '-s', `quorate.${ttl}`, 'u32', '7000')
+  await until(
+    () => log.some((line) => /^3: .*ttlMinMs to 7000 is dropped/.test(line)),
+    'the change is dropped',
+  )
+  await holds(ttl, 5_000, [3])
+  await cluster.heal()
+  await ask(3, '/settings')
+  await cmapctl(3, '-s', `quorate.${jobs}`, 'u32', '700')
+  await holds(jobs, 700)
+  await holds(ttl, 5_000)
+})
+
+test('a refused value is reported, and stops nothing', async () => {
+  await cmapctl(1, '-s', `quorate.${ttl}`, 'str', 'soon')
+  await until(async () => (await show(1, ttl)).refusal !== null, 'the value is refused')
+  await cmapctl(2, '-d', `quorate.${ttl}`)
+  await holds(ttl, 2_000)
+  is((await show(1, ttl)).refusal, null)
+  equal(crashes, [])
+})
+
+test.after(async () => {
+  for (const service of services.values()) await service.kill('SIGKILL')
+  await cluster?.close()
+})
+
+test.run()

@@ -1,0 +1,84 @@
+// The answers of `/status` on real daemons, while the network, a service and a daemon fail.
+
+import type { ChildProcess } from 'node:child_process'
+import type { Status } from '@quorate/client'
+import type { CorosyncCluster } from '@quorate/testkit'
+import { equal, match, ok } from 'uvu/assert'
+import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
+import { waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest('status on daemons')
+const program = 'services/quorate/src/main.ts'
+
+let cluster: CorosyncCluster
+const services = new Map<number, ChildProcess>()
+
+function start(nodeid: number): void {
+  const args = [...process.execArgv, program, 'serve', '--host', '0.0.0.0', '--insecure']
+  services.set(nodeid, cluster.node(nodeid).spawn(process.execPath, args, { stdio: 'ignore' }))
+}
+
+/** Waits until the status of a node fulfils a condition, and returns it. */
+async function until(nodeid: number, condition: (status: Status) => boolean): Promise<Status> {
+  let status: Status | undefined
+  await waitUntil(async () => {
+    const { stdout } = await cluster.node(nodeid).exec('curl', ['-s', 'http://127.0.0.1:8090/status'])
+    status = stdout === '' ? undefined : JSON.parse(stdout)
+    return status !== undefined && condition(status)
+  })
+  ok(status !== undefined && condition(status), `node ${nodeid}: ${JSON.stringify(status)}`)
+  return status as Status
+}
+
+const isFine = ({ standing }: Status): boolean => standing.ok
+const has =
+  (code: string) =>
+  ({ standing }: Status): boolean =>
+    standing.code === code
+
+test('each node reports the addresses of all nodes, from corosync.conf', async () => {
+  cluster = await sharedCluster(shortTokenMs)
+  for (const { id } of cluster.nodes) start(id)
+  for (const { id } of cluster.nodes) {
+    // A node's first report can come before the node listens, and then has no address.
+    const isComplete = (status: Status): boolean =>
+      isFine(status) && status.nodes.every(({ url }) => url !== null)
+    const { nodes, ring } = await until(id, isComplete)
+    equal(
+      nodes.map(({ url }) => url),
+      cluster.nodes.map(({ address }) => `http://${address}:8090`),
+    )
+    equal(ring?.nodeids, [1, 2, 3])
+  }
+})
+
+test('both sides of a partition say what is wrong, until the network is back', async () => {
+  await cluster.partition([[1, 2], [3]])
+  match((await until(1, has('silent'))).standing.message, /^Node 3 .* restore the network to it$/)
+  const { ring, standing } = await until(3, has('no-quorum'))
+  equal(ring?.nodeids, [3])
+  match(standing.message, 'nodes 1, 2 are missing')
+  await cluster.heal()
+  for (const nodeid of [1, 2, 3]) await until(nodeid, isFine)
+})
+
+test('a service that was killed is reported as silent, although its Corosync runs', async () => {
+  services.get(3)?.kill('SIGKILL')
+  match((await until(1, has('silent'))).standing.message, 'Corosync runs there')
+  start(3)
+  await until(1, isFine)
+})
+
+test('a node reports again after its daemon was restarted', async () => {
+  await cluster.node(2).daemon.kill()
+  equal((await until(2, has('corosync-down'))).ring, null)
+  await until(1, has('silent'))
+  await cluster.node(2).daemon.start()
+  for (const nodeid of [1, 2, 3]) await until(nodeid, isFine)
+})
+
+test.after(() => {
+  for (const child of services.values()) child.kill('SIGKILL')
+})
+
+test.run()

@@ -1,0 +1,213 @@
+// `quorate members` on real daemons, under load. The group grows from one host to five, moves to three other hosts, and
+// shrinks to one. Nothing is forced, no service restarts, no request fails, and the history is linearizable.
+
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Status, StoreClient, type VotersAnswer } from '@quorate/client'
+import type { ConfSection } from '@quorate/cmap-config'
+import {
+  CorosyncCluster,
+  checkLinearizable,
+  type Operation,
+  Random,
+  type RegisterInput,
+  type RegisterOutput,
+  registerModel,
+} from '@quorate/testkit'
+import { equal, is, ok } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { program, ServiceProcess } from '../support/service-process.ts'
+import { hangLimitMs } from '../support/wait-until.ts'
+
+const test = clusterTest('changes of the voters on daemons')
+
+const folder = temporaryFolder('voters')
+const socketOn = (nodeid: number): string => join(folder, `${nodeid}.socket`)
+
+let cluster: CorosyncCluster
+/** The blocks `node { … }` of all hosts, in the order of their ids. At first, corosync.conf lists only host 1. */
+let entries: ConfSection[]
+const services = new Map<number, ServiceProcess>()
+const loads = new Map<number, Load>()
+const history: Operation<RegisterInput<string>, RegisterOutput<string>>[] = []
+const crashes: string[] = []
+let longestMs = 0
+
+const keys = ['a', 'b', 'c']
+const pauseMsMax = 200
+
+/** A client that reads and writes at one node. Each request must succeed. */
+class Load {
+  readonly #running: Promise<void>
+  #isStopping = false
+  #failure: unknown
+
+  constructor(nodeid: number) {
+    this.#running = this.#run(nodeid).catch((error) => {
+      this.#failure = error
+    })
+  }
+
+  check(): void {
+    if (this.#failure !== undefined) throw this.#failure
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    await this.#running
+    this.check()
+  }
+
+  async #run(nodeid: number): Promise<void> {
+    const urls = [`unix:${socketOn(nodeid)}`]
+    await using client = new StoreClient({ urls, answerMs: hangLimitMs, deadlineMs: 1 })
+    const random = new Random(nodeid)
+    for (let count = 1; !this.#isStopping; count++) {
+      const key = random.pick(keys)
+      const input: RegisterInput<string> = random.oneIn(2)
+        ? { type: 'read', key }
+        : { type: 'write', key, value: `${nodeid}.${count}` }
+      const invokedAt = performance.now()
+      let output: RegisterOutput<string>
+      if (input.type === 'write') await client.put(key, input.value)
+      else output = `${(await client.get(key))?.value ?? ''}`
+      const returnedAt = performance.now()
+      history.push({ client: nodeid, input, output, invokedAt, returnedAt })
+      longestMs = Math.max(longestMs, returnedAt - invokedAt)
+      await sleep(random.below(pauseMsMax))
+    }
+  }
+}
+
+async function startService(nodeid: number): Promise<void> {
+  const service = new ServiceProcess(cluster.node(nodeid), {
+    storage: join(folder, `${nodeid}`),
+    options: ['--operator', socketOn(nodeid)],
+    note: (line) => console.error(`${nodeid}: ${line}`),
+    onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
+  })
+  services.set(nodeid, service)
+  while (!(await service.isReady())) await sleep(500)
+  loads.set(nodeid, new Load(nodeid))
+}
+
+/** Lists further hosts in corosync.conf, and starts them. */
+async function addHosts(...nodeids: readonly number[]): Promise<void> {
+  const added = nodeids.map((nodeid) => entries[nodeid - 1] as ConfSection)
+  cluster.configure((conf) => conf.sections('nodelist')[0]?.entries.push(...added))
+  await cluster.node(Math.max(...services.keys())).reload()
+  for (const nodeid of nodeids) await cluster.node(nodeid).daemon.start()
+  await cluster.waitForRing([...services.keys(), ...nodeids])
+  for (const nodeid of nodeids) await startService(nodeid)
+}
+
+async function removeHosts(...nodeids: readonly number[]): Promise<void> {
+  for (const nodeid of nodeids) {
+    await loads.get(nodeid)?.stop()
+    await services.get(nodeid)?.kill('SIGKILL')
+    await cluster.node(nodeid).daemon.stop()
+    loads.delete(nodeid)
+    services.delete(nodeid)
+  }
+}
+
+/** Runs `quorate members` on a host, and returns the last line of its output. */
+async function members<Answer>(nodeid: number, ...args: readonly (string | number)[]): Promise<Answer> {
+  const words = [...process.execArgv, program, 'members', ...args.map(String), '--json']
+  const { stdout, stderr } = await cluster
+    .node(nodeid)
+    .exec(process.execPath, [...words, '--url', `unix:${socketOn(nodeid)}`], { timeoutMs: hangLimitMs })
+  is(stderr, '')
+  return JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
+}
+
+/** Waits until each client has had some more answers. */
+async function work(): Promise<void> {
+  const before = history.length
+  const hasWorked = (nodeid: number): boolean =>
+    history.slice(before).filter(({ client }) => client === nodeid).length >= 10
+  while (![...loads.keys()].every(hasWorked)) {
+    for (const load of loads.values()) load.check()
+    await sleep(50)
+  }
+}
+
+async function change(
+  at: number,
+  args: readonly (string | number)[],
+  voters: readonly number[],
+): Promise<void> {
+  const { to, isDone } = await members<VotersAnswer>(at, ...args)
+  equal([to, isDone], [voters, true])
+  await work()
+}
+
+test('a group begins on one host', async () => {
+  cluster = await CorosyncCluster.start({
+    nodes: 8,
+    tokenMs: longTokenMs,
+    daemons: [1],
+    // With real-time priority, five daemons that form a ring can take all processor time from everything else.
+    realtime: false,
+    configure: (conf) => {
+      conf.set('quorate.voters.followNodeList', 'no')
+      conf.set('quorate.http.deadlineMs', hangLimitMs)
+      conf.set('quorate.timeouts.noQuorumMs', hangLimitMs)
+      const listed = conf.sections('nodelist')[0]?.entries as ConfSection[]
+      entries = [...listed]
+      listed.length = 1
+    },
+  })
+  await startService(1)
+  await work()
+})
+
+test('the group grows to two, three and five voters', async () => {
+  await addHosts(2)
+  await change(1, ['add', 2], [1, 2])
+  await addHosts(3)
+  await change(3, ['add', 3], [1, 2, 3])
+  await addHosts(4, 5)
+  await change(2, ['add', 4, 5], [1, 2, 3, 4, 5])
+})
+
+test('the group moves to three other hosts, and continues without the old ones', async () => {
+  await addHosts(6)
+  await change(1, ['replace', 1, 6], [2, 3, 4, 5, 6])
+  await removeHosts(1)
+  await addHosts(7)
+  await change(7, ['replace', 2, 7], [3, 4, 5, 6, 7])
+  await removeHosts(2)
+  await addHosts(8)
+  // This change takes the vote from a majority of the voters. Only the route can both add and remove several nodes.
+  const body = JSON.stringify({ add: [8], remove: [3, 4, 5] })
+  const request = ['--silent', '--unix-socket', socketOn(7), 'http://operator/voters', '--json', body]
+  while (!JSON.parse((await cluster.node(7).exec('curl', request)).stdout).isDone) await sleep(500)
+  await work()
+  await removeHosts(3, 4, 5)
+  await work()
+  const { voters, nodes } = await members<Status>(6)
+  // The stopped hosts are still in the node list.
+  const roles = [...Array(5).fill('standby'), ...Array(3).fill('voter')]
+  equal([voters.nodeids, nodes.map(({ role }) => role)], [[6, 7, 8], roles])
+})
+
+test('the group shrinks to one voter, and its history is linearizable', async () => {
+  await change(6, ['remove', 6, 7], [8])
+  await removeHosts(6, 7)
+  await work()
+  await removeHosts(8)
+  equal(crashes, [])
+  const result = checkLinearizable(history, registerModel(''))
+  ok(result.verdict === 'ok', JSON.stringify(result))
+  console.log(`${history.length} operations; the longest took ${Math.round(longestMs)} ms`)
+})
+
+test.after(async () => {
+  for (const service of services.values()) await service.kill('SIGKILL')
+  await Promise.allSettled([...loads.values()].map((load) => load.stop()))
+  await cluster?.close()
+})
+
+test.run()

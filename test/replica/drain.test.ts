@@ -1,0 +1,250 @@
+// Draining, and the lifetime of leases, on three replicas with a virtual clock.
+
+import { defineMachine, type EffectOutcome, type QuorateError } from '@quorate/core'
+import { test } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { VirtualGroup } from '../support/virtual-group.ts'
+
+const done = (state: { outcomes: Record<string, string> }, job: string, { status }: EffectOutcome): void => {
+  state.outcomes[job] = status
+}
+
+const machine = defineMachine({
+  name: 'drains',
+  version: 1,
+  initial: () => ({ outcomes: {} as Record<string, string> }),
+  effects: {
+    run: { retry: { attempts: 1 }, whenLost: 'fail', done },
+    watch: { retry: { attempts: 1 }, whenLost: 'fail', whenDraining: 'move', done },
+  },
+  reducers: {
+    run: (_state, job: string, { start }) => start(job, 'run', job),
+    watch: (_state, job: string, { start }) => start(job, 'watch', job),
+    draining: (_state, _, { isDraining }) => [1, 2, 3].filter((nodeid) => isDraining(nodeid)),
+    leaseMs: (_state, _, { leaseMs }) => leaseMs,
+  },
+})
+
+class Group extends VirtualGroup<typeof machine> {
+  /** For each attempt that is running, by `job@node`: the function that ends it. */
+  readonly running = new Map<string, () => void>()
+
+  perform(nodeid: number): void {
+    const handler = (job: string, { signal }: { readonly signal: AbortSignal }) =>
+      new Promise<void>((resolve) => {
+        this.running.set(`${job}@${nodeid}`, resolve)
+        signal.addEventListener('abort', () => resolve())
+      }).finally(() => this.running.delete(`${job}@${nodeid}`))
+    this.replica(nodeid).perform({ run: handler, watch: handler }, { concurrency: 10 })
+  }
+
+  get places(): string[] {
+    return [...this.running.keys()].sort()
+  }
+
+  pass(ms = 100): Promise<void> {
+    return this.cluster.clock.advance(ms)
+  }
+
+  async submit(name: 'run' | 'watch', job: string): Promise<void> {
+    await this.replica(1).submit[name](job)
+    await this.pass()
+  }
+}
+
+const onGroup = (play: (group: Group) => Promise<void>) => () =>
+  new Group(machine).run(async (group) => {
+    await group.pass(1_000)
+    await play(group)
+  })
+
+/** Returns an object whose `outcome` is `pending`, `done`, or the code of the error. */
+function observe(call: Promise<unknown>): { outcome: string } {
+  const seen = { outcome: 'pending' }
+  call.then(
+    () => Object.assign(seen, { outcome: 'done' }),
+    ({ code }: QuorateError) => Object.assign(seen, { outcome: code }),
+  )
+  return seen
+}
+
+test(
+  'a draining node finishes its effects, gets no new ones, and hands its leadership over',
+  onGroup(async (group) => {
+    group.perform(2)
+    group.replica(2).whileLeading(() => {})
+    await group.submit('run', 'old')
+    await group.submit('watch', 'endless')
+    group.perform(3)
+    group.replica(3).whileLeading(() => {})
+    const events: unknown[] = []
+    group.replica(2).on('drain', ({ until }) => events.push(until))
+    const drain = observe(group.replica(1).drain({ nodeid: 2 }))
+    for (const job of ['a', 'b', 'c']) await group.submit('run', job)
+    await group.pass(120_000)
+    equal(group.places, ['a@3', 'b@3', 'c@3', 'endless@3', 'old@2'])
+    const { drains, leader } = group.replica(3).status
+    equal(drains, [{ nodeid: 2, until: 'resume', effects: ['old'], isLeading: false }])
+    equal([leader?.nodeid, drain.outcome], [3, 'pending'])
+
+    group.running.get('old@2')?.()
+    await group.pass()
+    equal([drain.outcome, group.replica(1).state.outcomes], ['done', { old: 'done' }])
+    await group.replica(3).resume({ nodeid: 2 })
+    await group.submit('run', 'd')
+    ok(group.running.has('d@2'))
+    equal(events, ['resume', null])
+  }),
+)
+
+test(
+  'the drain of an operator outlasts a restart, and effects wait for its end',
+  onGroup(async (group) => {
+    await group.replica(2).drain()
+    await Promise.all([group.cluster.closeService(2), group.pass(7_000)])
+    await group.cluster.repair()
+    group.perform(2)
+    await group.submit('run', 'a')
+    await group.pass(60_000)
+    equal([group.places, await group.replica(1).submit.draining()], [[], [2]])
+    await group.replica(2).resume()
+    await group.pass()
+    equal(group.places, ['a@2'])
+  }),
+)
+
+test(
+  'a drain until the restart lasts while the node is away, and ends with its next start',
+  onGroup(async (group) => {
+    group.perform(2)
+    await group.submit('run', 'old')
+    const drain = observe(group.replica(2).drain({ until: 'restart' }))
+    await group.submit('run', 'new')
+    await group.replica(1).resume({ nodeid: 2 })
+    await group.pass(60_000)
+    equal([group.places, drain.outcome], [['old@2'], 'pending'])
+    group.running.get('old@2')?.()
+    await group.pass()
+    equal([drain.outcome, group.replica(1).state.outcomes], ['done', { old: 'done' }])
+
+    await Promise.all([group.cluster.closeService(2), group.pass(7_000)])
+    equal(await group.replica(1).submit.draining(), [2])
+    await group.cluster.repair()
+    group.perform(2)
+    await group.pass(1_000)
+    equal([group.places, await group.replica(1).submit.draining()], [['new@2'], []])
+  }),
+)
+
+test(
+  'without a quorum, a drain until the restart waits only for running effects, and at most for their lease',
+  onGroup(async (group) => {
+    group.perform(2)
+    group.replica(3).whileLeading(() => {})
+    await group.submit('run', 'a')
+    group.cluster.network.partition([[1], [2], [3]])
+    const [busy, leading] = [2, 3].map((nodeid) => observe(group.replica(nodeid).drain({ until: 'restart' })))
+    await group.pass()
+    equal([busy?.outcome, leading?.outcome], ['pending', 'done'])
+    await group.pass(15_000)
+    is(busy?.outcome, 'done')
+  }),
+)
+
+test(
+  'if the others have stopped, the last node does not wait for a whole lease after its work has ended',
+  onGroup(async (group) => {
+    group.cluster.network.setFailureDetection(2, 24_000)
+    group.perform(2)
+    await group.submit('run', 'a')
+    const drain = observe(group.replica(2).drain({ until: 'restart' }))
+    for (const nodeid of [1, 3]) group.cluster.kill(nodeid)
+    await group.pass()
+    group.running.get('a@2')?.()
+    await group.pass(11_000)
+    is(drain.outcome, 'done')
+  }),
+)
+
+test(
+  'the wait for a drain ends with its deadline, its signal, a resume, or the replica',
+  onGroup(async (group) => {
+    group.perform(2)
+    await group.submit('run', 'a')
+    const stop = new AbortController()
+    const drain = (on: number, options: object) => observe(group.replica(on).drain({ nodeid: 2, ...options }))
+    const calls = [{ deadlineMs: 500 }, { signal: stop.signal }, { wait: false }, {}].map((each) =>
+      drain(1, each),
+    )
+    calls.push(drain(3, {}))
+    await group.pass(1_000)
+    stop.abort()
+    await Promise.all([group.cluster.closeService(3), group.pass(1_000)])
+    await group.replica(1).resume({ nodeid: 2 })
+    await group.pass()
+    equal(
+      calls.map(({ outcome }) => outcome),
+      ['Deadline', 'Aborted', 'done', 'Aborted', 'Closed'],
+    )
+    const wrong = [
+      { nodeid: 9 },
+      { nodeid: '2' },
+      { until: 'restart' },
+      { until: 'later' },
+      { wait: 0 },
+      { node: 2 },
+    ]
+    const refused = wrong.map((each) => drain(1, each))
+    await group.pass()
+    for (const { outcome } of refused) is(outcome, 'BadOption')
+  }),
+)
+
+test(
+  'the default lease follows the longest failure detection time of the present voters',
+  onGroup(async (group) => {
+    const { network } = group.cluster
+    const leaseMs = async (): Promise<number> => {
+      await group.pass(1_000)
+      for (const { status } of group.replicas) is(status.leaseMs, group.replica(1).status.leaseMs)
+      return group.replica(1).submit.leaseMs()
+    }
+    is(await leaseMs(), 15_000)
+    network.setFailureDetection(1, 8_000)
+    network.setFailureDetection(3, 24_000)
+    is(await leaseMs(), 67_000)
+    group.cluster.kill(3)
+    is(await leaseMs(), 27_000)
+    await group.cluster.repair()
+    is(await leaseMs(), 67_000)
+    network.setFailureDetection(3, 4_000)
+    is(await leaseMs(), 27_000)
+  }),
+)
+
+/** Lets nobody commit for a time, as while Corosync waits for a dead host. */
+async function standStill(group: Group, ms: number): Promise<void> {
+  group.cluster.network.partition([[1], [2], [3]])
+  await group.pass(ms)
+  group.cluster.network.heal()
+  await group.pass(1_000)
+}
+
+for (const detectionMs of [8_030, 23_430])
+  test(
+    `effects and leadership outlast a standstill of ${detectionMs} ms, whenever it begins after a reload`,
+    onGroup(async (group) => {
+      group.perform(2)
+      group.replica(2).whileLeading(() => {})
+      await group.submit('run', 'a')
+      const { leader } = group.replica(1).status
+      group.cluster.network.setFailureDetection(3, detectionMs)
+      for (let afterMs = 100; afterMs < detectionMs; afterMs += detectionMs / 7) {
+        await group.pass(afterMs)
+        await standStill(group, 1.25 * detectionMs)
+        equal([group.places, group.replica(1).status.leader], [['a@2'], leader])
+      }
+    }),
+  )
+
+test.run()

@@ -1,0 +1,348 @@
+// Replicas perform the effects of a machine, in this process and on a virtual clock.
+
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import type { Readable } from 'node:stream'
+import {
+  defineMachine,
+  type EffectAttempt,
+  type EffectOutcome,
+  type openReplica,
+  QuorateError,
+  Rejection,
+} from '@quorate/core'
+import { spawnLeased } from '@quorate/lease/process'
+import { suite } from 'uvu'
+import { equal, is, ok, throws } from 'uvu/assert'
+import { assertNoticed } from '../../packages/core/seeded-faults/assert-noticed.ts'
+import type { SeededFault } from '../../packages/core/seeded-faults/catalogue.ts'
+import { importFaulty } from '../../packages/core/seeded-faults/faulty-copy.ts'
+import { VirtualGroup } from '../support/virtual-group.ts'
+
+const test = suite('effects performed by replicas')
+
+const machine = defineMachine({
+  name: 'jobs',
+  version: 1,
+  initial: () => ({ outcomes: {} as Record<string, unknown> }),
+  effects: {
+    run: {
+      timeoutMs: 60_000,
+      retry: { attempts: 2, backoffMs: 500 },
+      // The job `a ssd` needs the label `ssd`.
+      labels: (job: string) => job.split(' ').slice(1),
+      done(state, job: string, outcome: EffectOutcome<string>) {
+        state.outcomes[job] = outcome.status === 'done' ? outcome.result : outcome.status
+      },
+    },
+    tidy: { done() {} },
+  },
+  reducers: {
+    run: (_state, job: string, { start }) => start(job, 'run', job),
+    stop: (_state, job: string, { stop }) => stop(job),
+  },
+})
+
+/** Three replicas, and the effects that they are running. */
+class Group extends VirtualGroup<typeof machine> {
+  /** Attempts that have begun and not ended, by `job@node`. */
+  readonly running = new Map<string, EffectAttempt>()
+
+  constructor(open?: typeof openReplica) {
+    super(machine, open)
+  }
+
+  get outcomes(): Readonly<Record<string, unknown>> {
+    return this.replica(1).state.outcomes
+  }
+
+  /** Performs jobs on a node until they are aborted. */
+  performUntilAborted(nodeid: number): () => Promise<void> {
+    return this.replica(nodeid).perform(
+      {
+        run: (job, attempt) =>
+          new Promise((_, reject) => {
+            const name = `${job}@${nodeid}`
+            this.running.set(name, attempt)
+            attempt.signal.addEventListener('abort', () => {
+              this.running.delete(name)
+              reject(attempt.signal.reason)
+            })
+          }),
+      },
+      { concurrency: 10 },
+    )
+  }
+
+  async submit(name: 'run' | 'stop', job: string): Promise<void> {
+    await this.replica(1).submit[name](job)
+    await this.cluster.clock.advance(1)
+  }
+}
+
+type Play = (group: Group) => Promise<void>
+
+const onGroup = (play: Play) => () => new Group().run(play)
+
+/** Tests a rule of docs/protocol.md: `play` must succeed, but fail on replicas with the seeded fault. */
+function testRule(name: string, fault: SeededFault, play: Play): void {
+  test(name, onGroup(play))
+  test(`… which fails with the seeded fault '${fault}'`, async () => {
+    const { openReplica } = await importFaulty(fault, 'replica/open-replica.ts')
+    await assertNoticed(fault, () => new Group(openReplica).run(play))
+  })
+}
+
+test(
+  'an effect runs on a replica that offers to perform it, and every replica gets the result',
+  onGroup(async (group) => {
+    const tokens: number[] = []
+    group.replica(2).perform({
+      run: async (job, { token, attempt }) => {
+        tokens.push(token)
+        return `${job} ${attempt}`
+      },
+    })
+    for (const job of ['a', 'b']) await group.submit('run', job)
+    await group.cluster.clock.advance(10)
+    for (const { state } of group.replicas) equal(state.outcomes, { a: 'a 1', b: 'b 1' })
+    ok((tokens[0] as number) < (tokens[1] as number))
+  }),
+)
+
+test(
+  'an attempt that throws is repeated after a pause, until the attempts are used up',
+  onGroup(async (group) => {
+    let attempts = 0
+    group.replica(2).perform({
+      run: () => {
+        attempts += 1
+        throw new Error('no')
+      },
+    })
+    await group.submit('run', 'a')
+    await group.cluster.clock.advance(400)
+    equal([attempts, group.outcomes], [1, {}])
+    await group.cluster.clock.advance(200)
+    equal([attempts, group.outcomes], [2, { a: 'failed' }])
+  }),
+)
+
+test(
+  'an attempt that throws a Rejection is the last',
+  onGroup(async (group) => {
+    let attempts = 0
+    group.replica(2).perform({
+      run: () => {
+        attempts += 1
+        throw new Rejection('gone')
+      },
+    })
+    await group.submit('run', 'a')
+    await group.cluster.clock.advance(10_000)
+    equal([attempts, group.outcomes], [1, { a: 'failed' }])
+  }),
+)
+
+testRule(
+  'an attempt fails if its result cannot be stored or sent',
+  'unfit-result-reported-for-ever',
+  async (group) => {
+    let deep: unknown = null
+    for (let level = 0; level < 499; level++) deep = [deep]
+    const unfit = { symbol: Symbol('x'), long: 'x'.repeat(2 ** 24), deep }
+    group.replica(2).perform({ run: async (job) => unfit[job as 'long'] }, { concurrency: 3 })
+    for (const job of Object.keys(unfit)) await group.submit('run', job)
+    await group.cluster.clock.advance(1000)
+    equal(group.outcomes, { symbol: 'failed', long: 'failed', deep: 'failed' })
+  },
+)
+
+test(
+  'a long effect keeps its lease, and is aborted after its timeout',
+  onGroup(async (group) => {
+    group.performUntilAborted(2)
+    group.performUntilAborted(3)
+    await group.submit('run', 'a')
+    await group.cluster.clock.advance(59_000)
+    equal([...group.running.keys()], ['a@2'])
+    await group.cluster.clock.advance(2000)
+    equal([...group.running.keys()], ['a@3'])
+    is(group.running.get('a@3')?.attempt, 2)
+    await group.cluster.clock.advance(60_000)
+    equal([group.running.size, group.outcomes], [0, { a: 'timed-out' }])
+  }),
+)
+
+testRule(
+  'a replica that is cut off aborts its effects before another one begins them',
+  'effect-without-lease',
+  async (group) => {
+    group.performUntilAborted(2)
+    group.performUntilAborted(3)
+    await group.submit('run', 'a')
+    const first = group.running.get('a@2') as EffectAttempt
+    ok(first.lease.expiresAtNs() > process.hrtime.bigint())
+    group.cluster.network.partition([[1, 3], [2]])
+    for (let ms = 0; ms < 15_000; ms += 100) {
+      await group.cluster.clock.advance(100)
+      ok(group.running.size <= 1, [...group.running.keys()].join())
+    }
+    equal([...group.running.keys()], ['a@3'])
+    is(first.lease.expiresAtNs(), 0n)
+    ok((group.running.get('a@3') as EffectAttempt).token > first.token)
+    group.cluster.network.heal()
+    await group.cluster.clock.advance(10_000)
+    equal([...group.running.keys()], ['a@3'])
+    await group.submit('run', 'b')
+    ok(group.running.has('b@2'), 'the replica offers to perform effects again when it is back')
+  },
+)
+
+testRule(
+  'even if a clock leaps, a replica that is cut off aborts its effects before another one begins them',
+  'lease-without-clock-margin',
+  async (group) => {
+    group.performUntilAborted(2)
+    group.performUntilAborted(3)
+    await group.submit('run', 'a')
+    group.cluster.network.partition([[1, 3], [2]])
+    await group.cluster.clock.advance(1000)
+    // The longest leap that the group accepts (R11.9).
+    group.cluster.leapClock(3, 5000)
+    for (let ms = 0; ms < 20_000; ms += 100) {
+      await group.cluster.clock.advance(100)
+      ok(group.running.size <= 1, [...group.running.keys()].join())
+    }
+    equal([...group.running.keys()], ['a@3'])
+  },
+)
+
+test(
+  'an effect runs only on a replica with its labels, and continues if the replica loses them',
+  onGroup(async (group) => {
+    for (const nodeid of [2, 3]) group.performUntilAborted(nodeid)
+    group.replica(3).setLabels(['x', 'ssd'])
+    await group.submit('run', 'a ssd')
+    group.replica(3).setLabels([])
+    await group.cluster.clock.advance(10)
+    await group.submit('run', 'b ssd')
+    await group.cluster.clock.advance(30_000)
+    equal([...group.running.keys()], ['a ssd@3'])
+    group.replica(2).setLabels(['ssd'])
+    await group.cluster.clock.advance(10)
+    equal([...group.running.keys()], ['a ssd@3', 'b ssd@2'])
+  }),
+)
+
+test(
+  'if a replica is closed, another one performs its effects at once',
+  onGroup(async (group) => {
+    group.performUntilAborted(2)
+    group.performUntilAborted(3)
+    await group.submit('run', 'a')
+    const closing = group.replica(2).close()
+    await group.cluster.clock.advance(10)
+    equal([...group.running.keys()], ['a@3'])
+    await closing
+  }),
+)
+
+test(
+  'a replica can stop performing effects, and a handler that hangs delays this only by some seconds',
+  onGroup(async (group) => {
+    const stop = group.performUntilAborted(2)
+    await group.submit('run', 'a')
+    const stopped = stop()
+    await group.cluster.clock.advance(10)
+    await stopped
+    equal([...group.running.keys()], [])
+    const stopHanging = group.replica(3).perform({ run: () => new Promise(() => {}) })
+    await group.cluster.clock.advance(10)
+    const stoppedHanging = stopHanging()
+    await group.cluster.clock.advance(10_000)
+    await stoppedHanging
+    group.performUntilAborted(1)
+    await group.cluster.clock.advance(10)
+    is(group.running.get('a@1')?.attempt, 1)
+  }),
+)
+
+test(
+  'a reducer can stop an effect',
+  onGroup(async (group) => {
+    group.performUntilAborted(2)
+    await group.submit('run', 'a')
+    await group.submit('stop', 'a')
+    await group.cluster.clock.advance(10)
+    equal([group.running.size, group.outcomes], [0, { a: 'stopped' }])
+  }),
+)
+
+testRule(
+  'the child process of a stopped effect can clean up, and the effect ends only afterwards',
+  'attempt-ends-before-its-work',
+  async (group) => {
+    const script = 'trap "sleep 0.3; exit 7" TERM; echo; while :; do sleep 0.01; done'
+    let child = {} as ChildProcess
+    group.replica(2).perform({
+      run: async (_, { lease, signal }) => {
+        child = spawnLeased('sh', ['-c', script], { lease })
+        // This handler does not wait for its child.
+        await once(signal, 'abort')
+        return 'ended'
+      },
+    })
+    await group.submit('run', 'a')
+    const ended = once(child, 'exit')
+    await once(child.stdout as Readable, 'data')
+    await group.submit('stop', 'a')
+    await group.submit('run', 'a')
+    equal(group.outcomes, {})
+    equal(await ended, [7, null])
+    await group.cluster.clock.advance(10)
+    equal(group.outcomes, { a: 'stopped' })
+  },
+)
+
+test(
+  'perform refuses invalid handlers and options, and setLabels refuses invalid labels',
+  onGroup(async (group) => {
+    const replica = group.replica(1)
+    const refused = (act: () => unknown, message: RegExp): void =>
+      throws(act, (error: unknown) => error instanceof QuorateError && message.test(error.message))
+    refused(() => replica.perform({ walk: () => {} } as object), /no effect in machine 'jobs' named walk/)
+    refused(() => replica.perform({ run: 5 } as object), /the handler of 'run' must be a function \(got 5\)/)
+    refused(
+      () => replica.perform({}, { concurrency: 0 }),
+      /concurrency must be an integer from 1 to 1000 \(got 0\)/,
+    )
+    refused(() => replica.setLabels('ssd' as never), /the labels must be an array \(got 'ssd'\)/)
+    refused(() => replica.setLabels(['']), /a label must be a string of 1 to 200 characters \(got ''\)/)
+    replica.perform({ tidy: () => {} })
+    refused(() => replica.perform({ tidy: () => {} }), /performs 'tidy' already/)
+    refused(() => (replica.submit as unknown as Record<string, unknown>)['$offer'], /no command '\$offer'/)
+  }),
+)
+
+test(
+  'a shorter default does not shorten the lease of a performer',
+  onGroup(async (group) => {
+    const { network, clock } = group.cluster
+    network.setFailureDetection(3, 24_000)
+    group.performUntilAborted(2)
+    await clock.advance(1_000)
+    await group.submit('run', 'a')
+    network.setFailureDetection(3, 0)
+    await clock.advance(100)
+    group.performUntilAborted(1)
+    network.partition([[1, 3], [2]])
+    // Node 2 may have missed the renewal. It then relies on the 67 s that it was granted before.
+    await clock.advance(50_000)
+    equal([...group.running.keys()], ['a@2'])
+    await clock.advance(20_000)
+    equal([...group.running.keys()], ['a@1'])
+  }),
+)
+
+test.run()

@@ -1,0 +1,92 @@
+// Each of Corosync's libraries against a daemon of another user. test/security/local-attacks.long.test.ts attacks the package.
+
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import * as ffi from '@quorate/corosync-ffi'
+import { CorosyncCluster } from '@quorate/testkit'
+import { equal, is, match, ok } from 'uvu/assert'
+import { missingPackages } from '../../scripts/install-packages.ts'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest } from '../support/cluster-test.ts'
+import { buildImpostor, impostorUid, runImpostor } from '../support/impostor.ts'
+import { Remote } from '../support/remote.ts'
+import { waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest(
+  'an impostor of Corosync',
+  missingPackages(['build-essential']).length === 0 ? null : 'It needs the Debian package build-essential',
+)
+
+/** The services of all exported libraries, so that a new library cannot be forgotten. */
+const services = Object.values(ffi).flatMap((each) =>
+  each instanceof ffi.Library ? (/^lib(\w+)/.exec(`${each.table.soname}`)?.[1] ?? []) : [],
+)
+
+interface Attempt {
+  readonly code: string
+  readonly message: string
+  readonly calls: readonly string[]
+  readonly leaked: number
+}
+
+const folder = temporaryFolder('impostor')
+let cluster: CorosyncCluster
+let program: Remote<never>
+
+test.before(async () => {
+  ok(services.length >= 4)
+  for (const [name, content] of Object.entries(await buildImpostor()))
+    writeFileSync(join(folder, name), content)
+  cluster = await CorosyncCluster.start({ nodes: 1, daemons: [] })
+  program = await Remote.start(cluster.node(1), 'handles')
+})
+test.after(() => cluster?.close())
+
+function startImpostor() {
+  const child = cluster.node(1).spawn('sh', ['-ec', runImpostor(folder)], { stdio: 'ignore' })
+  return {
+    /** What the error must say. */
+    identity: `(uid ${impostorUid}, pid ${child.pid})`,
+    async [Symbol.asyncDispose]() {
+      child.kill('SIGKILL')
+      await once(child, 'exit')
+    },
+  }
+}
+
+const open = (service: string): Promise<Attempt> => program.call('open', service)
+
+test('no library connects to a free name, which an impostor could take at that moment', async () => {
+  for (const service of services) {
+    const { code, calls } = await open(service)
+    equal([code, calls], ['CS_ERR_LIBRARY', []], service)
+  }
+})
+
+test("no library connects to another user's daemon, but that user may", async () => {
+  await using impostor = startImpostor()
+  await waitUntil(async () => (await cluster.node(1).exec('corosync-quorumtool', ['-s'])).code === 0)
+  for (const service of services) {
+    const { code, message, calls } = await open(service)
+    equal([code, calls], ['CS_ERR_SECURITY', []], service)
+    match(message, impostor.identity)
+  }
+  await program.call('become', impostorUid)
+  for (const service of services) is((await open(service)).code, 'ok', service)
+  await program.call('become', 0)
+})
+
+test('a handle is not used if an impostor has taken the socket after the probe', async () => {
+  for (const service of services) {
+    await program.call('loseRace', service)
+    await using impostor = startImpostor()
+    const { code, message, calls, leaked } = await open(service)
+    // The program has closed its own listener.
+    equal([code, calls.length > 0, leaked], ['CS_ERR_SECURITY', true, -1], `${service}: ${message}`)
+    ok(calls.every((name) => name.includes('_initialize')))
+    match(message, impostor.identity)
+  }
+})
+
+test.run()

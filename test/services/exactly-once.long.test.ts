@@ -1,0 +1,145 @@
+// Remote calls through proxies that lose a third of the answers, to three nodes on real daemons with Corosync's default
+// timeouts. One host dies, and returns later. The clients have their default settings.
+
+import { once } from 'node:events'
+import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { type Connection, connect } from '@quorate/client'
+import { listen } from '@quorate/server'
+import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
+import { equal, is, ok } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest } from '../support/cluster-test.ts'
+import type { service } from '../support/programs/ledger-service.ts'
+import { waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest('exactly once')
+const folder = temporaryFolder('exactly-once')
+const [clientCount, callsPerClient] = [10, 500]
+const callCount = clientCount * callsPerClient
+
+const socketOf = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
+
+function start(node: ClusterNode) {
+  const options = ['--storage', join(folder, `${node.id}`), '--operator', socketOf(node)]
+  const program = [...process.execArgv, 'test/support/programs/ledger-service.ts', ...options]
+  const child = node.spawn(process.execPath, program, { stdio: ['ignore', 'ignore', 'inherit'] })
+  const exit = once(child, 'exit')
+  return async (): Promise<void> => {
+    child.kill('SIGKILL')
+    await exit
+  }
+}
+
+const seen = { answers: 0, lost: 0, streams: 0 }
+
+/** Passes a request on. Loses a third of the answers, and cuts each stream after some parts, even within an event. */
+async function forward(
+  socketPath: string,
+  incoming: IncomingMessage,
+  outgoing: ServerResponse,
+): Promise<void> {
+  const { method, url: path, headers } = incoming
+  const sent = request({ socketPath, method, path, headers }).end(await buffer(incoming))
+  outgoing.on('close', () => sent.destroy())
+  const [answer] = (await once(sent, 'response')) as [IncomingMessage]
+  sent.on('error', () => outgoing.destroy())
+  seen.answers += 1
+  if (Math.random() < 1 / 3) {
+    seen.lost += 1
+    return void outgoing.destroy()
+  }
+  const isStream = answer.headers['content-type'] === 'text/event-stream'
+  if (isStream) seen.streams += 1
+  outgoing.writeHead(answer.statusCode ?? 502, answer.headers)
+  for await (const part of answer) {
+    if (isStream && Math.random() < 1 / 10)
+      return void outgoing.write(part.subarray(0, Math.random() * part.length), () => outgoing.destroy())
+    outgoing.write(part)
+  }
+  outgoing.end()
+}
+
+async function openProxy(node: ClusterNode) {
+  const server = createServer((incoming, outgoing) =>
+    forward(socketOf(node), incoming, outgoing).catch(() => outgoing.destroy()),
+  )
+  const close = (): void => {
+    server.close()
+    server.closeAllConnections()
+  }
+  return { url: `http://127.0.0.1:${await listen(server, 0, '127.0.0.1')}`, close }
+}
+
+/** Follows both watches until they have seen all calls. Returns the copy of the table. */
+async function watch(client: Connection<typeof service>, onStartOver: () => void) {
+  const table = async () => {
+    const copy = new Map<string, unknown>()
+    for await (const { key, after } of client.watch.calls(undefined, { onStartOver })) {
+      ok(!copy.has(key), `${key} was reported twice`)
+      if (copy.set(key, after).size === callCount) break
+    }
+    return copy
+  }
+  const count = async () => {
+    let last = -1
+    for await (const count of client.watch.count(undefined, { onStartOver })) {
+      ok(count > last, `the count went from ${last} to ${count}`)
+      last = count
+      if (count >= callCount) break
+    }
+  }
+  return (await Promise.all([table(), count()]))[0]
+}
+
+test(`each of ${callCount} calls is applied once and gets its true result, and watches never start over`, async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: 3000 })
+  const kills = cluster.nodes.map(start)
+  const proxies = await Promise.all(cluster.nodes.map(openProxy))
+  const urls = proxies.map(({ url }) => url)
+  const open = (place: number) =>
+    connect<typeof service>([...urls.slice(place % 3), ...urls.slice(0, place % 3)])
+  const clients = Array.from({ length: clientCount }, (_, place) => open(place))
+  const watcher = open(0)
+  const direct = connect<typeof service>(
+    cluster.nodes.map((node) => `unix:${socketOf(node)}`),
+    { deadlineMs: Number.POSITIVE_INFINITY },
+  )
+  try {
+    await direct.query.calls()
+    const results = new Map<string, { place: number; times: number }>()
+    let startsOver = 0
+    const call = async (client: Connection<typeof service>, place: number): Promise<void> => {
+      for (let number = 0; number < callsPerClient; number++)
+        results.set(`${place}/${number}`, await client.submit.book(`${place}/${number}`))
+    }
+    const disturb = async (node: ClusterNode): Promise<void> => {
+      await waitUntil(() => results.size >= callCount / 4)
+      await Promise.all([kills[0]?.(), node.daemon.kill()])
+      await waitUntil(() => results.size >= callCount / 2)
+      await node.daemon.start()
+      kills[0] = start(node)
+    }
+    const [copy] = await Promise.all([
+      watch(watcher, () => startsOver++),
+      disturb(cluster.node(1)),
+      ...clients.map(call),
+    ])
+    const calls = await direct.query.calls()
+    console.log(
+      `${seen.lost} of ${seen.answers} answers were lost. The watches needed ${seen.streams} streams`,
+    )
+    equal([calls.size, new Set([...calls.values()].map(({ times }) => times))], [callCount, new Set([1])])
+    equal(results, calls)
+    equal(copy, calls)
+    is(startsOver, 0)
+    ok(seen.lost > callCount / 3 && seen.streams > 10)
+  } finally {
+    await Promise.all([watcher, direct, ...clients].map((client) => client.close()))
+    for (const { close } of proxies) close()
+    await Promise.all(kills.map((kill) => kill()))
+  }
+})
+
+test.run()

@@ -1,0 +1,119 @@
+// A backup of `quorate serve` on three daemons, taken while clients write. A new group is then started from it.
+
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { StoreClient } from '@quorate/client'
+import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
+import { equal, is, ok } from 'uvu/assert'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { clusterTest, longTokenMs } from '../support/cluster-test.ts'
+import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
+
+const test = clusterTest('a backup under load')
+const folder = temporaryFolder('backup')
+const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
+const file = join(folder, 'quorate.backup')
+
+let token = ''
+
+/** Runs `quorate` on a node. Returns its output. */
+async function run(node: ClusterNode, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await node.exec(process.execPath, [...quorate, ...args])
+  equal([code, stderr], [0, ''])
+  return stdout
+}
+
+/** Starts a group with the storages `NAME-1` to `NAME-3`. Returns a client for each node, once all are ready. */
+async function serve({ nodes }: CorosyncCluster, name: string) {
+  const services = nodes.map((node) => {
+    const [storage, socket] = [join(folder, `${name}-${node.id}`), join(folder, `${name}-${node.id}.socket`)]
+    const options = ['--host', '0.0.0.0', '--storage', storage, '--operator', socket]
+    const child = node.spawn(process.execPath, [...quorate, 'serve', ...options], {
+      stdio: ['ignore', 'ignore', 'inherit'],
+    })
+    const client = new StoreClient({
+      urls: [`unix:${socket}`],
+      answerMs: hangLimitMs,
+      deadlineMs: hangLimitMs,
+    })
+    return { child, client, exit: once(child, 'exit') }
+  })
+  const clients = services.map(({ client }) => client)
+  await Promise.all(clients.map((client) => client.get('none')))
+  return {
+    clients,
+    async [Symbol.asyncDispose]() {
+      await Promise.all(clients.map((client) => client.close()))
+      for (const { child } of services) child.kill('SIGKILL')
+      await Promise.all(services.map(({ exit }) => exit))
+    },
+  }
+}
+
+const padded = (count: number): string => `${count}`.padEnd(1_000, '.')
+
+/** Writes the keys `PREFIX0`, `PREFIX1`, … one after the other. */
+class Writer {
+  readonly prefix: string
+  readonly ended: Promise<void>
+  confirmed = 0
+
+  constructor(client: StoreClient, prefix: string, signal: AbortSignal) {
+    this.prefix = prefix
+    this.ended = this.#write(client, signal)
+  }
+
+  async #write(client: StoreClient, signal: AbortSignal): Promise<void> {
+    for (; !signal.aborted; this.confirmed++)
+      await client.put(`${this.prefix}${this.confirmed}`, padded(this.confirmed))
+  }
+}
+
+/** Writes a backup while twelve clients write. Returns how many writes of each were confirmed before it began. */
+async function backUpUnderLoad(cluster: CorosyncCluster): Promise<ReadonlyMap<string, number>> {
+  await using group = await serve(cluster, 'old')
+  const socket = `unix:${join(folder, 'old-1.socket')}`
+  token = (await run(cluster.node(1), 'token', 'create', 'ann', '--role', 'operator', '--url', socket)).trim()
+  const stop = new AbortController()
+  const writers = group.clients.flatMap((client, place) =>
+    [...'abcd'].map((name) => new Writer(client, `${place}${name}/`, stop.signal)),
+  )
+  await waitUntil(() => writers.every(({ confirmed }) => confirmed >= 200))
+  const before = new Map(writers.map(({ prefix, confirmed }) => [prefix, confirmed]))
+  const url = `http://${cluster.node(2).address}:8090`
+  await run(cluster.node(3), 'backup', file, '--url', url, '--token', token)
+  stop.abort()
+  await Promise.all(writers.map(({ ended }) => ended))
+  for (const { prefix, confirmed } of writers)
+    ok(confirmed > (before.get(prefix) ?? confirmed) + 1, `${prefix} wrote nothing during the backup`)
+  return before
+}
+
+test('the restored group has every write that was confirmed before the backup began, without a gap', async () => {
+  await using cluster = await CorosyncCluster.start({ nodes: 3, tokenMs: longTokenMs })
+  cluster.configure((conf) => conf.set('quorate.http.deadlineMs', hangLimitMs))
+  await cluster.node(1).reload()
+  const before = await backUpUnderLoad(cluster)
+  await run(cluster.node(3), 'restore', file, join(folder, 'new-3'), '--node', '3')
+  await using group = await serve(cluster, 'new')
+  is(before.size, 12)
+  // The identities are part of the backup.
+  await run(
+    cluster.node(3),
+    'token',
+    'ls',
+    '--url',
+    `http://${cluster.node(2).address}:8090`,
+    '--token',
+    token,
+  )
+  for (const client of group.clients)
+    for (const [prefix, confirmed] of before) {
+      const found = new Map<string, string>()
+      for await (const { key, value } of client.list(prefix)) found.set(key, value)
+      ok(found.size >= confirmed, `${prefix} has ${found.size} of ${confirmed} confirmed keys`)
+      for (let count = 0; count < found.size; count++) is(found.get(`${prefix}${count}`), padded(count))
+    }
+})
+
+test.run()
