@@ -2,7 +2,10 @@
 // nothing is generated.
 
 import {
+  type HoldOptions,
+  type Page,
   type QueryOptions,
+  type ServiceTypes,
   ServiceCalls,
   ServiceRejection,
   type StreamOptions,
@@ -10,30 +13,35 @@ import {
 } from './base/calls.ts'
 import type { OnceOptions } from './base/exactly-once.ts'
 import { Nodes, type NodesOptions } from './base/nodes.ts'
-import { typedJson } from './base/values.ts'
-
-/** The types of a service, as its callers see them. Each call is a function from the input to the result. */
-export interface ServiceTypes {
-  readonly commands: object
-  readonly queries: object
-  /** The result is what the watch yields. */
-  readonly watches: object
-  /** `never` if the service does not expose its events. */
-  readonly event: unknown
-  readonly rejectionCode: string
-}
 
 /** A result of `defineService`. Only the compiler has its property `types`. */
 export interface TypedService<Types extends ServiceTypes = ServiceTypes> {
   readonly types?: Types
 }
 
-type Calls<All, Options, IsStream = false> = {
+type Calls<All, Options> = {
   readonly [Name in keyof All]: All[Name] extends (...input: infer Input) => infer Result
-    ? (
-        ...args: [...Input, options?: Options]
-      ) => IsStream extends true ? AsyncGenerator<Result, void> : Promise<Awaited<Result>>
+    ? (...args: [...Input, options?: Options]) => Promise<Awaited<Result>>
     : never
+}
+
+type Watches<All> = {
+  readonly [Name in keyof All]: All[Name] extends (...input: infer Input) => infer Value
+    ? (...args: [...Input, options?: WatchOptions<Input[0], Value>]) => AsyncGenerator<Value, void>
+    : never
+}
+
+type Lists<All> = {
+  readonly [Name in keyof All as All[Name] extends (...input: never) => Page
+    ? Name
+    : never]: All[Name] extends (...input: infer Input) => Page<infer Item>
+    ? (...args: [...Input, options?: QueryOptions]) => AsyncGenerator<Item, void>
+    : never
+}
+
+export interface ConnectOptions extends NodesOptions {
+  /** The `namespace` of the service. Default: none. */
+  readonly namespace?: string
 }
 
 /**
@@ -47,15 +55,17 @@ export interface Connection<Service extends TypedService> extends AsyncDisposabl
    *
    * Concurrent commands are applied in any order. To order two commands, await the first.
    */
-  readonly submit: Calls<TypesOf<Service>['commands'], OnceOptions>
+  readonly submit: Calls<TypesOf<Service>['commands'], OnceOptions & HoldOptions>
   /** One function for each query. The answer includes every command that was confirmed before the call. */
   readonly query: Calls<TypesOf<Service>['queries'], QueryOptions>
+  /** One function for each query that returns a page. It yields the items of all pages. */
+  readonly list: Lists<TypesOf<Service>['queries']>
   /**
    * One function for each watch. For a table, it yields each entry and then each change. For another value, it yields
    * the value and then each new one. After a lost connection, it continues at any node without a gap, and never goes
    * back. Once it has started, it waits for a node without a time limit.
    */
-  readonly watch: Calls<TypesOf<Service>['watches'], WatchOptions, true>
+  readonly watch: Watches<TypesOf<Service>['watches']>
   /**
    * Yields the machine's events, from the start of the iteration on. It resumes like a watch.
    *
@@ -93,14 +103,15 @@ const defaultDeadlineMs = 30_000
  */
 export function connect<Service extends TypedService>(
   urls: string | readonly string[],
-  options: NodesOptions = {},
+  { namespace, ...options }: ConnectOptions = {},
 ): Connection<Service> {
   const nodes = new Nodes([urls].flat(), options, defaultDeadlineMs)
-  const calls = new ServiceCalls(nodes, typedJson)
+  const calls = new ServiceCalls(nodes, namespace)
   const close = async (): Promise<void> => nodes.close()
   const connection = {
     submit: byName(calls.submit.bind(calls)),
     query: byName(calls.query.bind(calls)),
+    list: byName(calls.list.bind(calls)),
     watch: byName(calls.watch.bind(calls)),
     events: calls.events.bind(calls),
     isRejection: (error: unknown, code?: string): error is ServiceRejection =>

@@ -5,8 +5,11 @@
 export { type BackupOptions, downloadBackup } from './backup.ts'
 export {
   type Change,
+  type HoldOptions,
+  type Page,
   type QueryOptions,
   ServiceRejection,
+  type ServiceTypes,
   type StreamOptions,
   type WatchOptions,
 } from './base/calls.ts'
@@ -14,7 +17,7 @@ export type { ChangeOptions, Condition } from './base/conditions.ts'
 export { ServiceError } from './base/errors.ts'
 export type { OnceOptions } from './base/exactly-once.ts'
 export type { ClientOptions, NodesOptions } from './base/nodes.ts'
-export { type Connection, connect, type ServiceTypes, type TypedService } from './connect.ts'
+export { type Connection, type ConnectOptions, connect, type TypedService } from './connect.ts'
 export type * from './group.ts'
 export type * from './jobs/answers.ts'
 export { JobClient, type RunEvent, type RunFilter, type ScheduleOptions } from './jobs/client.ts'

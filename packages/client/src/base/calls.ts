@@ -1,25 +1,59 @@
-// Calls the routes that `defineService` derives, by their names. `connect` adds the types.
+// Calls the operations of a service by their names. `connect` and the clients of our own services are built on this.
 
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
-import { follow } from './event-stream.ts'
+import { type FollowOptions, follow } from './event-stream.ts'
 import { askOnce, type OnceOptions } from './exactly-once.ts'
-import type { Answer } from './node.ts'
-import { type Nodes, pause, type Request } from './nodes.ts'
-import type { Codec } from './values.ts'
+import type { Answer, Node } from './node.ts'
+import { type Nodes, type Patience, pause, type Request } from './nodes.ts'
+import { type Codec, typedJson } from './values.ts'
 
-/** The machine has rejected a command. The command has changed nothing. */
+/** The types of a service, as its callers see them. Each call is a function from the input to the result. */
+export interface ServiceTypes {
+  readonly commands: object
+  readonly queries: object
+  /** The result is what the watch yields. */
+  readonly watches: object
+  /** `never` if the service does not expose its events. */
+  readonly event: unknown
+  readonly rejectionCode: string
+}
+
+type AnyCalls = Readonly<Record<string, (input: unknown) => unknown>>
+type Kind = 'commands' | 'queries' | 'watches'
+type Operations = Pick<ServiceTypes, Kind>
+
+/** The input and the result of one function of `ServiceTypes`. */
+export type InputOf<Call> = Call extends (input: infer Input) => unknown ? Input : never
+export type ResultOf<Call> = Call extends (input: never) => infer Result ? Result : never
+
+/** A part of a list. */
+export interface Page<Item = unknown> {
+  readonly items: readonly Item[]
+  /** Selects the next page; `null` on the last one. */
+  readonly cursor: string | null
+}
+
+/** The service has rejected a call. A rejected command has changed nothing. */
 export class ServiceRejection<Code extends string = string> extends ServiceError {
   declare readonly code: Code
-  /** The details that the reducer gave to its rejection. */
+  /** The details that the reducer gave to its rejection. If they are an object, `details` has them, too. */
   readonly data: unknown
 
   constructor(code: Code, message: string, data: unknown) {
-    super(code, message)
+    super(code, message, { details: typeof data === 'object' ? { ...data } : {} })
     this.data = data
   }
 }
 
-export interface QueryOptions {
+export interface HoldOptions {
+  /**
+   * How long an operation with `waits` may delay its response while there is no news, in milliseconds. At most 50,000.
+   * Default: 0.
+   */
+  readonly holdMs?: number | undefined
+}
+
+export interface QueryOptions extends HoldOptions {
   /** Ends the call, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /** True: the node answers from its own state, even without a majority. The answer may be out of date. Default: false. */
@@ -31,12 +65,19 @@ export interface StreamOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-export interface WatchOptions extends StreamOptions {
+export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
   /**
    * Called if no node can continue the watch without a gap. The watch then yields the present state again. For a table,
    * it first yields the deletions that were missed, so a copy of the table becomes right even without this function.
    */
   onStartOver?(): void
+  /**
+   * Returns the input with which a watch of `operationsOf` continues after a lost connection. Default: the first input.
+   * Watches of the state need none.
+   *
+   * @param last the value that was yielded last
+   */
+  resume?(last: Value): Input
 }
 
 /** An entry of a table was added or changed. If it was deleted, `after` is `undefined`. */
@@ -45,7 +86,7 @@ export interface Change<Value = unknown> {
   readonly after: Value | undefined
 }
 
-/** One event of a stream. `name` is `change` for a table, and otherwise `value` or `event`. */
+/** One event of a stream. `name` is `change` for a table, and otherwise `value`, `event` or `item`. */
 interface Item {
   readonly name: string
   readonly data: unknown
@@ -57,32 +98,96 @@ interface Item {
  */
 const roundsMax = 5
 
-export class ServiceCalls {
-  readonly #nodes: Nodes
+export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
+  readonly nodes: Nodes
+  readonly #prefix: string
   readonly #codec: Codec
 
-  constructor(nodes: Nodes, codec: Codec) {
-    this.#nodes = nodes
+  /** @param namespace as in `defineService` */
+  constructor(nodes: Nodes, namespace?: string, codec: Codec = typedJson) {
+    this.nodes = nodes
+    this.#prefix = namespace === undefined ? '' : `/${namespace}`
     this.#codec = codec
   }
 
-  async submit(name: string, input: unknown, options: OnceOptions = {}): Promise<unknown> {
-    const request = { ...this.#request(`/commands/${name}`, input), batchable: true }
-    return this.#result(await askOnce(this.#nodes, request, options))
+  /** Submits a command with an idempotency key, and repeats it until a node responds. */
+  async submit<Name extends keyof Types['commands']>(
+    name: Name,
+    input: InputOf<Types['commands'][Name]>,
+    { holdMs = 0, ...options }: OnceOptions & HoldOptions = {},
+  ): Promise<ResultOf<Types['commands'][Name]>> {
+    const request = { ...this.request('commands', name, input), holdMs, batchable: holdMs === 0 }
+    return this.read(await askOnce(this.nodes, request, options))
   }
 
-  async query(name: string, input: unknown, { signal, stale = false }: QueryOptions = {}): Promise<unknown> {
+  async query<Name extends keyof Types['queries']>(
+    name: Name,
+    input: InputOf<Types['queries'][Name]>,
+    { stale = false, holdMs = 0, ...patience }: QueryOptions & Patience = {},
+  ): Promise<ResultOf<Types['queries'][Name]>> {
+    const { path, ...rest } = this.request('queries', name, input)
     // A stale query must not wait in a batch for calls that need a majority.
-    const request = this.#request(`/queries/${name}${stale ? '?stale=true' : ''}`, input)
-    return this.#result(await this.#nodes.ask(() => ({ ...request, batchable: !stale }), { signal }))
+    const batchable = !stale && holdMs === 0
+    const request = { ...rest, path: stale ? `${path}?stale=true` : path, holdMs, batchable }
+    return this.read(await this.nodes.ask(() => request, patience))
   }
 
+  /** Yields all pages of a query that returns a `Page`. */
+  async *pages<Name extends keyof Types['queries']>(
+    name: Name,
+    input: InputOf<Types['queries'][Name]>,
+    options?: QueryOptions & Patience,
+  ): AsyncGenerator<ResultOf<Types['queries'][Name]>, void> {
+    for (let next = input; ; ) {
+      const page = await this.query(name, next, options)
+      yield page
+      const { cursor } = page as Page
+      if (typeof cursor !== 'string') return
+      next = { ...(input as object), cursor } as typeof input
+    }
+  }
+
+  /** Yields the items of all pages. */
+  async *list<Name extends keyof Types['queries']>(
+    name: Name,
+    input: InputOf<Types['queries'][Name]>,
+    options?: QueryOptions & Patience,
+  ): AsyncGenerator<ResultOf<Types['queries'][Name]> extends Page<infer Item> ? Item : never, void> {
+    for await (const page of this.pages(name, input, options)) yield* (page as Page<never>).items
+  }
+
+  /**
+   * Follows a watch of `operationsOf`, and names the node of each value. The value is `null` after a stream that was
+   * silent until it closed, because a proxy may have held its values back.
+   *
+   * @param input returns the input for each attempt to open a stream
+   */
+  async *stream<Name extends keyof Types['watches']>(
+    name: Name,
+    input: () => InputOf<Types['watches'][Name]>,
+    signal: AbortSignal,
+    options?: FollowOptions,
+  ): AsyncGenerator<{ readonly value: ResultOf<Types['watches'][Name]> | null; readonly node: Node }, void> {
+    const request = (): Request => this.request('watches', name, input())
+    for await (const { event, data, node } of follow<unknown>(this.nodes, request, signal, options)) {
+      if (event === 'failed') throw failedStream(data)
+      yield { value: event === 'item' ? (this.#codec.decode(data) as never) : null, node }
+    }
+  }
+
+  watch<Name extends keyof Types['watches']>(
+    name: Name,
+    input: InputOf<Types['watches'][Name]>,
+    options?: WatchOptions<InputOf<Types['watches'][Name]>, ResultOf<Types['watches'][Name]>>,
+  ): AsyncGenerator<ResultOf<Types['watches'][Name]>, void>
   async *watch(
     name: string,
     input: unknown,
-    { signal, onStartOver }: WatchOptions = {},
+    { signal, onStartOver, resume }: WatchOptions = {},
   ): AsyncGenerator<unknown, void> {
-    const request = this.#request(`/watches/${name}`, input)
+    let last: Item | undefined
+    const request = (): Request =>
+      this.#request(`/watches${this.#prefix}/${name}`, last && resume ? resume(last.data) : input)
     /** Keys of the table, as far as the caller knows. */
     const known = new Set<string>()
     for (let isAgain = false; ; isAgain = true) {
@@ -91,6 +196,7 @@ export class ServiceCalls {
         for await (const items of this.#follow(request, signal, isAgain)) {
           const all = isFirst ? [...missedDeletions(known, items), ...items] : items
           isFirst = false
+          last = items.at(-1) ?? last
           yield* noteKeys(all, known)
         }
       } catch (error) {
@@ -101,8 +207,31 @@ export class ServiceCalls {
   }
 
   async *events({ signal }: StreamOptions = {}): AsyncGenerator<unknown, void> {
-    for await (const items of this.#follow(this.#request('/events', undefined), signal, false))
-      for (const { data } of items) yield data
+    const request = (): Request => this.#request(`/events${this.#prefix}`, undefined)
+    for await (const items of this.#follow(request, signal, false)) for (const { data } of items) yield data
+  }
+
+  /**
+   * Returns the request for an operation, for callers that decide themselves when and where to repeat it. Pass the
+   * response to `read`.
+   *
+   * @throws {ServiceError} `bad-request`: the input cannot be sent
+   */
+  request<K extends Kind, Name extends keyof Types[K]>(
+    kind: K,
+    name: Name,
+    input: InputOf<Types[K][Name]>,
+  ): Request {
+    return this.#request(`/${kind}${this.#prefix}/${String(name)}`, input)
+  }
+
+  /** Returns the result in a response. @throws {ServiceError} the response reports a failure */
+  read<Result>(answer: Answer): Result {
+    const failure = failureOf(answer)
+    if (failure === null)
+      return this.#codec.decode(resultOf<{ readonly result?: unknown }>(answer).result) as Result
+    if (!('data' in failure)) throw errorOf(answer)
+    throw new ServiceRejection(failure.code, failure.message, this.#codec.decode(failure['data']))
   }
 
   /**
@@ -113,7 +242,7 @@ export class ServiceCalls {
    * @throws {ServiceError} see `isGap`
    */
   async *#follow(
-    request: Request,
+    request: () => Request,
     signal: AbortSignal | undefined,
     isPatient: boolean,
   ): AsyncGenerator<readonly Item[], void> {
@@ -121,11 +250,10 @@ export class ServiceCalls {
     let position: string | undefined
     let items: Item[] = []
     let rounds = 0
-    const next = (): Request => ({
-      ...request,
-      headers: { ...request.headers, ...(position && { 'last-event-id': position }) },
-      stays: true,
-    })
+    const next = (): Request => {
+      const { headers, ...rest } = request()
+      return { ...rest, headers: { ...headers, ...(position && { 'last-event-id': position }) }, stays: true }
+    }
     const onOpen = (): void => {
       items = []
       rounds = 0
@@ -134,16 +262,16 @@ export class ServiceCalls {
       const patience = (isPatient || position !== undefined) && { untilMs: Number.POSITIVE_INFINITY }
       try {
         const options = { ...patience, tryOthersOn: ['too-old'], onOpen }
-        for await (const { event, data, id } of follow<unknown>(this.#nodes, next, stop, options)) {
+        for await (const { event, data, id } of follow<unknown>(this.nodes, next, stop, options)) {
           if (event === 'failed') throw failedStream(data)
-          if (event === 'position') {
-            position = id
-            yield items.splice(0)
-          } else if (event !== 'missed') items.push({ name: event, data: this.#codec.decode(data) })
+          if (event === 'position') position = id
+          else if (event !== 'missed') items.push({ name: event, data: this.#codec.decode(data) })
+          // A watch of `operationsOf` has no positions, so each of its items stands alone.
+          if (event === 'position' || event === 'item') yield items.splice(0)
         }
       } catch (error) {
         const isTooOld = error instanceof ServiceError && error.code === 'too-old'
-        if (!isTooOld || this.#nodes.problems === '' || ++rounds === roundsMax) throw error
+        if (!isTooOld || this.nodes.problems === '' || ++rounds === roundsMax) throw error
         await pause(100, stop)
       }
     }
@@ -157,13 +285,6 @@ export class ServiceCalls {
     } catch (cause) {
       throw new ServiceError('bad-request', `The input of ${path}: ${(cause as Error).message}`, { cause })
     }
-  }
-
-  #result(answer: Answer): unknown {
-    const failure = failureOf(answer)
-    if (failure === null) return this.#codec.decode(resultOf<{ readonly result?: unknown }>(answer).result)
-    if (answer.status !== 409) throw errorOf(answer)
-    throw new ServiceRejection(failure.code, failure.message, this.#codec.decode(failure['data']))
   }
 }
 

@@ -16,6 +16,10 @@ declare module 'fastify' {
      */
     audit?: readonly string[]
   }
+  interface FastifyContextConfig {
+    /** True if the route changes nothing, whatever its method is. */
+    isSafe?: boolean
+  }
 }
 
 /** Writes a line of the audit, without any limit. Use it only for events that no weak client can cause. */
@@ -130,6 +134,7 @@ export function auditRoutes(app: FastifyInstance, audit: Audit): void {
 const isOperatorsChange = ({ method, config }: RouteOptions): boolean =>
   (config?.role ?? 'operator') === 'operator' &&
   config?.role !== null &&
+  config?.isSafe !== true &&
   [method].flat().some((each) => each !== 'GET' && each !== 'HEAD')
 
 /** Returns what the audit shows of an HTTP request. */

@@ -40,7 +40,7 @@ const service = defineService({
   watches: { me: (_state, _, caller) => caller.name },
   open: ['me'],
   results: { count: z.int() },
-  routes: (app) => void app.get('/own', { config: { role: 'reader' }, batchable: true }, () => ({})),
+  setup: (app) => void app.get('/own', { config: { role: 'reader' }, batchable: true }, () => ({})),
 })
 
 const test = suite<{ group: DevGroup<typeof machine> }>('callers')

@@ -17,12 +17,24 @@ import type {
 } from '@quorate/core'
 import { type Role, roles } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
-import type { ServiceRoutes } from '../http/app.ts'
+import { answerRejections } from '../http/failures.ts'
 import type { Service } from '../node/node.ts'
-import { type Callable, derivedRoutes, type FindNames, type Interface, type Selection } from './routes.ts'
-
-type InputOf<S extends Schema> = NonNullable<S['~standard']['types']>['input']
-type OutputOf<S extends Schema> = NonNullable<S['~standard']['types']>['output']
+import type { Routes } from '../http/schemas.ts'
+import type { ServiceNode } from '../node/service-node.ts'
+import type { Host } from './call.ts'
+import {
+  type Endpoint,
+  followingEvents,
+  type Rule,
+  running,
+  type Select,
+  selecting,
+  submitting,
+  watching,
+} from './endpoints.ts'
+import type { FindNames, InputOf, Kind, Operation, OutputOf } from './operation.ts'
+import { addDerivedRoutes, type Interface } from './routes.ts'
+import { Topics } from './topics.ts'
 
 /** A function of the state that also takes an input: see `query`. */
 export interface Query<State, S extends Schema, Result> {
@@ -67,6 +79,7 @@ export interface ServiceDefinition<
   Queries,
   Watches,
   Events,
+  Operations,
 > {
   readonly machine: M
   /**
@@ -84,6 +97,14 @@ export interface ServiceDefinition<
    * watching client. So they should be quick: best is to return a table of the state.
    */
   readonly watches?: Watches & Selections<M>
+  /** Commands, queries and watches that run code on the node: see `operationsOf`. */
+  readonly operations?: Operations & Readonly<Record<string, Operation>>
+  /** Returns the topics of an event of the machine, for which operations can wait: see `Call.until`. Default: none. */
+  readonly topics?: (event: EventOf<M>) => readonly string[]
+  /** HTTP statuses of rejections, by their codes. Default: 409. */
+  readonly statuses?: { readonly [Code in RejectionCodeOf<M>]?: number }
+  /** Comes before each name in the paths, as in `/commands/locks/acquire`, so that services can share a port. */
+  readonly namespace?: string
   /** The role that may follow the machine's events. Default: none may. */
   readonly events?: Events & Role
   /** Kinds of names, such as `pools`, to whose prefixes an identity can be restricted. Default: none. */
@@ -101,11 +122,15 @@ export interface ServiceDefinition<
   readonly perform?: EffectHandlers<M>
   /** Maximum number of effects of each name that one node performs concurrently, 1 to 1000. Default: 16. */
   readonly concurrency?: { readonly [Name in keyof EffectHandlers<M>]?: number }
-  /** Hand-written routes, beside the derived ones. */
-  readonly routes?: ServiceRoutes<M>
+  /**
+   * Runs once on each node, before it listens. It can add hand-written routes, settings and metrics. Operations get its
+   * result as `call.context`.
+   */
+  readonly setup?: (app: Routes, node: ServiceNode<M>, topics: Topics<EventOf<M>>) => unknown
   /**
    * The service of the machine's `previous` version, unchanged. It answers until the group switches. Without it, an
-   * upgraded node answers 503 until then, unless the new version has no `migrate`. Its `routes` are not used.
+   * upgraded node answers 503 until then, unless the new version has no `migrate`. Its `setup`, `topics` and
+   * `statuses` are not used.
    */
   readonly previous?: DefinedService
   /** Version of the program, for /status. */
@@ -122,6 +147,17 @@ export interface DefinedService {
 type Calls<All, IsWatch> = {
   readonly [Name in keyof All]: All[Name] extends (...args: never) => infer Result
     ? (...input: Given<All[Name]>) => IsWatch extends true ? Yielded<Result> : Result
+    : never
+}
+
+/** For each operation of a kind, the type of a function from the caller's input to the result. */
+type OperationCalls<All, K extends Kind> = {
+  readonly [Name in keyof All as All[Name] extends Operation<K> ? Name : never]: All[Name] extends Operation<
+    K,
+    infer Input,
+    infer Result
+  >
+    ? (...input: undefined extends Input ? [input?: Input] : [input: Input]) => Result
     : never
 }
 
@@ -158,76 +194,32 @@ export function defineService<
   Queries = unknown,
   Watches = unknown,
   Events = never,
+  Operations = unknown,
 >(
-  definition: ServiceDefinition<M, Exposed, Queries, Watches, Events>,
+  definition: ServiceDefinition<M, Exposed, Queries, Watches, Events, Operations>,
 ): Service<M> &
   DefinedService &
   TypedService<{
-    readonly commands: Pick<Commands<M>, Exposed>
-    readonly queries: Calls<Queries, false>
-    readonly watches: Calls<Watches, true>
+    readonly commands: Pick<Commands<M>, Exposed> & OperationCalls<Operations, 'commands'>
+    readonly queries: Calls<Queries, false> & OperationCalls<Operations, 'queries'>
+    readonly watches: Calls<Watches, true> & OperationCalls<Operations, 'watches'>
     readonly event: [Events] extends [never] ? never : EventOf<M>
     readonly rejectionCode: RejectionCodeOf<M>
   }> {
-  const {
-    machine,
-    routes,
-    previous,
-    version,
-    commands = {},
-    queries = {},
-    watches = {},
-    events = null,
-    prefixKinds = [],
-    results = {},
-    open = [],
-    authenticate,
-    perform = {},
-    concurrency = {},
-    ...unknown
-  } = definition
-  for (const name of Object.keys(unknown))
-    refuse(
-      `there is no option '${name}'. Use machine, commands, queries, watches, events, results, authenticate, prefixKinds, open, perform, concurrency, routes, previous or version`,
-    )
+  const { machine, previous, version, setup, topics, statuses = {}, prefixKinds = [] } = definition
+  const { authenticate, perform = {}, concurrency = {} } = definition
+  for (const name of Object.keys(definition))
+    if (!options.includes(name)) refuse(`there is no option '${name}'. Use ${options.join(', ')}`)
   if (machine?.inputs === undefined) refuse('machine must be a result of defineMachine')
   if (previous !== undefined && previous?.interfaces?.[0]?.machine !== machine.previous)
     refuse(`previous must be the service of the machine that is the 'previous' of version ${machine.version}`)
-  if (authenticate !== undefined && typeof authenticate !== 'function')
-    refuse(`authenticate must be a function of the token (got ${inspect(authenticate)})`)
-  const resultSchemas = checkAll('results', results, (schema, name, path) => {
-    if (!Object.hasOwn(commands, name) && !Object.hasOwn(queries, name))
-      refuse(`${path} names no command or query`)
-    return isSchema(schema) ? schema : refuse(`${path} must be a Standard Schema`)
-  })
+  for (const [name, given] of Object.entries({ authenticate, setup, topics }))
+    if (given !== undefined && typeof given !== 'function')
+      refuse(`${name} must be a function (got ${inspect(given)})`)
   for (const name of Object.keys(concurrency))
     if (!Object.hasOwn(perform, name)) refuse(`concurrency.${name} names no handler in perform`)
-  for (const name of open)
-    if (!Object.hasOwn({ ...queries, ...watches }, name))
-      refuse(`open names '${name}', which is no query or watch`)
-  const resultOf = (name: string) => ({ result: resultSchemas.get(name) ?? null })
-  const checkSelections = (option: string, all: object) =>
-    checkAll(option, all, (select, name, path) => ({
-      ...checkSelection(select, path),
-      result: (option === 'queries' && resultSchemas.get(name)) || null,
-      ...(open.includes(name) && { names: () => ({}) }),
-    }))
-  const own: Interface = {
-    machine,
-    commands: checkAll('commands', commands, (rule, name) => ({
-      ...checkCommand(machine, name, rule),
-      ...resultOf(name),
-    })),
-    queries: checkSelections('queries', queries),
-    watches: checkSelections('watches', watches),
-    events: events === null ? null : checkRole('events', events),
-    handlers: perform,
-    concurrency,
-  }
-  for (const name of own.queries.keys())
-    if (own.commands.has(name))
-      refuse(`'${name}' is a command and a query. Rename one: the shell calls both by name`)
-  const interfaces = [own, ...(previous?.interfaces ?? [])]
+  const endpoints = listEndpoints(definition as AnyDefinition)
+  const interfaces = [{ machine, endpoints, handlers: perform, concurrency }, ...(previous?.interfaces ?? [])]
   return {
     machine,
     interfaces,
@@ -235,11 +227,79 @@ export function defineService<
     authenticate,
     ...(version !== undefined && { version }),
     async routes(app, node) {
-      await app.register(derivedRoutes(interfaces), node)
-      await routes?.(app, node)
+      const host = { node, topics: new Topics(node.replica, topics), context: undefined as unknown }
+      app.addHook('preClose', async () => host.topics.close())
+      await app.register(async (derived: Routes) => {
+        answerRejections(derived, statuses)
+        addDerivedRoutes(derived, host as Host, interfaces)
+      })
+      host.context = await setup?.(app, node, host.topics)
       performEffects(node.replica, interfaces)
     },
   }
+}
+
+type AnyDefinition = ServiceDefinition<Machine, never, unknown, unknown, Role, unknown>
+
+const options: readonly string[] = [
+  ...(['machine', 'commands', 'queries', 'watches', 'operations', 'events', 'results', 'topics'] as const),
+  ...(['statuses', 'namespace', 'authenticate', 'prefixKinds', 'open', 'perform', 'concurrency'] as const),
+  ...(['setup', 'previous', 'version'] as const),
+] satisfies (keyof AnyDefinition)[]
+
+function listEndpoints(definition: AnyDefinition): Map<string, Endpoint> {
+  const { machine, commands = {}, queries = {}, watches = {}, operations = {}, events } = definition
+  const { namespace, results = {}, open = [] } = definition
+  for (const [name, schema] of Object.entries(results)) {
+    if (!Object.hasOwn({ ...commands, ...queries }, name)) refuse(`results.${name} names no command or query`)
+    if (!isSchema(schema)) refuse(`results.${name} must be a Standard Schema`)
+  }
+  for (const name of open)
+    if (!Object.hasOwn({ ...queries, ...watches }, name))
+      refuse(`open names '${name}', which is no query or watch`)
+  if (namespace !== undefined && !/^[\w-]+$/.test(namespace))
+    refuse(`namespace must consist of letters, digits, - and _ (got ${inspect(namespace)})`)
+  const prefix = namespace === undefined ? '' : `/${namespace}`
+  const endpoints = new Map<string, Endpoint>()
+  const addAll = (option: string, all: object, make: (name: string, value: unknown) => Endpoint): void => {
+    for (const [name, value] of Object.entries(all)) {
+      // The name is part of a URL, and a property of the client. A slash follows the part of a combined machine.
+      if (!/^[\w-]+(\/[\w-]+)?$/.test(name) || name === 'then' || name === 'toJSON')
+        refuse(`${option} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`)
+      const endpoint = make(name, value)
+      // The shell calls commands and queries by their names alone.
+      const rivals = endpoint.kind === 'watches' ? ['watches'] : ['commands', 'queries']
+      const rival = rivals.find((kind) => endpoints.has(`/${kind}${prefix}/${name}`))
+      if (rival !== undefined) refuse(`${option}.${name} has the name of one of the ${rival}. Rename one`)
+      endpoints.set(`/${endpoint.kind}${prefix}/${name}`, endpoint)
+    }
+  }
+  const resultOf = (name: string): Schema | null => (Object.hasOwn(results, name) && results[name]) || null
+  const ruleOf = (option: string, name: string, select: unknown): Rule => ({
+    ...checkSelection(select, `${option}.${name}`),
+    result: option === 'queries' ? resultOf(name) : null,
+    ...(open.includes(name) && { names: () => ({}) }),
+  })
+  addAll('commands', commands, (name, rule) =>
+    submitting(name, { ...checkCommand(machine, name, rule), result: resultOf(name) }),
+  )
+  addAll('queries', queries, (name, each) => selecting(name, ruleOf('queries', name, each), each as Select))
+  addAll('watches', watches, (name, each) => watching(name, ruleOf('watches', name, each), each as Select))
+  addAll('operations', operations, checkOperation)
+  if (events !== undefined) endpoints.set(`/events${prefix}`, followingEvents(checkRole('events', events)))
+  return endpoints
+}
+
+function checkOperation(name: string, operation: unknown): Endpoint {
+  const { kind, definition } = Object(operation) as Partial<Operation>
+  if (kind === undefined) refuse(`operations.${name} must be made by a function of operationsOf()`)
+  const endpoint = running(kind, definition as Parameters<typeof running>[1])
+  checkRole(`operations.${name}.role`, endpoint.role)
+  checkNames(`operations.${name}`, endpoint.names)
+  for (const field of ['input', 'result'] as const)
+    if (!isSchema(endpoint[field]))
+      refuse(`operations.${name}.${field} must be a Standard Schema. If there is none, use z.void()`)
+  return endpoint
 }
 
 /** An effect that several versions have gets the newest handler. */
@@ -260,25 +320,8 @@ const defaultConcurrency = 16
 const isSchema = (schema: unknown): schema is Schema =>
   typeof (schema as Partial<Schema> | undefined)?.['~standard']?.validate === 'function'
 
-function checkAll<T>(
-  option: string,
-  all: object,
-  check: (value: unknown, name: string, path: string) => T,
-): Map<string, T> {
-  return new Map(
-    Object.entries(all).map(([name, value]) => {
-      // The name is part of a URL, and a property of the client. A slash follows the part of a combined machine.
-      if (!/^[\w-]+(\/[\w-]+)?$/.test(name) || name === 'then' || name === 'toJSON')
-        refuse(
-          `${option} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`,
-        )
-      return [name, check(value, name, `${option}.${name}`)]
-    }),
-  )
-}
-
-function checkCommand({ inputs }: Machine, name: string, rule: unknown): Omit<Callable, 'result'> {
-  const schema =
+function checkCommand({ inputs }: Machine, name: string, rule: unknown): Omit<Rule, 'result'> {
+  const input =
     inputs.get(name) ??
     refuse(
       `the machine has no schema for a command '${name}', so callers could send anything. Add one to its inputs. ` +
@@ -286,11 +329,11 @@ function checkCommand({ inputs }: Machine, name: string, rule: unknown): Omit<Ca
     )
   const { role, names = null } = (
     typeof rule === 'object' && rule !== null ? rule : { role: rule }
-  ) as Partial<Callable>
-  return { schema, role: checkRole(`commands.${name}`, role), names: checkNames(`commands.${name}`, names) }
+  ) as Partial<Rule>
+  return { input, role: checkRole(`commands.${name}`, role), names: checkNames(`commands.${name}`, names) }
 }
 
-function checkNames(path: string, names: Callable['names']): Callable['names'] {
+function checkNames(path: string, names: Rule['names']): Rule['names'] {
   if (names === null || typeof names === 'function') return names
   return refuse(`the names of ${path} must be a function of the input (got ${inspect(names)})`)
 }
@@ -302,12 +345,12 @@ function checkRole(path: string, given: unknown): Role {
   )
 }
 
-function checkSelection(select: unknown, path: string): Omit<Selection, 'result'> {
+function checkSelection(select: unknown, path: string): Omit<Rule, 'result'> {
   if (typeof select !== 'function') refuse(`${path} must be a function of the state (got ${inspect(select)})`)
-  const { schema = null, names = null } = select as Partial<Selection>
+  const { schema = null, names = null } = select as Partial<Query<unknown, Schema, unknown>>
   if (schema === null && select.length === 2)
     refuse(`${path} takes an input, so it needs a schema: query(schema, function)`)
-  return { schema, role: 'reader', names: checkNames(path, names), select: select as Selection['select'] }
+  return { input: schema, role: 'reader', names: checkNames(path, names) }
 }
 
 function refuse(problem: string): never {

@@ -83,5 +83,5 @@ export const notes = defineService({
   },
   results: { echo: typed, size: z.int(), note: z.string().optional() },
   events: 'client',
-  routes: (app, node) => void app.get('/count', allow('reader'), () => node.read(({ count }) => ({ count }))),
+  setup: (app, node) => void app.get('/count', allow('reader'), () => node.read(({ count }) => ({ count }))),
 })

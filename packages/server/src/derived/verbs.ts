@@ -22,7 +22,8 @@ import {
 } from '../command-line/nodes.ts'
 import { accessCommands, type Shell, statusCommand } from '../program/commands.ts'
 import type { DefinedService } from './define-service.ts'
-import type { Interface } from './routes.ts'
+import type { Kind } from './operation.ts'
+import { nameOf } from './routes.ts'
 
 /** Exit code if the machine has rejected a command. */
 const rejected = 3
@@ -41,9 +42,8 @@ export function addVerbs(
 ): void {
   const addConnectionOptions = (command: AnyCommand): void =>
     addNodeOptions(command, findOwnNode(group, port))
-  const names = (kind: 'commands' | 'queries' | 'watches'): string[] => [
-    ...new Set(interfaces.flatMap((each: Interface) => [...each[kind].keys()])),
-  ]
+  const paths = [...new Set(interfaces.flatMap(({ endpoints }) => [...endpoints.keys()]))]
+  const names = (kind: Kind): string[] => paths.filter((path) => path.startsWith(`/${kind}/`)).map(nameOf)
   const addVerb = (verb: string, description: string, choices: readonly string[]) => {
     const command = program
       .command(verb, { hidden: choices.length === 0 })
@@ -101,7 +101,7 @@ function printEach(
   results: (calls: ServiceCalls) => AsyncIterable<unknown>,
 ): Promise<void> {
   async function* lines(nodes: Nodes): AsyncIterable<string> {
-    for await (const result of results(new ServiceCalls(nodes, plainJson)))
+    for await (const result of results(new ServiceCalls(nodes, undefined, plainJson)))
       if (result !== undefined) yield formatFor(process.stdout, `${JSON.stringify(result)}\n`)
   }
   return withNodes(command, (nodes) => pipeline(Readable.from(lines(nodes)), process.stdout, { end: false }))

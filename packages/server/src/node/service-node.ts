@@ -145,11 +145,12 @@ export class ServiceNode<M extends Machine = Machine> {
    * is applied only once, and each copy of the request gets its outcome. So the command's input must follow from the
    * request alone, and the route's answer from the command's outcome. Give the route the schema `idempotencyHeaders`.
    *
+   * @param request `null` submits the command without a key
    * @param caller becomes `ctx.caller` in the reducer. Default: none
    * @throws {RequestError} `bad-request`: the key or the deadline is malformed
    */
-  submitFor(request: FastifyRequest, caller?: Caller): Commands<M> {
-    return this.#submit(readIdempotency(request), caller)
+  submitFor(request: FastifyRequest | null, caller?: Caller): Commands<M> {
+    return this.#submit(request === null ? undefined : readIdempotency(request), caller)
   }
 
   #submit(idempotency: Idempotency | undefined, caller?: Caller): Commands<M> {
@@ -226,7 +227,7 @@ export class ServiceNode<M extends Machine = Machine> {
     this.#host.problems.add(find, options)
   }
 
-  /** Returns the node for the routes of one part of a combined machine, as in `lockRoutes(app, node.part('locks'))`. */
+  /** Returns the node for the routes of one part of a combined machine, as in `service.routes(app, node.part('locks'))`. */
   part<Name extends PartNames<M>>(name: Name): ServiceNode<PartOf<M, Name>> {
     return new ServiceNode(this.replica.part(name), this.#host, `${this.#prefix}${name}.`)
   }

@@ -1,0 +1,147 @@
+// One call of an operation, as the operation's code sees it.
+
+import type { Identity, Page } from '@quorate/client'
+import type { Caller, Commands, EventOf, Machine, StateOf } from '@quorate/core'
+import type { FastifyReply } from 'fastify'
+import { Scope } from '../access/prefixes.ts'
+import { callerOf } from '../access/users.ts'
+import type { ServiceNode } from '../node/service-node.ts'
+import { fillPage, type PageEntry } from './pages.ts'
+import type { Topics } from './topics.ts'
+
+/** The parts of a service on one node that all its calls share. */
+export interface Host<M extends Machine = Machine, Context = unknown> {
+  readonly node: ServiceNode<M>
+  readonly topics: Topics<EventOf<M>>
+  readonly context: Context
+}
+
+export interface CallOptions {
+  readonly reply: FastifyReply
+  /** True if reads may return this node's own state. */
+  readonly isStale: boolean
+  /** True if the command gets the request's idempotency key. */
+  readonly isKeyed: boolean
+  /** Fires when the call must stop waiting. `null` if the operation never waits. */
+  readonly hold: AbortSignal | null
+}
+
+export class Call<M extends Machine = Machine, Context = unknown> {
+  readonly node: ServiceNode<M>
+  /** The result of the service's `setup` on this node. */
+  readonly context: Context
+  readonly topics: Topics<EventOf<M>>
+  /** The authenticated client. */
+  readonly identity: Identity
+  readonly #options: CallOptions
+
+  constructor({ node, topics, context }: Host<M, Context>, options: CallOptions) {
+    this.node = node
+    this.context = context
+    this.topics = topics
+    this.identity = options.reply.request.identity
+    this.#options = options
+  }
+
+  /** The client as reducers see it. */
+  get caller(): Caller {
+    return callerOf(this.identity)
+  }
+
+  /** The header `Idempotency-Key`; `undefined` if the request has none. */
+  get idempotencyKey(): string | undefined {
+    return this.#options.reply.request.headers['idempotency-key'] as string | undefined
+  }
+
+  /** True once the client has disconnected. */
+  get isClosed(): boolean {
+    return this.#options.reply.raw.destroyed
+  }
+
+  /** Submits a command for the caller. Each copy of a request with an idempotency key gets the first outcome. */
+  get submit(): Commands<M> {
+    const { reply, isKeyed } = this.#options
+    return this.node.submitFor(isKeyed ? reply.request : null, this.caller)
+  }
+
+  /** Returns the names of a kind, such as `locks`, that the caller may use. */
+  scope(kind: string): Scope {
+    return new Scope(this.identity, kind)
+  }
+
+  /** Reads as `ServiceNode.read` does, or from this node's own state if the client has asked for `stale`. */
+  async read<T>(select: (state: StateOf<M>) => T): Promise<Awaited<T>> {
+    return await this.node.look(this.#options.isStale, select)
+  }
+
+  /**
+   * Reads one page of a list. The node serves other clients meanwhile.
+   *
+   * @param list yields the entries after the cursor of the input, such as those of a table
+   */
+  page<Item>(
+    { limit }: { readonly limit: number },
+    list: (state: StateOf<M>) => Iterable<PageEntry<Item>>,
+  ): Promise<Page<Item>> {
+    return this.read((state) => fillPage(this.node.givingWay(list(state)), limit))
+  }
+
+  /**
+   * Waits until `isDone` accepts the selected value, or until the client's `holdMs` is over. Returns the value at that
+   * moment. It starts with this node's state, so `submit` or `read` first.
+   *
+   * @param topics `select` runs only after events with one of these topics. Default: after each change of the state
+   * @throws {TypeError} the operation does not have `waits: true`
+   */
+  async until<T>(
+    select: (state: StateOf<M>) => T,
+    isDone: (value: T) => boolean,
+    topics?: readonly string[],
+  ): Promise<T> {
+    const { hold } = this.#options
+    if (hold === null) throw new TypeError('An operation that uses until needs the option waits: true')
+    let value = select(this.node.state)
+    if (isDone(value) || hold.aborted) return value
+    let resume = (): void => {}
+    const wake = (): void => resume()
+    const ends = topics?.map((topic) => this.topics.subscribe(topic, wake)) ?? [
+      this.node.replica.subscribe((state) => state, wake),
+    ]
+    hold.addEventListener('abort', wake)
+    try {
+      do {
+        await new Promise<void>((resolve) => {
+          resume = resolve
+        })
+        value = select(this.node.state)
+      } while (!isDone(value) && !hold.aborted)
+      return value
+    } finally {
+      hold.removeEventListener('abort', wake)
+      for (const end of ends) end()
+    }
+  }
+}
+
+/** The call of a watch, which lasts until its stream closes. */
+export class WatchCall<M extends Machine = Machine, Context = unknown> extends Call<M, Context> {
+  readonly #stream: StreamHandle
+
+  constructor(host: Host<M, Context>, options: CallOptions, stream: StreamHandle) {
+    super(host, options)
+    this.#stream = stream
+  }
+
+  /** Tells the node that the feed may have new values. */
+  readonly wake = (): void => this.#stream.wake()
+
+  /** Runs a function when the stream closes, as in `call.defer(replica.subscribe(select, call.wake))`. */
+  defer(end: () => void): void {
+    this.#stream.ends.push(end)
+  }
+}
+
+export interface StreamHandle {
+  wake(): void
+  readonly ends: (() => void)[]
+}

@@ -1,0 +1,199 @@
+// Each entry of `defineService` becomes an endpoint: its rule, its schemas, and a function that responds to a call.
+
+import { types } from 'node:util'
+import type { Codec } from '@quorate/client/base'
+import { type Caller, type Machine, QuorateError, Rejection, type Schema } from '@quorate/core'
+import type { FastifyReply } from 'fastify'
+import type { Role } from '../access/rules.ts'
+import { eventText } from '../http/event-streams.ts'
+import { RequestError, reportBug, ServiceBug } from '../http/failures.ts'
+import { Call, type CallOptions, type Host, type StreamHandle, WatchCall } from './call.ts'
+import { HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
+import { parseInput, schemaFailed } from './inputs.ts'
+import type { CommandDefinition, FindNames, Kind, WatchDefinition } from './operation.ts'
+
+/** One request, for the version that the group runs. */
+export interface Exchange extends CallOptions {
+  readonly host: Host
+  readonly machine: Machine
+  readonly name: string
+  /** The input before its schema has parsed it. */
+  readonly input: unknown
+  readonly codec: Codec
+}
+
+export interface Endpoint
+  extends Pick<AnyCommand, 'summary' | 'role' | 'waits' | 'idempotent' | 'audit' | 'inputBytesMax'> {
+  readonly kind: Kind | 'events'
+  /** `null` if it takes no input. */
+  readonly input: Schema | null
+  /** Describes the result, or the values of a stream; `null` if the service has no schema for them. */
+  readonly result: Schema | null
+  /** `null` if identities with prefixes may not call it. */
+  readonly names: FindNames<unknown> | null
+  /** True if its stream continues after the header `Last-Event-ID`. */
+  readonly isResumable?: boolean
+  /** Returns the JSON of the response, or the reply that sends a stream. */
+  respond(exchange: Exchange): Promise<string | Buffer | FastifyReply>
+}
+
+export type Rule = Pick<Endpoint, 'role' | 'input' | 'result' | 'names'>
+export type Select = (state: unknown, input: unknown, caller: Caller) => unknown
+
+type AnyCommand = CommandDefinition<Machine, unknown, Schema, Schema>
+type AnyWatch = WatchDefinition<Machine, unknown, Schema, Schema>
+
+/** Submits a command of the machine. */
+export const submitting = (command: string, rule: Rule): Endpoint => ({
+  ...rule,
+  kind: 'commands',
+  summary: `Submits the command ${command}`,
+  async respond(exchange) {
+    const submit = Reflect.get(new Call(exchange.host, exchange).submit, command)
+    const result = await (submit as (input: unknown) => Promise<unknown>)(exchange.input).catch((error) => {
+      // The server's own options are valid, and its bodies fit into a message. So only the schema can cause this code.
+      throw error instanceof QuorateError && error.code === 'BadOption' ? schemaFailed(command, error) : error
+    })
+    return encodeResult(result, exchange.codec)
+  },
+})
+
+/** Returns a function of the state. */
+export const selecting = (name: string, rule: Rule, select: Select): Endpoint => ({
+  ...rule,
+  kind: 'queries',
+  summary: `Returns the result of the query ${name}`,
+  respond(exchange) {
+    const selected = bindSelect(select, rule.input, exchange)
+    return new Call(exchange.host, exchange).read((state) => encodeResult(selected(state), checked(exchange)))
+  },
+})
+
+/** Follows a function of the state. */
+export const watching = (name: string, rule: Rule, select: Select): Endpoint => ({
+  ...rule,
+  kind: 'watches',
+  summary: `Reports the current state of ${name}, and then each change`,
+  isResumable: true,
+  respond: (exchange) =>
+    sendHistory(exchange, reportSelected(bindSelect(select, rule.input, exchange), checked(exchange))),
+})
+
+/** Follows the machine's events. */
+export const followingEvents = (role: Role): Endpoint => ({
+  kind: 'events',
+  summary: "Reports the machine's events",
+  role,
+  input: null,
+  result: null,
+  names: null,
+  isResumable: true,
+  respond: (exchange) => sendHistory(exchange, reportEvents(exchange.codec)),
+})
+
+/** Runs an operation of `operationsOf`. */
+export function running(kind: Kind, definition: AnyCommand | AnyWatch): Endpoint {
+  const { names = null } = definition
+  return {
+    ...definition,
+    kind,
+    names: names === 'scoped' ? () => ({}) : names,
+    respond: 'open' in definition ? (exchange) => sendFeed(definition, exchange) : createRunner(definition),
+  }
+}
+
+function createRunner({ input, result, run }: AnyCommand): Endpoint['respond'] {
+  // Thousands of requests may wait for one change. If they return the same frozen object, they share its JSON.
+  const shared = new WeakMap<object, { readonly codec: Codec; readonly json: Buffer }>()
+  return async (exchange) => {
+    const { name, codec, host } = exchange
+    const value = await run(parseInput(input, name, exchange.input), new Call(host, exchange))
+    const encode = (): string => encodeResult(value, checked(exchange, result))
+    if (typeof value !== 'object' || value === null || !Object.isFrozen(value)) return encode()
+    const known = shared.get(value)
+    if (known?.codec === codec) return known.json
+    const json = Buffer.from(`${encode()}\n`)
+    shared.set(value, { codec, json })
+    return json
+  }
+}
+
+/** Returns the function of a query or watch for one call. That function throws a `ServiceBug` or a `Rejection`. */
+function bindSelect(select: Select, schema: Schema | null, exchange: Exchange): (state: unknown) => unknown {
+  const { name } = exchange
+  const input = schema === null ? undefined : parseInput(schema, name, exchange.input)
+  const { caller } = new Call(exchange.host, exchange)
+  return (state) => {
+    let selected: unknown
+    try {
+      selected = select(state, input, caller)
+    } catch (cause) {
+      if (cause instanceof Rejection) throw cause
+      throw new ServiceBug(500, 'query-failed', `The function of '${name}' has thrown an error`, cause)
+    }
+    if (!types.isPromise(selected)) return selected
+    // Without this handler, a rejection of the promise would end the process.
+    selected.catch(() => {})
+    const cause = new TypeError('Queries and watches must be synchronous')
+    throw new ServiceBug(500, 'query-async', `The function of '${name}' has returned a promise`, cause)
+  }
+}
+
+/** Returns the codec for results that no reducer has returned, so that nothing has checked them yet. */
+const checked = ({ name, codec }: Exchange, schema?: Schema): Pick<Codec, 'encode'> => ({
+  encode(value) {
+    try {
+      return codec.encode(schema === undefined ? value : parseInput(schema, name, value))
+    } catch (cause) {
+      throw new ServiceBug(500, 'bad-result', `The result of '${name}' cannot be sent`, cause)
+    }
+  },
+})
+
+const encodeResult = (result: unknown, codec: Pick<Codec, 'encode'>): string =>
+  JSON.stringify({ result: codec.encode(result) })
+
+/** Returns the data of the event `failed`, with which a stream ends. */
+const describeFailure = ({ reply }: Exchange, error: unknown): object =>
+  error instanceof Rejection ? { code: error.code, message: error.message } : reportBug(reply.request, error)
+
+async function sendHistory(exchange: Exchange, report: Report): Promise<FastifyReply> {
+  const { host, machine, reply } = exchange
+  const { replica, streams } = host.node
+  // After this read, the replica has applied every entry that the client can have seen at another node.
+  await host.node.read(() => undefined)
+  if (replica.version > machine.version)
+    throw new RequestError(503, 'VersionTooNew', 'The group has just switched to another version. Ask again')
+  const position = reply.request.headers['last-event-id'] as string | undefined
+  const failed = (error: unknown): object => describeFailure(exchange, error)
+  return streams.send(reply.request, reply, (wake) => new HistoryFeed({ replica, report, position, wake, failed }))
+}
+
+async function sendFeed({ input, result, open }: AnyWatch, exchange: Exchange): Promise<FastifyReply> {
+  const { host, name, reply } = exchange
+  const stream: StreamHandle = { wake: () => {}, ends: [] }
+  const close = (): void => {
+    for (const end of stream.ends.splice(0)) end()
+  }
+  try {
+    const feed = await open(parseInput(input, name, exchange.input), new WatchCall(host, exchange, stream))
+    const codec = checked(exchange, result)
+    const format = (value: unknown): string => eventText('item', codec.encode(value) ?? null)
+    let hasFailed = false
+    const next = (): string | null => {
+      try {
+        return hasFailed ? null : (feed()?.map(format).join('') ?? null)
+      } catch (error) {
+        hasFailed = true
+        return eventText('failed', describeFailure(exchange, error))
+      }
+    }
+    return host.node.streams.send(reply.request, reply, (wake) => {
+      stream.wake = wake
+      return { next, close }
+    })
+  } catch (error) {
+    close()
+    throw error
+  }
+}

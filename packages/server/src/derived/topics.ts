@@ -1,0 +1,65 @@
+// Wakes the requests that wait for a change. Thousands may wait, so an event of the machine wakes only those that have
+// named one of its topics. If events were missed, for example because the replica received a snapshot, all are woken.
+
+import { type EmittedStream, QuorateError, type Replica } from '@quorate/core'
+
+/** Receives an event, or `null` if events were missed. */
+export type Listener<Event> = (event: Event | null) => void
+
+export class Topics<Event = unknown> {
+  readonly #replica: Replica
+  readonly #topicsOf: ((event: Event) => readonly string[]) | undefined
+  readonly #listeners = new Map<string, Set<Listener<Event>>>()
+  readonly #unsubscribe: () => void
+  #events: EmittedStream | undefined
+  #isClosed = false
+
+  constructor(replica: Replica, topicsOf: ((event: Event) => readonly string[]) | undefined) {
+    this.#replica = replica
+    this.#topicsOf = topicsOf
+    this.#unsubscribe = replica.on('current', () => this.#notifyMissed())
+    if (topicsOf !== undefined) void this.#listen(topicsOf)
+  }
+
+  /**
+   * Calls the listener for each event with this topic. Returns a function that unsubscribes it.
+   *
+   * @throws {TypeError} the service has no `topics`
+   */
+  subscribe(topic: string, listener: Listener<Event>): () => void {
+    if (this.#topicsOf === undefined)
+      throw new TypeError(`To wait for the topic '${topic}', give defineService the option topics`)
+    const listeners = this.#listeners.get(topic) ?? new Set()
+    this.#listeners.set(topic, listeners.add(listener))
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(topic)
+    }
+  }
+
+  /** Stops reading the machine's events. */
+  close(): void {
+    this.#isClosed = true
+    this.#unsubscribe()
+    void this.#events?.return?.()
+  }
+
+  async #listen(topicsOf: (event: Event) => readonly string[]): Promise<void> {
+    while (!this.#isClosed && this.#replica.status.ended === null) {
+      const events = this.#replica.events()
+      this.#events = events
+      try {
+        for await (const { event } of events)
+          for (const topic of topicsOf(event as Event))
+            for (const listener of this.#listeners.get(topic) ?? []) listener(event as Event)
+      } catch (error) {
+        // `Overloaded` means that too many events arrived together, and some were dropped. Start over.
+        if (!(error instanceof QuorateError) || error.code !== 'Overloaded') throw error
+      }
+      this.#notifyMissed()
+    }
+  }
+
+  #notifyMissed(): void {
+    for (const listeners of this.#listeners.values()) for (const listener of listeners) listener(null)
+  }
+}
