@@ -344,6 +344,9 @@ importers:
       '@quorate/lease':
         specifier: workspace:*
         version: link:../../packages/lease
+      '@quorate/locks':
+        specifier: workspace:*
+        version: link:../locks
       '@quorate/privileged':
         specifier: workspace:*
         version: link:../privileged

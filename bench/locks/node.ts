@@ -1,7 +1,7 @@
 // One node of the lock service with a storage, as in `quorate serve`. On command, it also acquires many locks
 // itself, without clients. Argument: the folder of the storage.
 
-import { defaultConfig, lockRoutes, locks } from '@quorate/locks'
+import { defaultConfig, lockService, locks } from '@quorate/locks'
 import { inParallel, type Measured, measureCalls } from '../support/callers.ts'
 import { locksPort } from '../support/clients/quorate.ts'
 import { serveCommands } from '../support/line-program.ts'
@@ -12,7 +12,7 @@ const ttlMs = 300_000
 const inFlight = 256
 const locksInRequest = 10
 
-const node = await openBenchNode({ machine: locks, routes: lockRoutes }, 'locks', process.argv[2] ?? '')
+const node = await openBenchNode(lockService, 'locks', process.argv[2] ?? '')
 const { replica } = node
 const { submit } = replica
 // Without this, the memory of retained log entries would count as memory of locks.

@@ -77,9 +77,9 @@ function formatOutages(): string {
 
 function formatRejections(service: string): string {
   const text = readSources(`services/${service}/src`)
-  const statuses = findPart(text, /Record<RejectionCode, number>> = \{(.*?)\}/s)
+  const statuses = findPart(text, /statuses(?::|.*? =) \{(.*?)\}/s)
   const rows = readComments(findPart(text, /const rejections = \[(.*?)\] as const/s)).map(
-    ([code, meaning]) => [`\`${code}\``, findPart(statuses, new RegExp(`[ ']${code}'?: (\\d+)`)), meaning],
+    ([code, meaning]) => [`\`${code}\``, new RegExp(`[ ']${code}'?: (\\d+)`).exec(statuses)?.[1] ?? '409', meaning],
   )
   return formatTable(['code', 'status', 'meaning'], rows)
 }

@@ -1,9 +1,10 @@
-// The reference pages that follow from the code. They are committed, so that they can be read in the repository.
+// The reference pages and the client's types, which follow from the code. They are committed, so that they can be read in the repository.
 
 import { MemoryMap } from '@quorate/cmap-config'
 import { MemoryDisk, MemoryNetwork } from '@quorate/core'
 import { openNode } from '@quorate/server'
 import { service } from 'quorate'
+import { clientTypesPath, generateClientTypes } from './client-types.ts'
 import { describeCommandLine } from './command-line.ts'
 import { describeErrors } from './errors.ts'
 import { describeMetrics, describeSettings } from './node.ts'
@@ -35,7 +36,8 @@ export async function generateReference(): Promise<Map<string, string>> {
     errors: describeErrors(),
   }
   const notice = '<!-- Generated from the code. To update it, run: npm run docs -- --reference -->'
-  return new Map(
+  const files = new Map(
     Object.entries(pages).map(([name, text]) => [`docs/reference/${name}.md`, `${notice}\n\n${text}\n`]),
   )
+  return files.set(clientTypesPath, await generateClientTypes(node.url))
 }

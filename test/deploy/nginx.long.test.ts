@@ -1,7 +1,7 @@
 // The lock service and the configuration store behind a real nginx. It buffers and compresses answers, and
 // replaces the Host header.
 
-import { lockRoutes, locks } from '@quorate/locks'
+import { lockService, locks } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
 import { store, storeRoutes } from '@quorate/store'
 import * as uvu from 'uvu'
@@ -12,7 +12,7 @@ import { hasNginx, Nginx } from '../support/nginx.ts'
 const test = hasNginx ? uvu.test : uvu.test.skip
 
 test('events of the lock service pass the proxy at once', async () => {
-  const group = await DevGroup.open({ machine: locks, routes: lockRoutes })
+  const group = await DevGroup.open(lockService)
   {
     await using nginx = await Nginx.open(group.url(1))
     const { body } = await fetch(`${nginx.url}/events?lock=`)

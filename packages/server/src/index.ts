@@ -12,7 +12,7 @@ export type { AccessOptions, ServiceRoutes } from './http/app.ts'
 export { readBackup } from './operator/backup.ts'
 export { limitGarbage } from './bounds/garbage.ts'
 export { conditionOf, tagOf } from './http/conditions.ts'
-export type { Call, WatchCall } from './derived/call.ts'
+export type { Call, Collector, WatchCall } from './derived/call.ts'
 export {
   type DefinedService,
   defineService,
@@ -26,7 +26,6 @@ export type { Topics } from './derived/topics.ts'
 export { DevGroup, type DevOptions } from './node/dev-group.ts'
 export { type EventFeed, type EventStreams, eventText, type StreamOptions } from './http/event-streams.ts'
 export { answerRejections, RequestError } from './http/failures.ts'
-export type { HeldLock, HoldLock } from './held-lock.ts'
 export { idempotencyHeaders } from './http/idempotency.ts'
 export { type HttpLimits, hasShare, Quota, searchMs } from './http/limits.ts'
 export { listen } from './http/listen.ts'

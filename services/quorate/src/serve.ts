@@ -2,7 +2,7 @@
 
 import { type CombinedMachine, combine } from '@quorate/core'
 import { jobRoutes, jobs } from '@quorate/jobs'
-import { lockHolder, lockRoutes, locks } from '@quorate/locks'
+import { lockHolder, lockService, locks } from '@quorate/locks'
 import { type Routes, type Service, type ServiceNode, serveCommand } from '@quorate/server'
 import type { Command } from '@quorate/server/command-line'
 import { store, storeRoutes } from '@quorate/store'
@@ -24,7 +24,7 @@ export async function routes(
   options: JobOptions & { readonly dev?: true | undefined; readonly port?: number },
 ): Promise<void> {
   const lockNode = node.part('locks')
-  await app.register(lockRoutes, lockNode)
+  await app.register(lockService.routes, lockNode)
   await app.register(storeRoutes, node.part('store'))
   const holdLock = lockHolder(lockNode)
   await app.register(jobRoutes({ ...runnerOptions(options), holdLock }), node.part('jobs'))

@@ -3,7 +3,7 @@
 
 import { LockClient, StoreClient } from '@quorate/client'
 import { combine, type Machine, MemoryNetwork } from '@quorate/core'
-import { lockRoutes, locks } from '@quorate/locks'
+import { lockService, locks } from '@quorate/locks'
 import { type OpenNode, openNode, type Service } from '@quorate/server'
 import { store, storeRoutes } from '@quorate/store'
 import { test } from 'uvu'
@@ -15,14 +15,14 @@ const nodeids = [1, 2, 3]
 const old = combine({ name: 'all', version: 1, parts: { locks } })
 const oldService: Service<typeof old> = {
   machine: old,
-  routes: async (app, node) => void (await app.register(lockRoutes, node.part('locks'))),
+  routes: async (app, node) => void (await app.register(lockService.routes, node.part('locks'))),
 }
 
 const upgraded = combine({ name: 'all', version: 2, previous: old, parts: { locks, store } })
 const newService: Service<typeof upgraded> = {
   machine: upgraded,
   async routes(app, node) {
-    await app.register(lockRoutes, node.part('locks'))
+    await app.register(lockService.routes, node.part('locks'))
     await app.register(storeRoutes, node.part('store'))
   },
 }

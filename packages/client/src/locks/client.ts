@@ -1,12 +1,10 @@
 // The client of the lock service. It opens sessions, and has the functions that need no session.
 
-import { encodeName, encodeQuery } from '../base/encode.ts'
-import { resultOf } from '../base/errors.ts'
-import { askOnce } from '../base/exactly-once.ts'
-import type { ClientOptions } from '../base/nodes.ts'
-import { Nodes } from '../base/nodes.ts'
-import type { LockInfo, RequestInfo } from './answers.ts'
-import { changes, list, look, watch } from './lock-info.ts'
+import { ServiceCalls } from '../base/calls.ts'
+import { type ClientOptions, Nodes } from '../base/nodes.ts'
+import type { LockInfo, RequestInfo } from '../types.ts'
+import type { LockCalls } from './commands.ts'
+import { changes, watch } from './lock-info.ts'
 import { Session, type SessionOptions } from './session.ts'
 
 export interface LockClientOptions extends ClientOptions {
@@ -45,13 +43,13 @@ const warnProcess = (message: string): void =>
  * ```
  */
 export class LockClient implements AsyncDisposable {
-  readonly #nodes: Nodes
+  readonly #calls: LockCalls
   readonly #sessions = new Set<Session>()
   readonly #warn: (message: string) => void
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
   constructor({ urls, warn = warnProcess, ...options }: LockClientOptions) {
-    this.#nodes = new Nodes(urls, options)
+    this.#calls = new ServiceCalls(new Nodes(urls, options), 'locks')
     let last = ''
     this.#warn = (message) => {
       if (message !== last) warn(message)
@@ -65,7 +63,7 @@ export class LockClient implements AsyncDisposable {
    * @throws {ServiceError} `too-many-sessions`; `bad-request`: `graceMs` is too long
    */
   async openSession(options: SessionOptions = {}): Promise<Session> {
-    const session = await Session.open(this.#nodes, options, this.#warn)
+    const session = await Session.open(this.#calls, options, this.#warn)
     const { signal } = session
     // The session may have expired before the answer arrived.
     if (signal.aborted) return session
@@ -80,9 +78,8 @@ export class LockClient implements AsyncDisposable {
    * Checks whether the token belongs to a present holder. A resource that cannot ask each time can use a `Fence`
    * instead.
    */
-  async validate(lock: string, token: number): Promise<boolean> {
-    const path = `/locks/${encodeName('lock', lock)}/validate?${encodeQuery({ token })}`
-    return resultOf<{ valid: boolean }>(await this.#nodes.ask(() => ({ method: 'GET', path }))).valid
+  validate(lock: string, token: number): Promise<boolean> {
+    return this.#calls.query('validate', { lock, token })
   }
 
   /**
@@ -92,7 +89,7 @@ export class LockClient implements AsyncDisposable {
    */
   async *observe(election: string, signal?: AbortSignal): AsyncGenerator<RequestInfo | null> {
     let before: string | undefined
-    for await (const { holders } of changes(this.#nodes, election, signal)) {
+    for await (const { holders } of changes(this.#calls, election, signal)) {
       const leader = holders[0] ?? null
       const text = JSON.stringify(leader)
       if (text !== before) yield leader
@@ -102,7 +99,7 @@ export class LockClient implements AsyncDisposable {
 
   /** Returns who holds a lock and who waits for it. Works also for a lock that nobody uses. */
   look(lock: string): Promise<LockInfo> {
-    return look(this.#nodes, lock)
+    return this.#calls.query('get', { lock })
   }
 
   /**
@@ -110,7 +107,7 @@ export class LockClient implements AsyncDisposable {
    * waiters.
    */
   list(prefix = ''): AsyncGenerator<LockInfo> {
-    return list(this.#nodes, prefix)
+    return this.#calls.list('list', { prefix })
   }
 
   /**
@@ -120,7 +117,7 @@ export class LockClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   watch(prefix: string, signal: AbortSignal): AsyncGenerator<LockInfo> {
-    return watch(this.#nodes, prefix, signal)
+    return watch(this.#calls, prefix, signal)
   }
 
   /**
@@ -129,12 +126,7 @@ export class LockClient implements AsyncDisposable {
    * @throws {ServiceError} `no-lock`: nobody holds it
    */
   async forceRelease(lock: string): Promise<number> {
-    const answer = await askOnce(this.#nodes, {
-      method: 'POST',
-      path: '/operator/force-release',
-      body: { lock },
-    })
-    return resultOf<{ requests: number }>(answer).requests
+    return (await this.#calls.submit('forceRelease', { lock })).requests
   }
 
   /**
@@ -143,14 +135,14 @@ export class LockClient implements AsyncDisposable {
    * @param signal when it fires, the client stops trying. Sessions that are still open then expire by themselves
    */
   async close(signal?: AbortSignal): Promise<void> {
-    const stop = (): void => this.#nodes.close()
+    const stop = (): void => this.#calls.nodes.close()
     if (signal?.aborted) stop()
     else signal?.addEventListener('abort', stop)
     const outcomes: PromiseSettledResult<void>[] = []
     // Sessions may be opened while others are being closed.
     while (this.#sessions.size > 0)
       outcomes.push(...(await Promise.allSettled([...this.#sessions].map((session) => session.close()))))
-    this.#nodes.close()
+    this.#calls.nodes.close()
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
   }
 

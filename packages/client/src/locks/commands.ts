@@ -4,8 +4,13 @@
 // late commands with a lower generation.
 
 import { allowManyListeners, type RenewableLease } from '@quorate/lease'
-import { errorOf, failureOf, resultOf } from '../base/errors.ts'
-import { type Nodes, type Patience, pause, type Request } from '../base/nodes.ts'
+import { type InputOf, type ResultOf, type ServiceCalls, ServiceRejection } from '../base/calls.ts'
+import { type Patience, pause, type Request } from '../base/nodes.ts'
+import type { LocksOperations, RequestStatus } from '../types.ts'
+
+export type LockCalls = ServiceCalls<LocksOperations>
+
+type All = LocksOperations['commands']
 
 /** How long a node may delay its answer while nothing changes. The client then asks again. */
 export const holdMs = 15_000
@@ -14,18 +19,15 @@ export const holdMs = 15_000
 const retryMs = 1_000
 
 export class Commands {
-  readonly nodes: Nodes
+  readonly calls: LockCalls
   readonly lease: RenewableLease
   readonly session: string
-  /** Path of the session. */
-  readonly path: string
   #generation = 0
 
-  constructor(nodes: Nodes, lease: RenewableLease, session: string) {
-    this.nodes = nodes
+  constructor(calls: LockCalls, lease: RenewableLease, session: string) {
+    this.calls = calls
     this.lease = lease
     this.session = session
-    this.path = `/sessions/${encodeURIComponent(session)}`
   }
 
   /** Increases when a command gets no answer: that command may still be applied. */
@@ -36,33 +38,49 @@ export class Commands {
   /**
    * Sends a command until a node answers it.
    *
-   * @param next creates the HTTP request for each attempt
+   * @param fields returns the input for each attempt
    * @throws {ServiceError} the service refuses it, or no node answers
    * @throws the signal's reason
    */
-  async send<T>(next: () => Request, patience: Patience = this.patience()): Promise<T> {
-    for (;;) {
-      const answer = await this.nodes.ask(() => this.#stamped(next()), patience)
-      const { code, generation = 0 } = (failureOf(answer) ?? {}) as { code?: string; generation?: number }
-      if (code === 'session-ended') this.lease.end(errorOf(answer))
-      if (code !== 'superseded') return resultOf(answer)
-      this.#generation = Math.max(this.#generation, generation)
+  async send<Name extends 'acquire' | 'release' | 'proclaim' | 'setValue'>(
+    name: Name,
+    fields: () => Omit<InputOf<All[Name]>, 'session' | 'generation'>,
+    { holdMs = 0, ...patience }: Patience & Pick<Request, 'holdMs'> = this.patience(),
+  ): Promise<ResultOf<All[Name]>> {
+    const { calls, session } = this
+    const next = (): Request => {
+      const generation = this.#generation
+      const unanswered = (): void => {
+        if (this.#generation === generation) this.#generation += 1
+      }
+      const input = { ...fields(), session, generation } as InputOf<All[Name]>
+      return { ...calls.request('commands', name, input), holdMs, unanswered }
     }
+    for (;;)
+      try {
+        return calls.read(await calls.nodes.ask(next, patience))
+      } catch (error) {
+        if (!(error instanceof ServiceRejection) || error.code !== 'superseded') throw this.#noteEnd(error)
+        this.#generation = Math.max(this.#generation, error.details['generation'] as number)
+      }
+  }
+
+  /** Returns what became of a lock request. */
+  status(id: string, options: Patience & Pick<Request, 'holdMs'> = this.patience()): Promise<RequestStatus> {
+    return this.calls.query('request', { session: this.session, id }, options).catch((error) => {
+      throw this.#noteEnd(error)
+    })
   }
 
   /** Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to answer. */
   patience(signal: AbortSignal = this.lease.signal, waitMs: number = Number.POSITIVE_INFINITY): Patience {
-    return { signal, untilMs: performance.now() + waitMs + this.nodes.deadlineMs }
-  }
-
-  requestPath(id: string): string {
-    return `${this.path}/requests/${id}`
+    return { signal, untilMs: performance.now() + waitMs + this.calls.nodes.deadlineMs }
   }
 
   /** Ends a lock request, whether it waits or was granted. */
   async takeBack(id: string, patience?: Patience): Promise<void> {
     try {
-      await this.send(() => ({ method: 'DELETE', path: this.requestPath(id) }), patience)
+      await this.send('release', () => ({ id }), patience)
     } catch (error) {
       // The end of the session also ends its requests.
       if (!this.lease.signal.aborted) throw error
@@ -81,15 +99,10 @@ export class Commands {
     }
   }
 
-  #stamped(request: Request): Request {
-    const generation = this.#generation
-    return {
-      ...request,
-      ...(generation > 0 && request.method !== 'GET' && { path: `${request.path}?generation=${generation}` }),
-      unanswered: () => {
-        if (this.#generation === generation) this.#generation += 1
-      },
-    }
+  /** Ends the lease if the error says that the session has ended. Returns the error. */
+  #noteEnd(error: unknown): unknown {
+    if (error instanceof ServiceRejection && error.code === 'session-ended') this.lease.end(error)
+    return error
   }
 }
 

@@ -1,6 +1,6 @@
 // Keeps a session alive. Each confirmed renewal extends the client's lease, and names the lifetime by which it does.
 
-import { errorOf } from '../base/errors.ts'
+import { ServiceError } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
 import { pause } from '../base/nodes.ts'
 import { NoAnswer } from '../base/transport.ts'
@@ -43,7 +43,8 @@ export class KeepAlive {
   }
 
   async #run(openedAtMs: number): Promise<void> {
-    const { nodes, lease } = this.#commands
+    const { calls, lease } = this.#commands
+    const { nodes } = calls
     const { signal } = lease
     await pause(openedAtMs + this.#safeMs * renewalPart - performance.now(), signal)
     // If this loop renewed an ended lease, the locks would stay blocked for longer, although nobody uses them.
@@ -60,22 +61,20 @@ export class KeepAlive {
 
   /** Asks a node to keep the session alive. Returns whether the group has confirmed it. */
   async #confirm(node: Node): Promise<boolean> {
-    const { nodes, lease, path } = this.#commands
+    const { calls, lease, session } = this.#commands
     const sentAtMs = performance.now()
-    const request = { method: 'PUT', path: `${path}/alive`, answerMs: this.#safeMs, stays: true } as const
-    const answer = await nodes.attempt(node, request, lease.signal)
-    const body = answer instanceof NoAnswer || answer.status !== 200 ? null : answer.body
-    const { ttlMs } = (body ?? {}) as { readonly ttlMs?: unknown }
-    if (typeof ttlMs === 'number') {
-      this.ttlMs = ttlMs
-      lease.extend(sentAtMs + ttlMs)
+    const request = { ...calls.request('commands', 'keepAlive', { session }), answerMs: this.#safeMs, stays: true }
+    try {
+      const answer = await calls.nodes.attempt(node, request, lease.signal)
+      if (answer instanceof NoAnswer) throw answer
+      this.ttlMs = calls.read<{ readonly ttlMs: number }>(answer).ttlMs
+      lease.extend(sentAtMs + this.ttlMs)
       return true
+    } catch (error) {
+      if (error instanceof ServiceError && error.code === 'session-ended') lease.end(error)
+      // Another node may accept a token that this node refuses, for example because its clock is wrong.
+      else if (!lease.signal.aborted) calls.nodes.leave(node, (error as Error | NoAnswer).message)
+      return false
     }
-    if (lease.signal.aborted) return false
-    const error = answer instanceof NoAnswer ? answer : errorOf(answer)
-    if ('code' in error && error.code === 'session-ended') lease.end(error)
-    // Another node may accept a token that this node refuses, for example because its clock is wrong.
-    else nodes.leave(node, error.message)
-    return false
   }
 }

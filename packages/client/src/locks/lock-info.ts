@@ -1,59 +1,33 @@
-// Shows who holds locks and who waits for them, now and after each change.
+// Follows who holds locks and who waits for them.
 
-import { encodeName, encodeQuery } from '../base/encode.ts'
-import { resultOf } from '../base/errors.ts'
-import { follow, type ServiceEvent } from '../base/event-stream.ts'
-import type { Nodes, Patience } from '../base/nodes.ts'
 import { readAhead } from '../base/read-ahead.ts'
-import type { LockInfo } from './answers.ts'
-import { holdMs } from './commands.ts'
-
-/** Returns the state of a lock, even if nobody uses it. */
-export async function look(nodes: Nodes, lock: string, patience?: Patience): Promise<LockInfo> {
-  return resultOf(await nodes.ask(() => ({ method: 'GET', path: pathOf(lock) }), patience))
-}
-
-/** Lists the locks in use whose names begin with `prefix`, sorted by name. */
-export async function* list(nodes: Nodes, prefix: string, patience?: Patience): AsyncGenerator<LockInfo> {
-  for (let after: string | null = ''; after !== null; ) {
-    const query: Record<string, string> = { prefix, ...(after !== '' && { after }) }
-    const path = `/locks?${encodeQuery(query)}`
-    const answer = await nodes.ask(() => ({ method: 'GET', path }), patience)
-    const page: { locks: LockInfo[]; after: string | null } = resultOf(answer)
-    yield* page.locks
-    after = page.after
-  }
-}
+import type { LockInfo } from '../types.ts'
+import { holdMs, type LockCalls } from './commands.ts'
 
 /** Yields a lock now, and again after each change. If changes follow quickly, some are skipped, but never the last. */
-export async function* changes(nodes: Nodes, lock: string, signal?: AbortSignal): AsyncGenerator<LockInfo> {
-  const patience = { signal, untilMs: Number.POSITIVE_INFINITY }
-  // The service waits until the lock's tag differs from `seen`. No lock has the tag `none`, so the first answer comes
-  // at once.
-  for (let seen = 'none'; ; ) {
-    const path = `${pathOf(lock)}/changes?seen=${seen}`
-    const answer = await nodes.ask(() => ({ method: 'GET', path, holdMs }), patience)
-    const view = resultOf<LockInfo & { readonly tag: string; readonly changed: boolean }>(answer)
-    if (view.changed) yield view
-    seen = view.tag
+export async function* changes(calls: LockCalls, lock: string, signal?: AbortSignal): AsyncGenerator<LockInfo> {
+  const options = { signal, holdMs, untilMs: Number.POSITIVE_INFINITY }
+  for (let seen: string | undefined; ; ) {
+    const shown = await calls.query('get', { lock, seen }, options)
+    if (shown.tag !== seen) yield shown
+    seen = shown.tag
   }
 }
 
 /** Yields all locks whose names begin with `prefix`, and then each one again when it has changed. */
-export async function* watch(nodes: Nodes, prefix: string, signal: AbortSignal): AsyncGenerator<LockInfo> {
-  const path = `/events?lock=${encodeName('prefix', prefix)}`
+export async function* watch(calls: LockCalls, prefix: string, signal: AbortSignal): AsyncGenerator<LockInfo> {
   const seen = new Set<string>()
   // A watch that has begun outlasts a dead host.
   const patience = { signal, untilMs: Number.POSITIVE_INFINITY }
-  const lockOf = ({ event, data }: ServiceEvent): string | null =>
-    event === 'changed' ? `${data['lock']}` : null
-  for await (const event of readAhead((end) => follow(nodes, path, end), lockOf, signal)) {
-    const changed = lockOf(event)
-    if (changed === null) for await (const { lock } of list(nodes, prefix, patience)) seen.add(lock)
+  async function* readNames(end: AbortSignal): AsyncGenerator<string | null> {
+    for await (const { value } of calls.stream('changes', () => ({ prefix }), end)) yield* value ?? [null]
+  }
+  for await (const changed of readAhead(readNames, (name) => name, signal)) {
+    if (changed === null) for await (const { lock } of calls.list('list', { prefix }, patience)) seen.add(lock)
     else seen.add(changed)
     // If events were missed, also yield the locks that were in use before: they may be free now.
     for (const lock of changed === null ? [...seen] : [changed]) {
-      const view = await look(nodes, lock, patience)
+      const view = await calls.query('get', { lock }, patience)
       if (isUnused(view)) seen.delete(lock)
       yield view
     }
@@ -63,5 +37,3 @@ export async function* watch(nodes: Nodes, prefix: string, signal: AbortSignal):
 /** Returns whether the lock is unused. `list` leaves out unused locks. */
 const isUnused = ({ used, sharers, waiting, delayedUntilMs, values }: LockInfo): boolean =>
   used + sharers + waiting + delayedUntilMs + Object.keys(values).length === 0
-
-const pathOf = (lock: string): string => `/locks/${encodeName('lock', lock)}`

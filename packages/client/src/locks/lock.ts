@@ -1,15 +1,13 @@
 // Requests for locks, and the lock that a session holds once its request is granted.
 
 import { type HeldLease, Lease } from '@quorate/lease'
-import { checkDuration, encodeName } from '../base/encode.ts'
+import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
+import type { RequestStatus, WantedLock } from '../types.ts'
 import { type Commands, Either, holdMs } from './commands.ts'
 
 /** A lock to acquire. A plain name asks for the lock exclusively. */
-export type Want =
-  | string
-  | { readonly mode: 'exclusive' | 'shared'; readonly lock: string }
-  | { readonly mode: 'permits'; readonly lock: string; readonly count: number; readonly of: number }
+export type Want = string | WantedLock
 
 /** Asks for a lock that others may share at the same time. */
 export const shared = (lock: string): Want => ({ mode: 'shared', lock })
@@ -23,7 +21,7 @@ export const permits = (lock: string, count: number, of: number): Want => ({
 })
 
 /** Turns plain names into requests for exclusive locks. */
-export function wantsOf(given: Want | readonly Want[]): Exclude<Want, string>[] {
+export function wantsOf(given: Want | readonly Want[]): WantedLock[] {
   const wants = Array.isArray(given) ? given : [given as Want]
   return wants.map((want) => (typeof want === 'object' ? want : { mode: 'exclusive', lock: want }))
 }
@@ -53,11 +51,6 @@ interface Grant {
   readonly tokens: Readonly<Record<string, number>>
 }
 
-interface Status {
-  readonly status: 'granted' | 'waiting' | 'none'
-  readonly tokens?: Grant['tokens']
-}
-
 /**
  * Acquires locks with one request, which waits in the service's queue. Withdraws the request before it throws an error.
  *
@@ -79,21 +72,17 @@ export async function acquire(
   const endMs = performance.now() + waitMs
   using either = signal && new Either(commands.lease.signal, signal)
   const patience = commands.patience(either?.signal, waitMs)
-  const hold = waitMs === 0 ? {} : { holdMs }
+  const hold = { ...patience, holdMs: waitMs === 0 ? 0 : holdMs }
+  const fields = () => {
+    const leftMs = isEndless ? null : Math.max(0, Math.round(endMs - performance.now()))
+    return { id, owner, waitMs: leftMs, wants: wantsOf(wants), ...rest }
+  }
   let isAccepted = false
-  let answer: Status
+  let answer: RequestStatus
   try {
-    answer = await commands.send<Status>(() => {
-      const leftMs = isEndless ? null : Math.max(0, Math.round(endMs - performance.now()))
-      const body = { id, owner, waitMs: leftMs, wants: wantsOf(wants), ...rest }
-      return { method: 'POST', path: `${commands.path}/requests`, body, ...hold }
-    }, patience)
+    answer = await commands.send('acquire', fields, hold)
     isAccepted = true
-    while (answer.status === 'waiting')
-      answer = await commands.send(
-        () => ({ method: 'GET', path: commands.requestPath(id), holdMs }),
-        patience,
-      )
+    while (answer.status === 'waiting') answer = await commands.status(id, hold)
   } catch (error) {
     // A refused request need not be withdrawn, unless a node may still apply an earlier attempt of it. That is possible
     // if a command got no answer, which increases `generation`.
@@ -105,7 +94,7 @@ export async function acquire(
   commands.lease.signal.throwIfAborted()
   if (answer.status === 'none' && isEndless)
     throw new ServiceError('released-by-operator', 'An operator took the lock away as soon as it was granted')
-  return answer.tokens ? { id, tokens: answer.tokens } : null
+  return answer.status === 'granted' ? { id, tokens: answer.tokens } : null
 }
 
 /** A lock that a session holds, or several locks that it acquired with one request. */
@@ -169,8 +158,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * @throws {ServiceError} `not-holder`, `session-ended`
    */
   async proclaim(value: string | null): Promise<void> {
-    const path = `${this.#commands.requestPath(this.#id)}/value`
-    await this.#commands.send(() => ({ method: 'PUT', path, body: { value } }))
+    await this.#commands.send('proclaim', () => ({ id: this.#id, value }))
   }
 
   /**
@@ -180,9 +168,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
    * @throws {ServiceError} `not-holder`, `session-ended`, `too-many-values`
    */
   async setValue(name: string, value: string | null, lock: string = this.#first): Promise<void> {
-    const path = `/locks/${encodeName('lock', lock)}/values/${encodeName('name', name)}`
-    const body = { session: this.#commands.session, id: this.#id, value }
-    await this.#commands.send(() => ({ method: 'PUT', path, body }))
+    await this.#commands.send('setValue', () => ({ id: this.#id, lock, name, value }))
   }
 
   /**

@@ -2,7 +2,6 @@
 // It may miss events, so all locks are checked whenever a stream begins, and every few seconds while there is no stream.
 
 import { ServiceError } from '../base/errors.ts'
-import { follow } from '../base/event-stream.ts'
 import { pause } from '../base/nodes.ts'
 import type { Commands } from './commands.ts'
 import type { Lock } from './lock.ts'
@@ -34,15 +33,14 @@ export class Losses {
 
   /** Follows the service's events until the session ends. */
   async #follow(): Promise<void> {
-    const { nodes, lease, session } = this.#commands
-    const path = `/events?losses=${encodeURIComponent(session)}`
+    const { calls, lease, session } = this.#commands
     for (let hasFailed = false; !lease.signal.aborted; ) {
       try {
         if (hasFailed) await this.#look()
-        for await (const { event, data } of follow(nodes, path, lease.signal)) {
-          if (event === 'lost') this.#lose(`${data['id']}`)
-          else if (event === 'session-ended')
-            lease.end(new ServiceError('session-ended', `The group has ended the session: ${data['reason']}`))
+        for await (const { value } of calls.stream('losses', () => ({ session }), lease.signal)) {
+          if (value?.type === 'lost') this.#lose(value.id)
+          else if (value?.type === 'session-ended')
+            lease.end(new ServiceError('session-ended', `The group has ended the session: ${value.reason}`))
           else await this.#look()
         }
       } catch (error) {
@@ -57,8 +55,7 @@ export class Losses {
   /** Checks all locks, because some events may have been missed. */
   async #look(): Promise<void> {
     for (const id of [...this.#locks.keys()]) {
-      const path = this.#commands.requestPath(id)
-      const { status } = await this.#commands.send<{ status: string }>(() => ({ method: 'GET', path }))
+      const { status } = await this.#commands.status(id)
       // The client may have released the lock meanwhile.
       if (status === 'none' && this.#locks.has(id)) this.#lose(id)
     }

@@ -2,13 +2,14 @@
 
 import { RenewableLease } from '@quorate/lease'
 import { describeProgram } from '#transport'
+import type { ResultOf } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
-import { resultOf, ServiceError } from '../base/errors.ts'
-import type { Nodes } from '../base/nodes.ts'
+import { ServiceError } from '../base/errors.ts'
 import { randomId } from '../base/random-id.ts'
-import { Commands } from './commands.ts'
+import type { LocksOperations } from '../types.ts'
+import { Commands, type LockCalls } from './commands.ts'
 import { KeepAlive, type Opening } from './keep-alive.ts'
-import { defaultGraceMs, type Outage, shortSessionWarning } from './lifetimes.ts'
+import { defaultGraceMs, shortSessionWarning } from './lifetimes.ts'
 import { type AcquireOptions, acquire, Lock, type Want, wantsOf } from './lock.ts'
 import { Losses } from './losses.ts'
 
@@ -50,10 +51,7 @@ const pausedHint =
 const sameIdMs = ({ ttlMs = 15_000, graceMs = defaultGraceMs(ttlMs) }: SessionOptions): number =>
   Math.min((ttlMs - graceMs) / 3, 10_000)
 
-interface Opened extends Outage {
-  readonly session: string
-  readonly ttlMs: number
-}
+type Opened = ResultOf<LocksOperations['commands']['openSession']>
 
 export class Session implements AsyncDisposable {
   /** The session's name at the service. */
@@ -69,7 +67,7 @@ export class Session implements AsyncDisposable {
 
   /** @throws {ServiceError} see `LockClient.openSession` */
   static async open(
-    nodes: Nodes,
+    calls: LockCalls,
     options: SessionOptions,
     warn: (message: string) => void,
   ): Promise<Session> {
@@ -77,15 +75,15 @@ export class Session implements AsyncDisposable {
     checkDuration('graceMs', options.graceMs ?? 0)
     let id = ''
     let openedAtMs = Number.NEGATIVE_INFINITY
-    const answer = await nodes.ask(
+    const answer = await calls.nodes.ask(
       () => {
         const nowMs = performance.now()
         if (nowMs - openedAtMs > sameIdMs(options)) [id, openedAtMs] = [randomId(), nowMs]
-        return { method: 'POST', path: '/sessions', body: { ...body, program, id } }
+        return calls.request('commands', 'openSession', { ...body, program, id })
       },
       { signal },
     )
-    const opened = resultOf<Opened>(answer)
+    const opened = calls.read<Opened>(answer)
     const { session, ttlMs } = opened
     const { graceMs = defaultGraceMs(ttlMs) } = options
     if (!(graceMs < ttlMs))
@@ -95,16 +93,16 @@ export class Session implements AsyncDisposable {
       )
     const warning = shortSessionWarning(opened, ttlMs, graceMs)
     if (warning !== null) warn(warning)
-    return new Session(nodes, session, { sentAtMs: openedAtMs, ttlMs, graceMs })
+    return new Session(calls, session, { sentAtMs: openedAtMs, ttlMs, graceMs })
   }
 
-  private constructor(nodes: Nodes, id: string, opening: Opening) {
+  private constructor(calls: LockCalls, id: string, opening: Opening) {
     const { sentAtMs, ttlMs, graceMs } = opening
     const message = 'No node has confirmed the session in time, so others may get its locks'
-    const reason = () => new ServiceError('session-ended', `${message}. ${nodes.problems || pausedHint}`)
+    const reason = () => new ServiceError('session-ended', `${message}. ${calls.nodes.problems || pausedHint}`)
     this.id = id
     this.graceMs = graceMs
-    this.#commands = new Commands(nodes, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)
+    this.#commands = new Commands(calls, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)
     this.#losses = new Losses(this.#commands)
     this.#keepAlive = new KeepAlive(this.#commands, opening)
   }
@@ -183,9 +181,9 @@ export class Session implements AsyncDisposable {
   }
 
   async #delete(): Promise<void> {
-    const { nodes, path } = this.#commands
+    const { calls, session } = this.#commands
     try {
-      resultOf(await nodes.ask(() => ({ method: 'DELETE', path })))
+      calls.read(await calls.nodes.ask(() => calls.request('commands', 'closeSession', { session })))
     } catch (error) {
       // The session is not kept alive any more, so it ends by itself.
       if (!(error instanceof ServiceError && error.code === 'unavailable')) throw error

@@ -97,11 +97,11 @@ export class Scope {
   /**
    * Yields the entries of a table whose keys the identity may use, in order. Other entries cost no time.
    *
-   * @param part only keys that begin with `prefix`, and come after the key `after`
+   * @param part only keys that begin with `prefix`, and come after the key `cursor`
    */
   *list<Entry extends readonly [key: string, value: unknown]>(
     table: { range(range: TableRange): Iterable<Entry> },
-    { prefix = '', after }: { readonly prefix?: string; readonly after?: string | undefined } = {},
+    { prefix = '', cursor: after }: { readonly prefix?: string; readonly cursor?: string | undefined } = {},
   ): Generator<Entry, void> {
     for (const own of this.has(prefix) ? [prefix] : this.prefixes.filter((each) => each.startsWith(prefix)))
       for (const entry of table.range({ from: after !== undefined && after >= own ? `${after}\0` : own })) {

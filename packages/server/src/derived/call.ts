@@ -7,7 +7,7 @@ import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { fillPage, type PageEntry } from './pages.ts'
-import type { Topics } from './topics.ts'
+import type { Listener, Topics } from './topics.ts'
 
 /** The parts of a service on one node that all its calls share. */
 export interface Host<M extends Machine = Machine, Context = unknown> {
@@ -139,6 +139,37 @@ export class WatchCall<M extends Machine = Machine, Context = unknown> extends C
   defer(end: () => void): void {
     this.#stream.ends.push(end)
   }
+
+  /** Calls the listener for each event with this topic, until the stream closes. */
+  subscribe(topic: string, listener: Listener<EventOf<M>>): void {
+    this.defer(this.topics.subscribe(topic, listener))
+  }
+
+  /** Returns a bounded set for news that the state does not show, such as the names of what has changed. */
+  collect<Item>(): Collector<Item> {
+    let items: Set<Item> | null = null
+    return {
+      add: (item) => {
+        if (item === null || items?.add(item).size === collectedMax) items = null
+        this.wake()
+      },
+      take() {
+        const taken = items && [...items]
+        items = new Set()
+        return taken
+      },
+    }
+  }
+}
+
+/** If a client has this many unread items, they are dropped. */
+const collectedMax = 256
+
+export interface Collector<Item> {
+  /** Adds an item, and wakes the feed. `null` says that items were missed. */
+  add(item: Item | null): void
+  /** Removes and returns the items. Returns `null` at first, and if some were missed: the client must read the state. */
+  take(): Item[] | null
 }
 
 export interface StreamHandle {

@@ -237,7 +237,7 @@ test('a wrong definition is refused', () => {
   )
   throws(
     () => defineService({ machine, commands: { put: 'client' }, queries: { put: () => 1 } }),
-    /a command and a query/,
+    /queries\.put has the name of one of the commands/,
   )
   throws(() => defineService({ machine, queries: { ':any': () => 1 } }), /cannot have the name/)
   throws(() => defineService({ machine, previous: notes }), /previous must be/)

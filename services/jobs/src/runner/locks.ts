@@ -3,7 +3,7 @@
 // until the attempt is back. So other clients of a lock cannot starve a run.
 
 import { Rejection } from '@quorate/core'
-import type { HeldLock, HoldLock } from '@quorate/server'
+import type { HeldLock, HoldLock } from '@quorate/locks'
 import type { AttemptInput } from '../machine/state.ts'
 
 /** How long a node keeps a lock for an attempt. The attempt may have been stopped, or may have gone to another node. */

@@ -10,14 +10,14 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
 import { locks } from '../machine/machine.ts'
-import { lockRoutes } from '../server/routes.ts'
+import { lockService } from '../server/service.ts'
 import { patience } from './client-suite.test-support.ts'
 
 test('a client sends its token only to a node whose certificate it trusts', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lock-tls-'))
   const paths = certify(folder, 'node')
   const node = await openNode(
-    { machine: locks, routes: lockRoutes },
+    lockService,
     {
       group: 'locks',
       transport: new MemoryNetwork({ nodes: [1] }).node(1),

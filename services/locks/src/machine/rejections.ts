@@ -50,18 +50,24 @@ export const valueLengthMax = 4_096
 
 const halfOfPair = /\p{Cs}/u
 
+/** Returns the rule that a name breaks; `null` if it is valid. */
+export function findNameProblem(name: string, lengthMax: number): string | null {
+  if (typeof name !== 'string' || name === '' || name.length > lengthMax || name.includes(separator))
+    return `must be 1 to ${lengthMax} characters without a NUL`
+  // JSON can express half of a surrogate pair, but UTF-8 cannot. So no shell could ask for such a name.
+  if (halfOfPair.test(name)) return 'must not contain half of a surrogate pair'
+  // Responses contain JSON objects with names as keys, and many programs lose the key `__proto__`.
+  return name === '__proto__' ? 'must not be __proto__' : null
+}
+
 /**
- * Checks a name. The HTTP interface checks names, too, but code within a node submits commands directly.
+ * Checks a name. The operations check names, too, but code within a node submits commands directly.
  *
  * @throws {Rejection} `bad-request`
  */
 export function checkName(what: string, name: string, lengthMax: number = nameLengthMax): void {
-  if (typeof name !== 'string' || name === '' || name.length > lengthMax || name.includes(separator))
-    reject('bad-request', `${what} must be 1 to ${lengthMax} characters without a NUL`)
-  // JSON can express half of a surrogate pair, but a URL cannot. So nobody could ask for such a name.
-  if (halfOfPair.test(name)) reject('bad-request', `${what} must not contain half of a surrogate pair`)
-  // Answers contain JSON objects with names as keys, and many programs lose the key `__proto__`.
-  if (name === '__proto__') reject('bad-request', `${what} must not be __proto__`)
+  const problem = findNameProblem(name, lengthMax)
+  if (problem !== null) reject('bad-request', `${what} ${problem}`)
 }
 
 /** @throws {Rejection} `bad-request`: the value is neither `null` nor a string of up to `valueLengthMax` characters */

@@ -2,14 +2,37 @@
 
 import { randomUUID } from 'node:crypto'
 import { defaultGraceMs, describeProgram, pause, renewalPart } from '@quorate/client/base'
-import { Rejection } from '@quorate/core'
+import { type HeldLease, Rejection } from '@quorate/core'
 import { RenewableLease } from '@quorate/lease'
-import type { HoldLock } from '@quorate/server'
 import type { LockReplica } from '../machine/machine.ts'
 import { clientOfNode, type SessionLease } from '../machine/sessions.ts'
 import { type ReadonlyLockState, type Request, requestKey } from '../machine/state.ts'
 import { Renewals } from './renewals.ts'
-import type { LockNode } from './waits.ts'
+import type { LockNode } from './define.ts'
+
+/** A lock that this node holds. Child processes can use it as their lease: see `@quorate/lease/process`. */
+export interface HeldLock extends HeldLease {
+  /** Fires when the lock is released or lost, or may be lost soon. */
+  readonly signal: AbortSignal
+  /** Fencing token. */
+  readonly token: number
+  release(): void
+}
+
+/**
+ * Waits for a lock, and holds it until `release` is called.
+ *
+ * @param holder text that describes this holder to others
+ * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: the lock service refuses
+ * @throws {Error} the group could not be reached for too long
+ * @throws the reason of `signal`, if it fires before this node has the lock
+ */
+export type HoldLock = (
+  lock: string,
+  holder: string,
+  signal: AbortSignal,
+  options?: { readonly wait: boolean },
+) => Promise<HeldLock>
 
 /**
  * Returns a function that acquires locks for this node.

@@ -1,12 +1,13 @@
-// Metrics of the locks. `waits` and the number of grants differ between nodes. All other metrics are the
+// Metrics of the locks. The number of grants differs between nodes. All other metrics are the
 // same on all nodes that are up to date.
 
-import { addGauges, checkQuota } from '@quorate/server'
+import { addGauges, checkQuota, type Topics } from '@quorate/server'
 import { Counter } from 'prom-client'
-import type { LockNode, Waits } from './waits.ts'
+import type { LockEvent } from '../machine/events.ts'
+import { type LockNode, topic } from './define.ts'
 
 /** Adds metrics to a node, and warns before the memory for locks is used up. */
-export function measure(node: LockNode, waits: Waits): void {
+export function measure(node: LockNode, topics: Topics<LockEvent>): void {
   addGauges(node.metrics, 'quorate_locks_', {
     sessions: ['Sessions', () => node.state.sessions.size],
     in_use: [
@@ -18,7 +19,6 @@ export function measure(node: LockNode, waits: Waits): void {
     size_bytes: ['Estimated memory for the data of clients', () => node.state.bytes],
     quota_bytes: ['Size at which the service refuses new data', () => node.state.config.bytesMax],
     paused: ['1 while an operator has paused all grants', () => Number(node.state.paused)],
-    waits: ['HTTP requests that wait, counted once for each awaited event', () => waits.count],
   })
   const remedy = 'Look for clients that do not release their locks, or raise the setting locks.bytesMax'
   node.addProblems(() =>
@@ -29,7 +29,7 @@ export function measure(node: LockNode, waits: Waits): void {
     help: 'Lock requests granted since this node started',
     registers: [node.metrics],
   })
-  waits.subscribe((event) => {
-    if (event?.type === 'granted') grants.inc()
+  topics.subscribe(topic.anyGrant, (event) => {
+    if (event !== null) grants.inc()
   })
 }

@@ -3,14 +3,14 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { renewalsMax, type SessionLease } from '../machine/sessions.ts'
+import type { LockNode } from './define.ts'
 import { noSession } from './state-info.ts'
 
 type Leases = readonly (SessionLease | null)[]
 
 interface Renewal {
   readonly session: string
-  /** The client's HTTP response, which is destroyed once the client has disconnected. */
-  readonly response: { readonly destroyed: boolean }
+  readonly call: { readonly isClosed: boolean }
 }
 
 interface Command {
@@ -41,13 +41,13 @@ export class Renewals {
    * Renews a session, unless its client disconnects before the command is submitted. Such a client may have given the
    * session up while this node hung. A renewal would only block the session's locks for another `ttlMs`.
    *
-   * @param response the client's HTTP response; omitted if this node itself is the client
+   * @param call the client's call; omitted if this node itself is the client
    * @throws {Rejection} `session-ended`
    */
-  async renew(session: string, response: Renewal['response'] = { destroyed: false }): Promise<SessionLease> {
+  async renew(session: string, call: Renewal['call'] = { isClosed: false }): Promise<SessionLease> {
     this.#next ??= this.#begin()
     const { renewals, leases } = this.#next
-    if (renewals.push({ session, response }) === renewalsMax) this.#next = null
+    if (renewals.push({ session, call }) === renewalsMax) this.#next = null
     return (await leases).get(session) ?? noSession()
   }
 
@@ -57,10 +57,20 @@ export class Renewals {
       await sleep(this.#pauseMs)
       if (this.#next?.renewals === renewals) this.#next = null
       await sleep(noticeMs)
-      const sessions = renewals.filter(({ response }) => !response.destroyed).map(({ session }) => session)
+      const sessions = renewals.filter(({ call }) => !call.isClosed).map(({ session }) => session)
       const leases = sessions.length === 0 ? [] : await this.#submit(sessions)
       return new Map(sessions.map((session, place) => [session, leases[place] ?? null]))
     }
     return { renewals, leases: submit() }
   }
+}
+
+/**
+ * Returns the renewals that a session joins. They wait 300 ms for others, and then share one command. A client waits for
+ * the response for at most a fifth of its TTL. So renewals of short sessions wait only 50 ms.
+ */
+export function groupRenewals(node: LockNode): (session: string) => Renewals {
+  const submit = async (sessions: readonly string[]) => node.submit.keepAlive(sessions)
+  const [soon, later] = [new Renewals(50, submit), new Renewals(300, submit)]
+  return (session) => ((node.state.sessions.get(session)?.ttlMs ?? 0) < 5_000 ? soon : later)
 }

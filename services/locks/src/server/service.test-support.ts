@@ -5,7 +5,7 @@ import type { MemoryNetwork } from '@quorate/core'
 import { DevGroup, type DevOptions, type OpenNode } from '@quorate/server'
 import { suite, type Test } from 'uvu'
 import { type LockReplica, locks } from '../machine/machine.ts'
-import { lockRoutes } from './routes.ts'
+import { lockService } from './service.ts'
 
 /** Limits that only a hanging request exceeds, however slow the host is. */
 const patientLimits = { deadlineMs: 60_000 }
@@ -33,7 +33,7 @@ export class Nodes {
   }
 
   static async open(options: DevOptions = {}): Promise<Nodes> {
-    const service = { machine: locks, routes: lockRoutes }
+    const service = lockService
     return new Nodes(await DevGroup.open(service, { log: null, limits: patientLimits, ...options }))
   }
 

@@ -1,50 +1,38 @@
 // Shows the locks, sessions and requests of a state as clients see them.
 
 import { createHash } from 'node:crypto'
-import type { LockInfo, RequestInfo, SessionDetails, SessionInfo } from '@quorate/client'
+import type { LockInfo, RequestInfo, RequestStatus, SessionDetails, TaggedLock } from '@quorate/client'
+import { pageLengthMax } from '@quorate/server'
 import { type RequestName, statusOf } from '../machine/acquire.ts'
 import { reject } from '../machine/rejections.ts'
 import {
-  type Lock,
   lockPrefix,
   type ReadonlyLockState,
   type Request,
   requestKey,
   type Session,
-  tokenKey,
   type Want,
 } from '../machine/state.ts'
 import { lockOf } from '../machine/tables.ts'
-import type { TaggedLock } from './schemas.ts'
 
 /** Highest number of holders, and of waiters, to show for each lock in a list. */
 const listedMax = 10
 /** The same limit for a lock that is shown alone, and for the requests of a session. */
 const shownMax = 1_000
 
-/**
- * Maximum total length of a list's items as JSON, in characters. A list with a single item may be longer. A node does
- * nothing else while it encodes a list, and the group may have to wait for the node.
- */
-const shownLengthMax = 1_000_000
-
-/** Yields the first items that fit into `shownLengthMax` together, and at least one. */
-export function* fitting<T>(items: Iterable<T>): Iterable<T> {
+/** Yields the first items that fit into a page, and at least one. */
+function* fitting<T>(items: Iterable<T>): Iterable<T> {
   let length = 0
   for (const item of items) {
     const isFirst = length === 0
     length += JSON.stringify(item).length
-    if (length > shownLengthMax && !isFirst) return
+    if (length > pageLengthMax && !isFirst) return
     yield item
   }
 }
 
-export function* listLocks(
-  state: ReadonlyLockState,
-  locks: Iterable<readonly [name: string, lock: Lock]>,
-): Iterable<LockInfo> {
-  for (const [name, lock] of locks) yield show(state, name, lock, listedMax)
-}
+/** Shows a lock as an item of a list. */
+export const listLock = (state: ReadonlyLockState, name: string): LockInfo => show(state, name, listedMax)
 
 /** Cache of shown locks, by state, because many clients may follow the same lock. */
 const shownOf = new WeakMap<ReadonlyLockState, Map<string, TaggedLock>>()
@@ -60,22 +48,15 @@ export function showLock(state: ReadonlyLockState, name: string): TaggedLock {
   return lock
 }
 
-const changeTexts = new WeakMap<TaggedLock, Buffer>()
-
-/** Returns the JSON of a changed lock. Thousands of requests may wait for one change, so they share the text. */
-export function changeText(lock: TaggedLock): Buffer {
-  const text = changeTexts.get(lock) ?? Buffer.from(`${JSON.stringify({ ...lock, changed: true })}\n`)
-  changeTexts.set(lock, text)
-  return text
-}
-
 function showTagged(state: ReadonlyLockState, name: string): TaggedLock {
-  const shown = show(state, name, lockOf(state, name), shownMax)
+  const shown = show(state, name, shownMax)
   const tag = createHash('sha256').update(JSON.stringify(shown)).digest('base64url').slice(0, 16)
-  return { ...shown, tag }
+  // The calls that return the same frozen object share its JSON.
+  return Object.freeze({ ...shown, tag })
 }
 
-function show(state: ReadonlyLockState, name: string, lock: Lock, most: number): LockInfo {
+function show(state: ReadonlyLockState, name: string, most: number): LockInfo {
+  const lock = lockOf(state, name)
   const { permits, used, waiters: waiting, delayedUntilMs } = lock
   const sharers = permits === 0 && used === 0 ? lock.holders : 0
   return {
@@ -121,22 +102,13 @@ function showRequest(
   return { session, id, owner, value, mode: want.mode, count, token: tokens?.[place] ?? null, sinceMs }
 }
 
-/** Returns whether a present holder of the lock has this token. */
-export const isHeldWith = ({ tokens }: ReadonlyLockState, lock: string, token: number): boolean =>
-  tokens.has(tokenKey(lock, token))
-
-export const listSession = (session: string, { client, ...rest }: Session): SessionInfo => ({
-  session,
-  client,
-  ...rest,
-})
-
 /** Shows a session with its requests. @throws {Rejection} `session-ended` */
 export function showSession(state: ReadonlyLockState, name: string): SessionDetails {
   const session = state.sessions.get(name) ?? noSession()
   const requests = [...fitting(state.requests.prefix(requestKey(name, ''), { limit: shownMax }))]
   return {
-    ...listSession(name, session),
+    session: name,
+    ...session,
     requestList: requests.map(([, { id, owner, wants, value, tokens }]) => ({
       id,
       owner,
@@ -147,13 +119,8 @@ export function showSession(state: ReadonlyLockState, name: string): SessionDeta
   }
 }
 
-export type ShownStatus =
-  | { readonly status: 'granted'; readonly tokens: Record<string, number> }
-  | { readonly status: 'waiting'; readonly others: number }
-  | { readonly status: 'none' }
-
 /** Shows what became of a request. @throws {Rejection} `session-ended`: the session has ended, so it holds nothing */
-export function showStatus(state: ReadonlyLockState, name: RequestName): ShownStatus {
+export function showStatus(state: ReadonlyLockState, name: RequestName): RequestStatus {
   if (!state.sessions.has(name.session)) noSession()
   const status = statusOf(state, name)
   if (status.status !== 'granted') return status

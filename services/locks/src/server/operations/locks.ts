@@ -1,0 +1,75 @@
+// Operations that show, validate and follow locks.
+
+import { pageFields, pageOf, strict } from '@quorate/server'
+import { z } from 'zod'
+import { tokenKey } from '../../machine/state.ts'
+import { define, topic } from '../define.ts'
+import { lockInfo, lockName, prefix } from '../schemas.ts'
+import { listLock, showLock } from '../state-info.ts'
+
+export const lockOperations = {
+  list: define.query({
+    summary: 'Lists the locks in use, sorted by name, each with its first holders and waiters',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({ prefix, ...pageFields }).prefault({}),
+    result: pageOf(lockInfo),
+    run: (page, call) =>
+      call.page(page, function* (state) {
+        for (const [lock] of call.scope('locks').list(state.locks, page)) yield [lock, listLock(state, lock)]
+      }),
+  }),
+
+  get: define.query({
+    summary: 'Shows the holders, waiters and values of a lock, even if nobody uses it',
+    role: 'reader',
+    names: ({ lock }) => ({ locks: lock }),
+    waits: true,
+    input: strict({
+      lock: lockName,
+      seen: z.string().optional().describe('Waits until the lock no longer has this tag'),
+    }),
+    result: lockInfo
+      .extend({ tag: z.string().describe('Changes with each change of the lock') })
+      .meta({ title: 'TaggedLock', description: 'A lock that is shown alone' }),
+    async run({ lock, seen }, call) {
+      const shown = await call.read((state) => showLock(state, lock))
+      if (shown.tag !== seen) return shown
+      return call.until(
+        (state) => showLock(state, lock),
+        ({ tag }) => tag !== seen,
+        [topic.lock(lock)],
+      )
+    },
+  }),
+
+  validate: define.query({
+    summary: 'Returns whether a fencing token belongs to a current holder',
+    role: 'reader',
+    names: ({ lock }) => ({ locks: lock }),
+    input: strict({ lock: lockName, token: z.int().min(0) }),
+    result: z.boolean(),
+    // A stale result could admit a former holder.
+    run: ({ lock, token }, { node }) => node.read(({ tokens }) => tokens.has(tokenKey(lock, token))),
+  }),
+
+  changes: define.watch({
+    summary: 'Reports the names of the locks that have changed. After `null`, any lock may have changed',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({ prefix }).prefault({}),
+    result: z.array(z.string()).nullable(),
+    open({ prefix }, call) {
+      const [unread, scope] = [call.collect<string>(), call.scope('locks')]
+      call.subscribe(topic.anyLock, (event) => {
+        if (event === null) unread.add(null)
+        else if (event.type === 'changed' && event.lock.startsWith(prefix) && scope.has(event.lock))
+          unread.add(event.lock)
+      })
+      return () => {
+        const names = unread.take()
+        return names?.length === 0 ? [] : [names]
+      }
+    },
+  }),
+}

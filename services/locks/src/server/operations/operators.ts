@@ -1,0 +1,64 @@
+// Operations for operators. Each change leaves an audit record.
+
+import { pageFields, pageOf, strict } from '@quorate/server'
+import { z } from 'zod'
+import { define } from '../define.ts'
+import { lockName, session } from '../schemas.ts'
+
+const auditRecord = z.object({
+  number: z.number(),
+  atMs: z.number().describe('Cluster time'),
+  by: z.string(),
+  action: z.string(),
+  details: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])),
+})
+
+export const operatorOperations = {
+  forceRelease: define.command({
+    summary: 'Takes a lock from its holders, and all locks that they acquired together with it',
+    role: 'operator',
+    names: ({ lock }) => ({ locks: lock }),
+    audit: ['lock'],
+    input: strict({ lock: lockName }),
+    result: z.object({ requests: z.number().describe('Number of requests that held it') }),
+    run: ({ lock }, { submit, caller }) => submit.forceRelease({ lock, by: caller.name }),
+  }),
+
+  endSession: define.command({
+    summary: 'Ends a session of any client',
+    role: 'operator',
+    audit: ['session'],
+    input: strict({ session }),
+    result: z.void(),
+    run: ({ session }, { submit, caller }) => submit.endSession({ session, by: caller.name }),
+  }),
+
+  pause: define.command({
+    summary: 'Pauses or resumes all grants',
+    role: 'operator',
+    audit: ['paused'],
+    input: strict({ paused: z.boolean() }),
+    result: z.void(),
+    run: ({ paused }, { submit, caller }) => submit.pause({ paused, by: caller.name }),
+  }),
+
+  isPaused: define.query({
+    summary: 'Returns whether an operator has paused all grants',
+    role: 'operator',
+    input: z.void(),
+    result: z.boolean(),
+    run: (_, call) => call.read(({ paused }) => paused),
+  }),
+
+  audit: define.query({
+    summary: 'Lists the actions of operators, the oldest first',
+    role: 'operator',
+    input: strict(pageFields).prefault({}),
+    result: pageOf(auditRecord),
+    run: (page, call) =>
+      call.page(page, function* ({ audit }) {
+        for (const [key, record] of call.scope('audit').list(audit, page))
+          yield [key, { number: Number.parseInt(key, 16), ...record }]
+      }),
+  }),
+}

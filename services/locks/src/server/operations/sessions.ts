@@ -1,0 +1,145 @@
+// Operations that open, renew, close and show sessions.
+
+import { createHash, randomUUID } from 'node:crypto'
+import { shortSessionWarning } from '@quorate/client/base'
+import { pageFields, pageOf, strict } from '@quorate/server'
+import { z } from 'zod'
+import type { LockEvent } from '../../machine/events.ts'
+import { programLengthMax } from '../../machine/sessions.ts'
+import { checkOwner, checkReader, define, sessionName, topic } from '../define.ts'
+import { milliseconds, name, prefix, program, session, tokens, value, want } from '../schemas.ts'
+import { showSession } from '../state-info.ts'
+
+const lease = z.object({
+  ttlMs: z.number(),
+  expiresAtMs: z.number().describe('Cluster time until which the session lasts at least'),
+})
+
+const sessionInfo = z
+  .object({
+    session: z.string(),
+    client: z.string(),
+    program,
+    ...lease.shape,
+    lockDelayMs: z.number(),
+    requests: z.number().describe('Number of locks that are held or waited for'),
+  })
+  .meta({ title: 'SessionInfo', description: 'A session in a list' })
+
+const request = z.object({
+  id: z.string(),
+  owner: z.string(),
+  wants: z.array(want),
+  value,
+  tokens: tokens.nullable().describe('Fencing tokens by lock, or `null` while the request waits'),
+})
+
+/** All copies of a request with an idempotency key must submit the same id. */
+const makeId = (key: string | undefined): string =>
+  key === undefined ? randomUUID() : createHash('sha256').update(key).digest('hex').slice(0, 32)
+
+export const sessionOperations = {
+  openSession: define.command({
+    summary: 'Opens a session. A repeated id returns the existing session',
+    role: 'client',
+    names: 'scoped',
+    input: strict({
+      id: name(60).optional().describe('Default: a random id'),
+      program: name(programLengthMax)
+        .optional()
+        .describe('Names the holder to people, such as `backup.sh on web1`'),
+      ttlMs: milliseconds
+        .optional()
+        .describe('The default follows the timeouts of Corosync, and each renewal names it'),
+      lockDelayMs: milliseconds
+        .default(0)
+        .describe('How long the locks stay blocked after the session expires or an operator ends it'),
+    }).prefault({}),
+    result: lease.extend({
+      session: z.string(),
+      defaultTtlMs: z.number().describe('TTL that survives the failure of another host'),
+      failureDetectionMs: z.number().describe('How long nobody can renew a session when a host dies; 0 if unknown'),
+      warning: z.string().optional().describe('Present if `ttlMs` is too short to survive the failure of a host'),
+    }),
+    async run({ id, program = null, ttlMs = null, lockDelayMs }, { identity, idempotencyKey, node, submit }) {
+      const session = sessionName(identity, id ?? makeId(idempotencyKey))
+      const input = { id: session, client: identity.name, program, ttlMs, lockDelayMs, isExact: true }
+      const opened = await submit.openSession(input)
+      const { failureDetectionMs, leaseMs: defaultTtlMs } = node.replica.status
+      const outage = { failureDetectionMs, defaultTtlMs }
+      return { session, ...opened, ...outage, warning: shortSessionWarning(outage, opened.ttlMs) ?? undefined }
+    },
+  }),
+
+  keepAlive: define.command({
+    summary: 'Renews a session, so that it does not expire',
+    role: 'client',
+    names: 'scoped',
+    idempotent: true,
+    input: strict({ session }),
+    result: lease,
+    run({ session }, call) {
+      checkOwner(call.identity, session)
+      return call.context(session).renew(session, call)
+    },
+  }),
+
+  closeSession: define.command({
+    summary: 'Closes a session, which releases all its locks',
+    role: 'client',
+    names: 'scoped',
+    idempotent: true,
+    input: strict({ session }),
+    result: z.void(),
+    run({ session }, call) {
+      checkOwner(call.identity, session)
+      return call.submit.closeSession(session)
+    },
+  }),
+
+  sessions: define.query({
+    summary: 'Lists all sessions, sorted by name',
+    role: 'operator',
+    input: strict({ prefix, ...pageFields }).prefault({}),
+    result: pageOf(sessionInfo),
+    run: (page, call) =>
+      call.page(page, function* ({ sessions }) {
+        for (const [session, found] of call.scope('sessions').list(sessions, page))
+          yield [session, { session, ...found }]
+      }),
+  }),
+
+  session: define.query({
+    summary: 'Shows a session with the locks that it holds and waits for',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({ session }),
+    result: sessionInfo
+      .extend({ requestList: z.array(request) })
+      .meta({ title: 'SessionDetails', description: 'A session with its requests' }),
+    run({ session }, call) {
+      checkReader(call.identity, session)
+      return call.read((state) => showSession(state, session))
+    },
+  }),
+
+  losses: define.watch({
+    summary: 'Reports the locks that a session loses, and its end. After `check`, read the status of its requests',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({ session }),
+    result: z.discriminatedUnion('type', [
+      z.object({ type: z.literal('check') }),
+      z.object({ type: z.literal('lost'), id: z.string(), reason: z.enum(['session-ended', 'forced']) }),
+      z.object({ type: z.literal('session-ended'), reason: z.enum(['closed', 'expired', 'ended-by-operator']) }),
+    ]),
+    open({ session }, call) {
+      checkReader(call.identity, session)
+      const unread = call.collect<Extract<LockEvent, { type: 'lost' | 'session-ended' }>>()
+      call.subscribe(topic.losses(session), (event) => {
+        if (event === null || event.type === 'lost' || event.type === 'session-ended') unread.add(event)
+      })
+      return () => unread.take() ?? [{ type: 'check' as const }]
+    },
+  }),
+}
