@@ -24,7 +24,7 @@ import type { Timer, Timers } from './timers.ts'
  * ```ts
  * acquire(state, { name, forMs }: { name: string; forMs: number }, ctx) {
  *   state.leases.set(name, { id: ctx.id(), until: ctx.now + forMs })
- *   ctx.schedule(name, { afterMs: forMs }, 'release', name)
+ *   ctx.schedule(name, { ttlMs: forMs }, 'release', name)
  *   ctx.emit({ acquired: name })
  * }
  * ```
@@ -58,7 +58,7 @@ export interface Context<
    */
   readonly timeOfDay: number
   /**
-   * Due time of the running timer: cluster time for `afterMs`, otherwise a time of day. `null` outside of timers. If
+   * Due time of the running timer: cluster time for `afterMs` and `ttlMs`, else a time of day. `null` outside of timers. If
    * one run replaces several missed times, this is one of them, and not always the latest.
    */
   readonly dueAt: number | null
@@ -86,7 +86,8 @@ export interface Context<
    * if this node is down.
    *
    * ```ts
-   * ctx.schedule(`lease ${name}`, { afterMs: 30_000 }, 'release', name)
+   * ctx.schedule(`lease ${name}`, { ttlMs: 30_000 }, 'release', name)
+   * ctx.schedule('retry', { afterMs: 1000 }, 'retry')
    * ctx.schedule('new year', { at: new Date('2027-01-01T00:00:00Z') }, 'greet')
    * ctx.schedule('backup', { cron: '0 2 * * *', timeZone: 'Europe/Berlin' }, 'backUp', 'all')
    * ```
@@ -137,10 +138,15 @@ export interface Context<
   rejection(code: Code, message?: string, data?: unknown): Rejection
 }
 
-/** When a timer fires: after a duration, at a time of day, or again and again. */
+/** When a timer fires: after a duration, when a lease expires, at a time of day, or again and again. */
 export type When =
   /** Milliseconds of cluster time from now on. With 0, the timer fires in the next entry. */
   | { readonly afterMs: number }
+  /**
+   * A lease: like `afterMs`, but time in which the group could not commit does not count, because nobody could renew.
+   * Schedule the same key again to renew it. A renewal never shortens a lease: for that, cancel it first.
+   */
+  | { readonly ttlMs: number }
   /** A time of day, as a Date or in milliseconds since 1970. */
   | { readonly at: Date | number }
   | CronWhen
@@ -407,23 +413,28 @@ export class EntryContext implements Context {
     timers.schedule({ key: fullKey, ...this.#timeOf(key, when), command })
   }
 
-  #timeOf(key: string, when: When): Pick<Timer, 'atMs' | 'isTimeOfDay' | 'cron'> {
-    const given: { afterMs?: number; at?: Date | number; cron?: string } = when ?? {}
-    const { afterMs, at, cron: expression } = given
+  #timeOf(key: string, when: When): Pick<Timer, 'atMs' | 'isTimeOfDay' | 'ttlMs' | 'cron'> {
+    const given: { afterMs?: number; ttlMs?: number; at?: Date | number; cron?: string } = when ?? {}
+    const { afterMs, ttlMs, at, cron: expression } = given
     if (typeof expression === 'string') {
       const { timeZone = 'UTC', missed = 'once', after = this.timeOfDay } = when as CronWhen
       const fromMs = toMs(after)
       if (!Number.isFinite(fromMs))
         badOption(`schedule('${key}', …): after must be a Date or milliseconds (got ${inspect(after)})`)
       const cron = newCron({ expression, timeZone, missed }, fromMs, this.timeOfDay)
-      return { atMs: Number.POSITIVE_INFINITY, isTimeOfDay: true, cron }
+      return { atMs: Number.POSITIVE_INFINITY, isTimeOfDay: true, ttlMs: null, cron }
+    }
+    if (ttlMs !== undefined) {
+      if (!(Number.isFinite(ttlMs) && ttlMs >= 0))
+        badOption(`schedule('${key}', …): ttlMs must be a number of at least 0 (got ${inspect(ttlMs)})`)
+      return { atMs: this.now - this.timers.stalledMs + ttlMs, isTimeOfDay: false, ttlMs, cron: null }
     }
     const atMs = afterMs === undefined ? toMs(at) : this.now + toMs(afterMs)
     if (!Number.isFinite(atMs))
       badOption(
         `schedule('${key}', ${inspect(when)}, …): pass { afterMs: 1000 }, { at: date } or { cron: '0 2 * * *' }`,
       )
-    return { atMs, isTimeOfDay: afterMs === undefined, cron: null }
+    return { atMs, isTimeOfDay: afterMs === undefined, ttlMs: null, cron: null }
   }
 
   readonly cancel = (key: string): void => {

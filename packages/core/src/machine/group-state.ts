@@ -63,7 +63,7 @@ export function emptyGroupState(guard: boolean): GroupState {
 
 const magic = 'quorate-state'
 /** Also part of each digest. So a later format needs a higher `digestFormat`. */
-const format = 11
+const format = 12
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
 type SavedSession = readonly [
@@ -83,6 +83,7 @@ interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | '
   readonly sessions: readonly SavedSession[]
   readonly timers: readonly SavedTimer[]
   readonly scheduled: number
+  readonly stalledMs: number
   readonly effects: SavedEffects
   readonly metadata: ReadonlyMap<string, string>
 }
@@ -122,6 +123,7 @@ function encoderOf(
     sessions: sessions.all().map(saveSession),
     timers: savedTimers,
     scheduled: timers.scheduled,
+    stalledMs: timers.stalledMs,
     effects: savedEffects,
     metadata: metadata.texts,
   }
@@ -201,12 +203,12 @@ function saveSession({ process, index, absentSinceMs, lowest, answers }: Session
 }
 
 function restoreGroup(saved: SavedGroup): GroupState {
-  const { sessions, timers, scheduled, effects, metadata, ...others } = saved
+  const { sessions, timers, scheduled, stalledMs, effects, metadata, ...others } = saved
   return {
     ...others,
     keys: new IdempotencyKeys(saved.keys as TableTree),
     sessions: new SessionTable(sessions.map(restoreSession)),
-    timers: new Timers(timers.map(restoreTimer), scheduled),
+    timers: new Timers(timers.map(restoreTimer), scheduled, stalledMs),
     effects: new Effects(effects),
     metadata: new MetadataRecords(metadata),
   }

@@ -40,7 +40,7 @@ export function migrate(
 function step(before: Migration, next: Machine): Migration {
   const { group } = before
   const application = next.open()
-  const timers = new Timers(group.timers.all(), group.timers.scheduled)
+  const timers = new Timers(group.timers.all(), group.timers.scheduled, group.timers.stalledMs)
   const effects = group.effects.copy()
   const context = new EntryContext({
     ...group,

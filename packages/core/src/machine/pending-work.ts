@@ -20,9 +20,9 @@ export class PendingTimer {
   readonly #prefix: string
 
   /** Only `Replica` calls this. */
-  constructor(timer: Timer, offsetMs: number, prefix: string) {
+  constructor(timer: Timer, dueMs: number, prefix: string) {
     this.key = timer.key.slice(prefix.length)
-    this.dueMs = timer.isTimeOfDay ? timer.atMs : timer.atMs + offsetMs
+    this.dueMs = dueMs
     this.#timer = timer
     this.#prefix = prefix
   }
@@ -58,9 +58,10 @@ export interface PendingEffect extends Pick<Effect, 'key' | 'labels' | 'attempt'
 
 /** @param prefix that of a part of a combined machine; empty for the whole machine */
 export function* listTimers(replicated: ReplicatedState, prefix: string): Generator<PendingTimer, undefined> {
-  const offsetMs = replicated.timeOfDayOffsetMs
-  for (const timer of replicated.timersInOrder())
-    if (timer.key.startsWith(prefix)) yield new PendingTimer(timer, offsetMs, prefix)
+  const { timers, timeOfDayOffsetMs: offsetMs } = replicated
+  for (const timer of timers.inOrder(offsetMs))
+    if (timer.key.startsWith(prefix))
+      yield new PendingTimer(timer, timers.timeOfDayOf(timer, offsetMs), prefix)
 }
 
 /** @param prefix that of a part of a combined machine; empty for the whole machine */

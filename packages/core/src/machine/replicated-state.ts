@@ -34,7 +34,7 @@ import { KeyedCommands } from './idempotency.ts'
 import { explain, type MachineFailure } from './machine-failure.ts'
 import { type Migration, migrate } from './migration.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
-import { type CronTimer, DueTimers, type Timer } from './timers.ts'
+import { type CronTimer, DueTimers, type Timers } from './timers.ts'
 import { callInitial, findVersion } from './versions.ts'
 
 /** The results of an entry, besides the new state. */
@@ -120,12 +120,17 @@ export class ReplicatedState<State = unknown> {
   }
 
   /**
-   * Next cluster time at which a timer is due, a lease ends, an effect can be assigned, or idempotency keys must be
-   * dropped; `null` if there is none.
+   * Next cluster time at which a timer or a pulse (R11.12) is due, an effect's lease ends, an effect can be assigned,
+   * or idempotency keys must be dropped; `null` if there is none.
    */
   get nextTimerMs(): number | null {
-    const { timers, effects, keys } = this.#group
-    const nextMs = Math.min(timers.nextMs(this.timeOfDayOffsetMs), effects.nextMs, keys.nextMs)
+    const { timers, effects, keys, timeMs } = this.#group
+    const nextMs = Math.min(
+      timers.nextMs(this.timeOfDayOffsetMs),
+      timers.nextPulseMs(timeMs),
+      effects.nextMs,
+      keys.nextMs,
+    )
     return nextMs === Number.POSITIVE_INFINITY ? null : nextMs
   }
 
@@ -134,9 +139,9 @@ export class ReplicatedState<State = unknown> {
     return this.#group.timers.timesOf(timer, this.timeOfDayOffsetMs)
   }
 
-  /** Iterates over the timers in the order of firing. */
-  timersInOrder(): Iterable<Timer> {
-    return this.#group.timers.inOrder(this.timeOfDayOffsetMs)
+  /** The timers that are scheduled. Callers must not change them. */
+  get timers(): Timers {
+    return this.#group.timers
   }
 
   /** The effects that have not ended, and the processes that perform them. Callers must not change them. */
@@ -324,6 +329,7 @@ export class ReplicatedState<State = unknown> {
 
   /** Runs the machine's functions for an entry. Returns the rest of the work, which cannot fail. */
   #perform(body: EntryBody, context: EntryContext): Completion {
+    this.#group.timers.noteEntry(this.#group.timeMs, context.now)
     // Only one version runs in an entry. Timers that are due at a switch fire in the next entry.
     const isSwitch = body.type === 'view' && body.versions.machine !== this.#group.versions.machine
     if (!isSwitch) this.#fireTimers(context)

@@ -2,6 +2,8 @@
 //
 // Timers fire only while an entry is applied. So when a timer is due, the coordinator proposes an entry: a TICK
 // (protocol/time.ts).
+//
+// A lease is a timer that runs on lease time: cluster time minus the time in which the group was stalled (R11.12).
 
 import { CommandBatch, type CommandSource } from './commands.ts'
 import { type CronSchedule, type CronTimes, fireCron, isSearchDue, restartCron } from './cron/cron.ts'
@@ -9,13 +11,22 @@ import { HashedMap } from './hashed-map.ts'
 import { Journal } from './journal.ts'
 import { BTree } from './sorted-tree.ts'
 
+/** A lease is watched during the last half of its TTL, but at most for this long. */
+const watchMsMax = 30_000
+/** While a lease is watched, the group commits an entry at least this often. */
+const pulseMs = 1_000
+/** If an entry comes this much later than the pulse was due, the group has stalled. */
+const lateMs = 500
+
 /** A function of the machine that waits for its time. */
 export interface Timer {
   readonly key: string
   /** Time at which the timer fires, in milliseconds. Infinite while the next time of a cron expression is not known. */
   readonly atMs: number
-  /** Whether `atMs` is a time of day. Otherwise it is cluster time. */
+  /** Whether `atMs` is a time of day. Otherwise it is lease time for a lease, and cluster time for other timers. */
   readonly isTimeOfDay: boolean
+  /** TTL of the last grant or renewal; `null` if the timer is not a lease. */
+  readonly ttlMs: number | null
   /** Number of the call that scheduled the timer, counted for the whole group. It orders timers with the same time. */
   readonly sequence: number
   /** Name and input of the function, as `encodeCommand` returns them. */
@@ -29,11 +40,17 @@ export type CronTimer = Timer & { readonly cron: CronSchedule }
 export class Timers {
   readonly journal: Journal = new Journal()
   readonly #byKey = new HashedMap(saveTimer)
-  /** The timers on cluster time, and those on the time of day. Each queue is in the order of firing. */
+  /** The timers on cluster time, on the time of day, and on lease time. Each queue is in the order of firing. */
   readonly #queues = {
     cluster: new BTree<Timer, undefined>(undefined, compareTimers),
     day: new BTree<Timer, undefined>(undefined, compareTimers),
+    lease: new BTree<Timer, undefined>(undefined, compareTimers),
   }
+  /** The leases, in the order in which their watches start. */
+  readonly #watches = new BTree<Timer, undefined>(
+    undefined,
+    (a, b) => watchStartOf(a) - watchStartOf(b) || a.sequence - b.sequence,
+  )
   /**
    * Keys of the cron timers whose list of next times must be extended. Normally, one replica searches for further times
    * (cron/cron.ts).
@@ -41,10 +58,13 @@ export class Timers {
   readonly #searches = new Set<string>()
   /** Number of timers that were ever scheduled. */
   scheduled: number
+  /** Total length of all stalls so far: cluster time minus lease time. */
+  stalledMs: number
 
-  constructor(timers: readonly Timer[] = [], scheduled = 0) {
+  constructor(timers: readonly Timer[] = [], scheduled = 0, stalledMs = 0) {
     for (const timer of timers) this.#set(timer.key, timer)
     this.scheduled = scheduled
+    this.stalledMs = stalledMs
   }
 
   get size(): number {
@@ -53,16 +73,35 @@ export class Timers {
 
   /** Returns the cluster time of the next timer, or `Infinity`. `offsetMs` is the time of day minus cluster time. */
   nextMs(offsetMs: number): number {
-    const { cluster, day } = this.#queues
+    const { cluster, day, lease } = this.#queues
     return Math.min(
-      cluster.minKey()?.atMs ?? Number.POSITIVE_INFINITY,
-      (day.minKey()?.atMs ?? Number.POSITIVE_INFINITY) - offsetMs,
+      this.#clusterTimeOf(cluster.minKey(), offsetMs),
+      this.#clusterTimeOf(day.minKey(), offsetMs),
+      this.#clusterTimeOf(lease.minKey(), offsetMs),
     )
   }
 
-  /** Returns the timers on cluster time, then those on the time of day, each in order. */
+  /** Returns the cluster time at which the entry after one at `lastMs` is expected; `Infinity` if there is no lease. */
+  nextPulseMs(lastMs: number): number {
+    const first = this.#watches.minKey()
+    if (first === undefined) return Number.POSITIVE_INFINITY
+    return Math.max(watchStartOf(first) + this.stalledMs, lastMs + pulseMs)
+  }
+
+  /** Postpones all leases if the group has stalled between its entries at `lastMs` and `nowMs` (R11.12). */
+  noteEntry(lastMs: number, nowMs: number): void {
+    const expectedMs = this.nextPulseMs(lastMs)
+    if (nowMs < expectedMs + lateMs) return
+    const { stalledMs } = this
+    this.journal.note(() => {
+      this.stalledMs = stalledMs
+    })
+    this.stalledMs += nowMs - (expectedMs - pulseMs)
+  }
+
+  /** Returns the timers of each queue in order. */
   all(): readonly Timer[] {
-    return [...this.#queues.cluster.keysArray(), ...this.#queues.day.keysArray()]
+    return Object.values(this.#queues).flatMap((queue) => queue.keysArray())
   }
 
   fingerprint(): unknown {
@@ -87,12 +126,24 @@ export class Timers {
   timesOf(key: string, offsetMs: number): readonly number[] {
     const timer = this.#byKey.get(key)
     if (timer === undefined) return []
-    return timer.cron?.times ?? [timer.isTimeOfDay ? timer.atMs : timer.atMs + offsetMs]
+    return timer.cron?.times ?? [this.timeOfDayOf(timer, offsetMs)]
   }
 
-  /** Schedules a timer. It replaces the one with the same key. */
+  /** Returns when a timer is due: as a time of day if `isTimeOfDay`, and otherwise as cluster time. */
+  dueMsOf({ atMs, ttlMs }: Timer): number {
+    return ttlMs === null ? atMs : atMs + this.stalledMs
+  }
+
+  timeOfDayOf(timer: Timer, offsetMs: number): number {
+    return this.dueMsOf(timer) + (timer.isTimeOfDay ? 0 : offsetMs)
+  }
+
+  /** Schedules a timer. It replaces the one with the same key, but a renewal never shortens a lease. */
   schedule(timer: Omit<Timer, 'sequence'>): void {
-    this.#change(timer.key, { ...timer, sequence: this.scheduled + 1 })
+    const before = this.#byKey.get(timer.key)
+    const isRenewal = timer.ttlMs !== null && before?.ttlMs != null
+    const atMs = isRenewal ? Math.max(timer.atMs, before.atMs) : timer.atMs
+    this.#change(timer.key, { ...timer, atMs, sequence: this.scheduled + 1 })
     this.scheduled += 1
   }
 
@@ -132,27 +183,26 @@ export class Timers {
 
   /** Iterates over the timers in the order of firing. The caller must not change timers meanwhile. */
   *inOrder(offsetMs: number): Generator<Timer, undefined> {
-    const timeOf = ({ atMs, isTimeOfDay }: Timer): number => (isTimeOfDay ? atMs - offsetMs : atMs)
+    const timeOf = (timer: Timer): number => this.#clusterTimeOf(timer, offsetMs)
     const isBefore = (a: Timer, b: Timer): boolean =>
       timeOf(a) === timeOf(b) ? a.sequence < b.sequence : timeOf(a) < timeOf(b)
-    const days = this.#queues.day.keys()
-    let { value: next }: { value?: Timer } = days.next()
-    for (const timer of this.#queues.cluster.keys()) {
-      for (; next !== undefined && isBefore(next, timer); next = days.next().value) yield next
-      yield timer
-    }
-    if (next !== undefined) yield next
-    yield* days
+    const { cluster, day, lease } = this.#queues
+    yield* merge(merge(cluster.keys(), day.keys(), isBefore), lease.keys(), isBefore)
   }
 
   /** Returns the first `max` timers that are due, in order. They stay scheduled. */
   due(nowMs: number, offsetMs: number, max: number = Number.POSITIVE_INFINITY): readonly Timer[] {
     const due: Timer[] = []
     for (const timer of this.inOrder(offsetMs)) {
-      if (timer.atMs > (timer.isTimeOfDay ? nowMs + offsetMs : nowMs) || due.length === max) break
+      if (this.dueMsOf(timer) > (timer.isTimeOfDay ? nowMs + offsetMs : nowMs) || due.length === max) break
       due.push(timer)
     }
     return due
+  }
+
+  #clusterTimeOf(timer: Timer | undefined, offsetMs: number): number {
+    if (timer === undefined) return Number.POSITIVE_INFINITY
+    return this.dueMsOf(timer) - (timer.isTimeOfDay ? offsetMs : 0)
   }
 
   #change(key: string, timer: Timer | undefined): void {
@@ -167,13 +217,16 @@ export class Timers {
   #set(key: string, timer: Timer | undefined): void {
     const before = this.#byKey.get(key)
     if (before !== undefined) this.#queueOf(before).delete(before)
+    if (before?.ttlMs != null) this.#watches.delete(before)
     this.#byKey.put(key, timer)
     if (timer !== undefined) this.#queueOf(timer).set(timer, undefined)
+    if (timer?.ttlMs != null) this.#watches.set(timer, undefined)
     if (timer?.cron != null && isSearchDue(timer.cron)) this.#searches.add(key)
     else this.#searches.delete(key)
   }
 
-  #queueOf({ isTimeOfDay }: Timer) {
+  #queueOf({ isTimeOfDay, ttlMs }: Timer) {
+    if (ttlMs !== null) return this.#queues.lease
     return isTimeOfDay ? this.#queues.day : this.#queues.cluster
   }
 }
@@ -221,7 +274,7 @@ export class DueTimers implements CommandSource {
   }
 
   #fire(timer: Timer): { dueMs: number | null; next: Timer | undefined } {
-    if (timer.cron === null) return { dueMs: timer.atMs, next: undefined }
+    if (timer.cron === null) return { dueMs: this.#timers.dueMsOf(timer), next: undefined }
     const { dueMs, next } = fireCron(timer.cron, this.#timeOfDay)
     return { dueMs, next: next && withCron(timer, next) }
   }
@@ -240,6 +293,25 @@ const withCron = (timer: Timer, cron: CronSchedule): Timer => ({
   atMs: cron.times[0] ?? Number.POSITIVE_INFINITY,
 })
 
+/** Returns the lease time from which a lease is watched. */
+const watchStartOf = ({ atMs, ttlMs }: Timer): number =>
+  atMs - Math.min(Math.floor((ttlMs ?? 0) / 2), watchMsMax)
+
+/** Merges two sorted sequences. */
+function* merge(
+  some: Iterable<Timer>,
+  others: IterableIterator<Timer>,
+  isBefore: (a: Timer, b: Timer) => boolean,
+): Generator<Timer, undefined> {
+  let { value: next }: { value?: Timer } = others.next()
+  for (const timer of some) {
+    for (; next !== undefined && isBefore(next, timer); next = others.next().value) yield next
+    yield timer
+  }
+  if (next !== undefined) yield next
+  yield* others
+}
+
 function compareTimers(a: Timer, b: Timer): number {
   // Do not subtract equal times: if both are infinite, the difference is NaN.
   return a.atMs === b.atMs ? a.sequence - b.sequence : a.atMs - b.atMs
@@ -253,12 +325,13 @@ export type SavedTimer = readonly [
   sequence: number,
   command: Uint8Array,
   cron: CronSchedule | null,
+  ttlMs: number | null,
 ]
 
-export function saveTimer({ key, atMs, isTimeOfDay, sequence, command, cron }: Timer): SavedTimer {
-  return [key, atMs, isTimeOfDay, sequence, command, cron]
+export function saveTimer({ key, atMs, isTimeOfDay, sequence, command, cron, ttlMs }: Timer): SavedTimer {
+  return [key, atMs, isTimeOfDay, sequence, command, cron, ttlMs]
 }
 
-export function restoreTimer([key, atMs, isTimeOfDay, sequence, command, cron]: SavedTimer): Timer {
-  return { key, atMs, isTimeOfDay, sequence, command, cron }
+export function restoreTimer([key, atMs, isTimeOfDay, sequence, command, cron, ttlMs]: SavedTimer): Timer {
+  return { key, atMs, isTimeOfDay, sequence, command, cron, ttlMs }
 }

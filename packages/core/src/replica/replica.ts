@@ -172,6 +172,11 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     return this.#runtime.loop.replicated.timesOf(this.#view.prefix + timer)
   }
 
+  /** The time of day minus cluster time, in milliseconds. Subtract it from `timesOf` to get cluster time. */
+  get timeOfDayOffsetMs(): number {
+    return this.#runtime.loop.replicated.timeOfDayOffsetMs
+  }
+
   /**
    * Yields the timers of the machine in the order in which they will fire. Do not use `await` in the loop.
    *

@@ -255,12 +255,15 @@ export class MachineStage<M extends AnyMachine> {
     this.#nowMs = untilMs
   }
 
-  /** Advances the time while the group has no quorum. Timers that are due meanwhile fire with the next entry. */
+  /**
+   * Advances the time while the group has no quorum. Timers that are due meanwhile fire with the next entry, but leases
+   * (`ttlMs`) are postponed.
+   */
   loseQuorum(ms: number): void {
     this.#nowMs += ms
   }
 
-  /** Advances the time to the next timer, and applies one entry. More timers may be due afterwards. */
+  /** Advances the time to the next timer or pulse of a lease, and applies one entry. More may be due afterwards. */
   tick(): void {
     this.#nowMs = Math.max(this.#nowMs, this.#replicated.nextTimerMs ?? 0)
     this.#apply({ type: 'tick', timeMs: this.#nowMs })

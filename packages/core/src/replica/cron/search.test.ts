@@ -16,6 +16,7 @@ const timer = (key: string, timeZone: string, expression = '0 2 * * *'): CronTim
   key,
   atMs: Number.POSITIVE_INFINITY,
   isTimeOfDay: true,
+  ttlMs: null,
   sequence: 1,
   command: new Uint8Array(),
   cron: { expression, timeZone, missed: 'all', times: [], lastMs: 0, searchedMs: 0, notBeforeMs: 0 },
