@@ -157,7 +157,7 @@ test('the log hides renewals unless asked, but shows that a session has expired'
   await page.getByRole('option', { name: 'anybody:renewed' }).first().waitFor()
   await submit.keepAlive([session])
   await submit.openSession({ id: 'anybody:brief', client: 'anybody', ttlMs: 1, lockDelayMs: 0 })
-  await page.getByRole('option', { name: 'checkLease anybody:brief' }).waitFor()
+  await page.getByRole('option', { name: 'expire anybody:brief' }).waitFor()
   const renewals = page.getByRole('option', { name: /keepAlive.*renewed/ })
   is(await renewals.count(), 0)
   await page.getByLabel('Renewals').check()

@@ -81,7 +81,7 @@ export function statusOf(state: ReadonlyLockState, { session, id }: RequestName)
 
 /** Releases what the request holds, or ends its wait. Returns whether it held its locks. */
 export function release(state: Draft, name: RequestName, ctx: LockContext): { readonly released: boolean } {
-  if (isExpired(state, name.session, ctx.now)) return { released: false }
+  if (isExpired(state, name.session, ctx)) return { released: false }
   checkGeneration(state, name)
   const request = state.requests.get(requestKey(name.session, name.id))
   if (request === undefined) return { released: false }
@@ -110,9 +110,9 @@ export function giveUp(state: Draft, { session, id }: RequestName, ctx: LockCont
 export const locksOf = ({ wants }: Request): string[] => wants.map(({ lock }) => lock)
 
 /** @throws {Rejection} `session-ended`: the session does not exist or has expired */
-export function checkSession(state: Draft, id: string, { now }: LockContext): Session {
+export function checkSession(state: Draft, id: string, ctx: LockContext): Session {
   const session = typeof id === 'string' ? state.sessions.get(id) : undefined
-  if (session !== undefined && !isExpired(state, id, now)) return session
+  if (session !== undefined && !isExpired(state, id, ctx)) return session
   return reject('session-ended', 'The session has ended and has lost all its locks: open another one')
 }
 

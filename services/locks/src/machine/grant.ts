@@ -10,9 +10,12 @@ import { type Draft, dequeue, fits, hold, holdOf, lockOf } from './tables.ts'
 /** Name of the timer that ends a wait. */
 export const waitTimer = ({ session, id }: Request): string => `wait ${requestKey(session, id)}`
 
-/** Returns whether a session has expired or does not exist. A session can expire before its timer runs. */
-export const isExpired = ({ sessions }: Draft, session: string, nowMs: number): boolean =>
-  (sessions.get(session)?.expiresAtMs ?? 0) <= nowMs
+/** Name of the timer that is a session's lease. */
+export const sessionTimer = (id: string): string => `session ${id}`
+
+/** Returns whether a session has ended, or its timer is due and waits behind other timers. */
+export const isExpired = ({ sessions }: Draft, id: string, ctx: LockContext): boolean =>
+  !sessions.has(id) || (ctx.timesOf(sessionTimer(id))[0] ?? 0) <= ctx.timeOfDay
 
 /**
  * Grants all requests that can be granted after these locks have changed. If this is too much work for one log entry, a
@@ -37,7 +40,7 @@ export function grantNext(state: Draft, ctx: LockContext, changed: Iterable<stri
 
 /** Grants a request, or drops it if its session has expired. Returns `false` if it must go on waiting. */
 function settle(state: Draft, ctx: LockContext, request: Request): boolean {
-  if (isExpired(state, request.session, ctx.now)) drop(state, ctx, request, 'session-ended')
+  if (isExpired(state, request.session, ctx)) drop(state, ctx, request, 'session-ended')
   else if (isGrantable(state, request, ctx.now)) grant(state, ctx, request)
   else return false
   return true

@@ -10,7 +10,7 @@ import type { LockEvent } from './events.ts'
 import { grantNext } from './grant.ts'
 import { configure, endSession, forceRelease, grantWaiting, pause, takeAway } from './operators.ts'
 import { rejections } from './rejections.ts'
-import { checkLease, clearSession, closeSession, keepAlive, openSession } from './sessions.ts'
+import { clearSession, closeSession, expire, keepAlive, openSession } from './sessions.ts'
 import { initialState } from './state.ts'
 import { forgetDelay } from './tables.ts'
 import { proclaim, setValue } from './values.ts'
@@ -23,7 +23,7 @@ export const locks = defineMachine({
   rejections,
   limits: { timersMax, timersPerEntryMax },
   timers: {
-    checkLease,
+    expire,
     clearSession,
     giveUp,
     takeAway,

@@ -62,7 +62,7 @@ export function endSession(
   { session, by }: Signed & { readonly session: string },
   ctx: LockContext,
 ): void {
-  if (isExpired(state, session, ctx.now)) reject('session-ended', `There is no session '${session}'`)
+  if (isExpired(state, session, ctx)) reject('session-ended', `There is no session '${session}'`)
   record(state, ctx, by, 'end-session', { session })
   terminate(state, ctx, session, 'ended-by-operator')
 }

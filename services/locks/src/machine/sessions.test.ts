@@ -41,13 +41,30 @@ test('one command can renew at most 500 sessions', () => {
   isRejected(() => stage.submit.keepAlive(Array(501).fill('a')), 'bad-request')
 })
 
-test('leases that begin at almost the same time end at the same time', () => {
+test('a session survives 8 s without a majority, but gets no whole new TTL', () => {
   const stage = stageOf()
-  const ends = ['a', 'b', 'c'].map((id) => {
-    stage.advance(30)
-    return stage.submit.openSession({ ...open, id }).expiresAtMs
-  })
-  is(new Set(ends).size, 1)
+  for (const id of ['renewed', 'dead']) stage.submit.openSession({ ...open, id, ttlMs: 5_000 })
+  stage.advance(3_500)
+  stage.loseQuorum(8_000)
+  is(ask(stage, 'dead', exclusive('x')).status, 'granted')
+  is(stage.submit.keepAlive(['renewed'])[0]?.expiresAtMs, stage.nowMs + 5_000)
+  stage.advance(1_499)
+  equal(holders(stage, 'x'), ['dead'])
+  stage.advance(1)
+  equal([holders(stage, 'x'), [...stage.state.sessions].map(([id]) => id)], [[], ['renewed']])
+})
+
+test('with a stall of 2.5 s every 10 s, a session of 15 s expires after about 20 s', () => {
+  const stage = stageOf()
+  stage.submit.openSession({ ...open, id: 'a', ttlMs: 15_000 })
+  for (const healthyMs of [7_000, 7_500]) {
+    stage.advance(healthyMs)
+    stage.loseQuorum(2_500)
+    stage.setMembers([1, 2, 3])
+  }
+  is(stage.state.sessions.size, 1)
+  stage.advance(1_500)
+  is(stage.state.sessions.size, 0)
 })
 
 test('a session that is closed loses its locks and its waits', () => {
@@ -102,6 +119,7 @@ function crowded(): Stage {
   for (const session of ['b', 'c'])
     for (const id of contested) ask(stage, session, exclusive(`${id} 0`), { id })
   stage.takeEvents()
+  stage.advance(ttlMs - 1)
   return stage
 }
 
@@ -145,6 +163,7 @@ test('sessions that expire at the same moment share the work limit of a log entr
   const stage = stageOf(...sessions)
   for (const session of sessions)
     for (let id = 0; id < 500; id++) ask(stage, session, exclusive(`${session}${id}`), { id: `${id}` })
+  stage.advance(ttlMs - 1)
   stage.tick()
   // One entry releases at most 1,000 of the 2,500 locks.
   equal([stage.state.sessions.size, stage.state.holders.size], [0, 1_500])

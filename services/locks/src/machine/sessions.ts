@@ -1,10 +1,9 @@
-// Sessions are leases, measured in cluster time. Each session has one timer, which a renewal does not change. If the
-// timer fires before the lease ends, the timer is set again.
+// Sessions. Each one is a lease of the framework: a timer with a TTL, which each renewal schedules again.
 
 import { locksOf } from './acquire.ts'
 import { bytesOfSession, charge, checkBytes, clientOf, countWork, hasBudget } from './budgets.ts'
 import type { LockContext, SessionEnd } from './events.ts'
-import { drop, grantNext, isExpired } from './grant.ts'
+import { drop, grantNext, isExpired, sessionTimer } from './grant.ts'
 import { checkName, idLengthMax, reject } from './rejections.ts'
 import { type Request, requestKey, type Session } from './state.ts'
 import { type Draft, delayLock, requestsOf, unhold } from './tables.ts'
@@ -38,18 +37,6 @@ export const renewalsMax = 500
  */
 export const clientOfNode = (nodeid: number): string => `node ${nodeid}`
 
-const timerOf = (id: string): string => `session ${id}`
-
-/**
- * Leases end at multiples of this time. So one log entry runs the timers of many sessions. If each timer needed an
- * entry of its own, thousands of sessions would keep all nodes busy.
- */
-const leaseStepMs = 200
-
-/** Returns the end of a lease that begins now. The lease lasts at least `ttlMs`. */
-const leaseEnd = ({ now }: LockContext, ttlMs: number): number =>
-  Math.ceil((now + ttlMs) / leaseStepMs) * leaseStepMs
-
 export function openSession(state: Draft, input: OpenSessionInput, ctx: LockContext): SessionLease {
   const { id, client } = input
   checkName('id', id, idLengthMax)
@@ -57,7 +44,7 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   if (input.program != null) checkName('program', input.program, programLengthMax)
   if (input.isExact) checkDurations(state, input)
   const before = state.sessions.get(id)
-  if (state.ended.has(id) || (before !== undefined && isExpired(state, id, ctx.now)))
+  if (state.ended.has(id) || (before !== undefined && isExpired(state, id, ctx)))
     reject('session-ended', `The session '${id}' has ended: open one with another id`)
   if (before?.client === client) return leaseOf(before)
   if (before !== undefined)
@@ -66,7 +53,7 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   const session = makeSession(state, input, ctx)
   state.sessions.set(id, session)
   charge(state, client, bytesOfSession(id, session), 1)
-  ctx.schedule(timerOf(id), { afterMs: session.expiresAtMs - ctx.now }, 'checkLease', id)
+  ctx.schedule(sessionTimer(id), { ttlMs: session.ttlMs }, 'expire', id)
   return leaseOf(session)
 }
 
@@ -76,32 +63,24 @@ export function keepAlive(state: Draft, ids: readonly string[], ctx: LockContext
     reject('bad-request', `One command can renew at most ${renewalsMax} sessions (got ${ids.length})`)
   return ids.map((id) => {
     const session = state.sessions.get(id)
-    if (session === undefined || isExpired(state, id, ctx.now)) return null
+    if (session === undefined || isExpired(state, id, ctx)) return null
     const ttlMs = session.hasDefaultTtl ? permittedTtlMs(state, ctx.leaseMs) : session.ttlMs
     // The client relies on the time that it was granted, even if the default has become shorter since.
-    const kept = { ...session, ttlMs, expiresAtMs: Math.max(session.expiresAtMs, leaseEnd(ctx, ttlMs)) }
+    const kept = { ...session, ttlMs, expiresAtMs: Math.max(session.expiresAtMs, ctx.now + ttlMs) }
     state.sessions.set(id, kept)
+    ctx.schedule(sessionTimer(id), { ttlMs }, 'expire', id)
     return leaseOf(kept)
   })
 }
 
 /** Ends a session at its client's request. Does nothing if it has ended already. */
 export function closeSession(state: Draft, id: string, ctx: LockContext): void {
-  if (!isExpired(state, id, ctx.now)) terminate(state, ctx, id, 'closed')
+  if (!isExpired(state, id, ctx)) terminate(state, ctx, id, 'closed')
 }
 
-/**
- * Called by the timer of a session. Ends the session if its lease has expired, and otherwise sets the timer again.
- * Only an expiry has a result, so that the log does not hide it among the renewals.
- */
-export function checkLease(state: Draft, id: string, ctx: LockContext): 'expired' | undefined {
-  const session = state.sessions.get(id)
-  if (session === undefined) return undefined
-  const afterMs = session.expiresAtMs - ctx.now
-  if (afterMs > 0) ctx.schedule(timerOf(id), { afterMs }, 'checkLease', id)
-  else terminate(state, ctx, id, 'expired')
-  return afterMs > 0 ? undefined : 'expired'
-}
+/** Called by the timer of a session. */
+export const expire = (state: Draft, id: string, ctx: LockContext): void =>
+  terminate(state, ctx, id, 'expired')
 
 /** Ends a session. Later commands for it have no effect. Its locks go to the next waiters: see `clearSession`. */
 export function terminate(state: Draft, ctx: LockContext, id: string, reason: SessionEnd): void {
@@ -109,7 +88,7 @@ export function terminate(state: Draft, ctx: LockContext, id: string, reason: Se
   state.sessions.delete(id)
   state.ended.set(id, reason === 'closed' ? { ...session, lockDelayMs: 0 } : session)
   charge(state, session.client, 0, -1)
-  ctx.cancel(timerOf(id))
+  ctx.cancel(sessionTimer(id))
   ctx.emit({ type: 'session-ended', session: id, reason })
   clearSession(state, id, ctx)
 }
@@ -120,7 +99,7 @@ export function clearSession(state: Draft, id: string, ctx: LockContext): void {
   const { client, lockDelayMs } = session
   for (const request of requestsOf(state, id)) {
     if (!hasBudget(state, ctx, 'served')) {
-      ctx.schedule(timerOf(id), { afterMs: 0 }, 'clearSession', id)
+      ctx.schedule(sessionTimer(id), { afterMs: 0 }, 'clearSession', id)
       return
     }
     // `grantNext` may have dropped this request already.
@@ -179,7 +158,7 @@ function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): S
     program,
     ttlMs: lease,
     hasDefaultTtl: input.ttlMs === null,
-    expiresAtMs: leaseEnd(ctx, lease),
+    expiresAtMs: ctx.now + lease,
     requests: 0,
     generation: 0,
     lockDelayMs: Math.round(Math.min(lockDelayMs, state.config.lockDelayMaxMs)),

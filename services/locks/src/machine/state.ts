@@ -12,7 +12,7 @@ export interface Session {
   readonly ttlMs: number
   /** Whether each renewal takes the group's default lifetime, because the client has named none. */
   readonly hasDefaultTtl: boolean
-  /** Cluster time in milliseconds since 1970. */
+  /** Cluster time until which the session lives at least. A stall of the group postpones its expiry. */
   readonly expiresAtMs: number
   /** How long its locks stay blocked if it expires or is ended by an operator; 0 frees them at once. */
   readonly lockDelayMs: number
