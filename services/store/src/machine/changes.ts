@@ -8,6 +8,7 @@ import {
   type Key,
   type Lease,
   leaseKey,
+  leaseTimer,
   type Position,
   packValue,
   positionAt,
@@ -16,13 +17,14 @@ import {
   type StoreState,
 } from './state.ts'
 
-/** Estimated memory of a change or a lease, besides its key and value. */
+/** Estimated memory of a lease, a timer, or a change besides its key and value. */
 const overheadBytes = 500
 
 export const sizeOfChange = ({ key, value }: Pick<Change, 'key' | 'value'>): number =>
   overheadBytes + key.length + (value?.length ?? 0)
 
-export const leaseBytes = overheadBytes
+/** Estimated memory of a lease and its timer. */
+export const leaseBytes = 2 * overheadBytes
 
 /** Adds bytes to the usage of the store and of an identity, or subtracts them. */
 export function charge(state: State, by: string | null, bytes: number): void {
@@ -59,7 +61,8 @@ export function findKey({ keys, changes }: StoreState, key: Key): Change | undef
 export const countAttached = ({ attached }: StoreState, lease: bigint): number =>
   attached.count({ from: leaseKey(lease), below: `${leaseKey(lease)}\u0100` })
 
-export function dropLease(state: State, { id, owner }: Lease): void {
+export function dropLease(state: State, { id, owner }: Lease, ctx: Context): void {
+  ctx.cancel(leaseTimer(id))
   if (state.leases.delete(leaseKey(id))) charge(state, owner, -leaseBytes)
 }
 
@@ -124,7 +127,7 @@ export class Revision {
     if (from === null) return
     state.attached.delete(leaseKey(from) + key)
     const old = state.leases.get(leaseKey(from))
-    if (old?.isImplicit && countAttached(state, from) === 0) dropLease(state, old)
+    if (old?.isImplicit && countAttached(state, from) === 0) dropLease(state, old, this.#ctx)
   }
 }
 

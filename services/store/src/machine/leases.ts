@@ -1,29 +1,23 @@
-// Leases. When one expires or is revoked, its keys are deleted in one revision. One timer serves all leases.
+// Leases. When one expires or is revoked, its keys are deleted in one revision. Each lease has a timer with its TTL.
 
 import type { Context } from '@quorate/core'
 import { charge, checkRoom, dropLease, leaseBytes, Revision } from './changes.ts'
-import { type Caller, type Key, type Lease, leaseKey, reject, type State, type StoreState } from './state.ts'
+import {
+  type Caller,
+  type Key,
+  type Lease,
+  leaseKey,
+  leaseTimer,
+  reject,
+  type State,
+  type StoreState,
+} from './state.ts'
 
-/**
- * No client can renew a lease while the group stands still, for example after the death of a host. So afterwards, each
- * lease lasts for this time at least, or for its whole lifetime if that is shorter. In milliseconds.
- */
-const graceMs = 30_000
-
-/**
- * While a lease may expire within `graceMs`, the timer fires at this interval. If it is late by as much, the group has
- * stood still. A node that restarts causes no such delay, so it cannot keep leases alive. In milliseconds.
- */
-const pulseMs = 1_000
-
-/** Leases and keys that one log entry ends. The last lease may exceed this. */
-const endedPerEntry = 1_000
+/** Keys that expired leases delete in one log entry. The last lease may exceed this. */
+const expiredKeysMax = 1_000
 
 /** Longest lifetime, as in etcd: 285 years. */
 export const ttlMsMax = 9_000_000_000_000
-
-export const expiryOf = ({ resumedAtMs }: StoreState, { expiresAtMs, ttlMs }: Lease): number =>
-  Math.max(expiresAtMs, resumedAtMs + Math.min(ttlMs, graceMs))
 
 export const mayUse = ({ owner }: Lease, { name, hasShare }: Caller): boolean => !hasShare || owner === name
 
@@ -77,12 +71,12 @@ export function addLease(
   return renewLease(state, { id: chosen, ttlMs, owner: caller.name, isImplicit }, ctx)
 }
 
-export function renewLease(state: State, old: Omit<Lease, 'expiresAtMs'>, ctx: Context): Lease {
-  if (!(old.ttlMs >= 1 && old.ttlMs <= ttlMsMax))
-    reject('bad-request', `The lifetime of a lease must be 1 to ${ttlMsMax} ms (got ${old.ttlMs})`)
-  const lease = { ...old, expiresAtMs: ctx.now + old.ttlMs }
-  state.leases.set(leaseKey(lease.id), lease)
-  scheduleExpiry(state, ctx)
+export function renewLease(state: State, lease: Lease, ctx: Context): Lease {
+  const { id, ttlMs } = lease
+  if (!(ttlMs >= 1 && ttlMs <= ttlMsMax))
+    reject('bad-request', `The lifetime of a lease must be 1 to ${ttlMsMax} ms (got ${ttlMs})`)
+  if (state.leases.get(leaseKey(id))?.ttlMs !== ttlMs) state.leases.set(leaseKey(id), lease)
+  ctx.schedule(leaseTimer(id), { ttlMs }, 'expire', id)
   return lease
 }
 
@@ -107,26 +101,14 @@ function end(state: State, lease: Lease, by: string | null, ctx: Context): numbe
   const revision = new Revision(state, ctx, by)
   const keys = [...listAttached(state, lease.id)]
   for (const key of keys) revision.delete(key)
-  dropLease(state, lease)
+  dropLease(state, lease, ctx)
   return keys.length
 }
 
-export function expire(state: State, _: unknown, ctx: Context): void {
-  if (ctx.now - (ctx.dueAt ?? ctx.now) >= pulseMs) state.resumedAtMs = ctx.now
-  let left = endedPerEntry
-  for (const [key, lease] of state.leases.where('expiry', {})) {
-    if (lease.expiresAtMs > ctx.now || left <= 0) break
-    const expiresAtMs = expiryOf(state, lease)
-    if (expiresAtMs > ctx.now) state.leases.set(key, { ...lease, expiresAtMs })
-    else left -= end(state, lease, null, ctx)
-    left -= 1
-  }
-  scheduleExpiry(state, ctx)
-}
-
-function scheduleExpiry({ leases }: State, ctx: Context): void {
-  const [[, first] = []] = leases.where('expiry', { limit: 1 })
-  if (first === undefined) return
-  const leftMs = Math.max(0, first.expiresAtMs - ctx.now)
-  ctx.schedule('expire', { afterMs: Math.max(leftMs - graceMs, Math.min(leftMs, pulseMs)) }, 'expire')
+/** Called by the timer of a lease. If this log entry has deleted too many keys already, a later one continues. */
+export function expire(state: State, id: bigint, ctx: Context): void {
+  const { expired, leases } = state
+  if (expired.index !== ctx.index) Object.assign(expired, { index: ctx.index, keys: 0 })
+  if (expired.keys >= expiredKeysMax) ctx.schedule(leaseTimer(id), { afterMs: 0 }, 'expire', id)
+  else expired.keys += end(state, leases.get(leaseKey(id)) as Lease, null, ctx)
 }

@@ -124,20 +124,37 @@ test('the lifetime of a key ends with the put or deletion that replaces it', () 
   equal(stage.keys, ['put'])
 })
 
-test('after a standstill, clients get time to renew their leases, even if it ends just before they expire', () => {
-  for (const standstillMs of [4_000, 8_000, 100_000]) {
-    const stage = new Stage()
-    stage.lease('short', 1n, 5_000)
-    stage.lease('long', 2n, 3_600_000)
-    stage.loseQuorum(standstillMs)
+test('a renewal of a key can shorten its TTL', () => {
+  const stage = new Stage()
+  stage.put('a', { ttlMs: 60_000 })
+  stage.submit.renew({ key: 'a', condition: 'any', ttlMs: 1_000, caller: ann })
+  stage.advance(1_000)
+  equal(stage.keys, [])
+})
+
+test('a lease survives 8 s without a majority, but gets no whole new TTL', () => {
+  const stage = new Stage()
+  stage.lease('a', 1n, 5_000)
+  stage.advance(3_500)
+  stage.loseQuorum(8_000)
+  stage.setMembers([1, 2])
+  stage.advance(1_499)
+  equal(stage.keys, ['a'])
+  stage.advance(1)
+  equal(stage.keys, [])
+})
+
+test('with a stall of 2.5 s every 10 s, a key of 15 s expires after about 20 s', () => {
+  const stage = new Stage()
+  stage.put('a', { ttlMs: 15_000 })
+  for (const healthyMs of [7_000, 7_500]) {
+    stage.advance(healthyMs)
+    stage.loseQuorum(2_500)
     stage.setMembers([1, 2])
-    stage.advance(4_999)
-    equal(stage.keys, ['long', 'short'])
-    stage.advance(1)
-    equal(stage.keys, ['long'])
-    stage.advance(3_595_000 - standstillMs)
-    equal(stage.keys, [])
   }
+  equal(stage.keys, ['a'])
+  stage.advance(1_500)
+  equal(stage.keys, [])
 })
 
 test('a node that keeps restarting keeps no lease alive', () => {
@@ -157,6 +174,19 @@ test('if very many leases expire at the same moment, several log entries remove 
   is(stage.keys.length, 100)
   stage.tick()
   is(stage.keys.length, 0)
+})
+
+test('expired leases with many keys are spread over several log entries', () => {
+  const stage = new Stage()
+  for (const lease of [1n, 2n, 3n]) {
+    stage.submit.grant({ id: lease, ttlMs: 1_000, caller: ann })
+    for (let key = 0; key < 600; key++)
+      stage.run({ type: 'put', key: `${lease} ${key}`, value: Buffer.from('x'), lease })
+  }
+  stage.tick()
+  is(stage.keys.length, 600)
+  stage.tick()
+  equal([stage.keys.length, stage.state.leases.size], [0, 0])
 })
 
 test('only its owner and an operator without restrictions can use a lease', () => {

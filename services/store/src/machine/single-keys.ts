@@ -4,9 +4,9 @@
 import type { Condition } from '@quorate/client'
 import type { Context } from '@quorate/core'
 import { checkRoom, Revision } from './changes.ts'
-import { addLease, expiryOf, getLease, renewLease } from './leases.ts'
+import { addLease, getLease, renewLease } from './leases.ts'
 import { exists, type KeyValue, readVersion } from './reads.ts'
-import { type Caller, type Key, leaseKey, reject, type State, type StoreState, showKey } from './state.ts'
+import { type Caller, type Key, leaseTimer, reject, type State, type StoreState, showKey } from './state.ts'
 
 export interface DeleteInput {
   readonly key: Key
@@ -33,7 +33,7 @@ export function put(state: State, input: PutInput, ctx: Context): { version: num
   return { version: state.revision, created }
 }
 
-/** Extends the lease of a key to `ttlMs` from now. The version stays, and watchers are not notified. */
+/** Sets the lease of a key to `ttlMs` from now. The version stays, and watchers are not notified. */
 export function renew(
   state: State,
   input: RenewInput,
@@ -44,7 +44,10 @@ export function renew(
   const lease = id === null ? undefined : getLease(state, id, caller)
   // Another lease may have further keys, which the caller knows nothing of.
   if (!lease?.isImplicit) reject('no-lease', `${showKey(key)} has no lifetime to renew: put it with ttlMs`)
-  return { version: modRevision, expiresAtMs: renewLease(state, { ...lease, ttlMs }, ctx).expiresAtMs }
+  // The new TTL may be shorter than the time that is left.
+  ctx.cancel(leaseTimer(lease.id))
+  renewLease(state, { ...lease, ttlMs }, ctx)
+  return { version: modRevision, expiresAtMs: ctx.now + ttlMs }
 }
 
 /** Returns the version that the key had. */
@@ -59,12 +62,6 @@ export function readKey(state: StoreState, key: Key): KeyValue | undefined {
   return exists(found) ? found : undefined
 }
 
-/** Returns the cluster time at which a key expires; `null` if it does not. */
-export function findExpiry(state: StoreState, { lease: id }: KeyValue): number | null {
-  const lease = id === null ? undefined : state.leases.get(leaseKey(id))
-  return lease === undefined ? null : expiryOf(state, lease)
-}
-
 function check(state: State, { key, condition }: DeleteInput, ctx: Context): KeyValue | undefined {
   const found = readKey(state, key)
   if (holds(condition, found)) return found
@@ -76,11 +73,9 @@ function check(state: State, { key, condition }: DeleteInput, ctx: Context): Key
     refuse(
       `${showKey(key)} has version ${found.modRevision}, not ${condition}: read it again before you change it`,
     )
-  const expiresAtMs = findExpiry(state, found)
+  const [expiry] = found.lease === null ? [] : ctx.timesOf(leaseTimer(found.lease))
   const until =
-    expiresAtMs === null
-      ? 'it is deleted'
-      : `${new Date(ctx.timeOfDay + expiresAtMs - ctx.now).toISOString()} unless it is renewed`
+    expiry === undefined ? 'it is deleted' : `${new Date(expiry).toISOString()} unless it is renewed`
   // The key may be a lock. So the message does not suggest If-Match, with which a client could take it from its holder.
   return refuse(`${showKey(key)} exists until ${until}: wait until it is gone`)
 }

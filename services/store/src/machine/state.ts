@@ -93,8 +93,6 @@ export interface Lease {
   /** A signed number of 64 bits other than 0. */
   readonly id: bigint
   readonly ttlMs: number
-  /** Cluster time. After a standstill of the group, the lease lasts longer: see `expiryOf`. */
-  readonly expiresAtMs: number
   /** Name of the identity that received it. */
   readonly owner: string
   /** True if the lease was made for one put with a lifetime. It then ends when it has no key any more. */
@@ -103,6 +101,9 @@ export interface Lease {
 
 /** Returns the key of a lease in `leases`. */
 export const leaseKey = (id: bigint): string => BigInt.asUintN(64, id).toString(16).padStart(16, '0')
+
+/** Returns the key of the timer that expires a lease. */
+export const leaseTimer = (id: bigint): string => `lease ${leaseKey(id)}`
 
 export function initialState() {
   return {
@@ -119,8 +120,8 @@ export function initialState() {
     isAging: false,
     /** The group's own revision (`ctx.revision`) when the store last looked; `null` before that. */
     groupRevision: null as number | null,
-    /** Cluster time at which the group last continued after a standstill. */
-    resumedAtMs: 0,
+    /** Number of keys that expired leases have deleted in the log entry with this index. */
+    expired: { index: 0, keys: 0 },
     /** Estimated memory of `changes` and `leases`, in bytes. */
     bytes: 0,
     /** True if an operator has raised the alarm, although the quota may not be reached. */
@@ -131,7 +132,7 @@ export function initialState() {
     keys: new Table<Position>(),
     /** The last change of each deleted key, until it is compacted. */
     deleted: new Table<Position>(),
-    leases: new Table<Lease>().indexedBy({ expiry: (lease) => lease.expiresAtMs }),
+    leases: new Table<Lease>(),
     /** Has an entry for each key with a lease. Its key is `leaseKey` and then the key. */
     attached: new Table<null>(),
     /** The part of `bytes` that each identity has written. */

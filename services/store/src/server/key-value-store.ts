@@ -4,7 +4,7 @@ import { type Commands, QuorateError } from '@quorate/core'
 import { checkRole, type Identity, RequestError, type ServiceNode } from '@quorate/server'
 import { countAttached } from '../machine/changes.ts'
 import { keyBytesMax } from '../machine/config.ts'
-import { expiryOf, findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
+import { findLease, type GrantInput, type LeaseOutcome, listAttached } from '../machine/leases.ts'
 import type { store } from '../machine/machine.ts'
 import type { Pausable } from '../machine/reads.ts'
 import { isOneKey, type Key, type KeyRange, oneKey, reject, type StoreState } from '../machine/state.ts'
@@ -16,6 +16,7 @@ import {
   type TransactionResult,
 } from '../machine/transactions.ts'
 import { callerOf, KeyScope } from './key-scope.ts'
+import { findExpiry } from './pages.ts'
 import { Watches } from './watches.ts'
 
 /** A node as the store sees it. */
@@ -108,7 +109,7 @@ export class KeyValueStore {
     const scope = new KeyScope(identity)
     return {
       ttlMs: lease.ttlMs,
-      remainingMs: Math.max(0, expiryOf(state, lease) - this.node.replica.status.nowMs),
+      remainingMs: Math.max(0, (findExpiry(this.node.replica, id) ?? 0) - this.node.replica.status.nowMs),
       keys: withKeys ? [...listAttached(state, id)].filter((key) => scope.has(key)) : [],
     }
   }

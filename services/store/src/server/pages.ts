@@ -2,6 +2,7 @@
 
 import type { KeyHistory, KeyRevision, KeyValue } from '@quorate/client'
 import { checkRevision } from '../machine/compaction.ts'
+import type { StoreReplica } from '../machine/machine.ts'
 import {
   type Pausable,
   Room,
@@ -10,18 +11,30 @@ import {
   scan,
   stepsPerPause,
 } from '../machine/reads.ts'
-import { findExpiry } from '../machine/single-keys.ts'
-import { type Key, type KeyRange, keyBytes, positionAt, type StoreState } from '../machine/state.ts'
+import {
+  type Key,
+  type KeyRange,
+  keyBytes,
+  leaseTimer,
+  positionAt,
+  type StoreState,
+} from '../machine/state.ts'
 import { showName, showValue } from './texts.ts'
 
 /** Size of the keys and values of a page, as the quota counts them. A larger value gets a page of its own. */
 const pageBytes = 512 * 1024
 
-export const showEntry = (state: StoreState, found: StoredKey): KeyValue => ({
+/** Returns the cluster time at which a lease expires unless the group stalls; `null` if there is no such lease. */
+export function findExpiry(replica: StoreReplica, lease: bigint | null): number | null {
+  const [timeOfDay] = lease === null ? [] : replica.timesOf(leaseTimer(lease))
+  return timeOfDay === undefined ? null : timeOfDay - replica.timeOfDayOffsetMs
+}
+
+export const showEntry = (replica: StoreReplica, found: StoredKey): KeyValue => ({
   ...showName(found.key),
   ...showValue(found.value),
   version: found.modRevision,
-  expiresAtMs: findExpiry(state, found),
+  expiresAtMs: findExpiry(replica, found.lease),
 })
 
 /** A cursor is the revision of the list, and the first key of the next page. */
@@ -29,6 +42,7 @@ export const cursorPattern = /^[1-9]\d{0,15}\.[\w-]*$/
 
 /** @throws {Rejection} `compacted`, `future-revision`: the store does not have the revision of the cursor */
 export function* readKeyPage(
+  replica: StoreReplica,
   state: StoreState,
   ranges: readonly KeyRange[],
   { cursor, limit }: { readonly cursor?: string | undefined; readonly limit: number },
@@ -49,7 +63,7 @@ export function* readKeyPage(
       if (found === undefined) continue
       if (keys.length === limit || !room.tryTake(found))
         return { revision, keys, cursor: `${revision}.${keyBytes(found.key).toString('base64url')}` }
-      keys.push(showEntry(state, found))
+      keys.push(showEntry(replica, found))
     }
   return { revision, keys, cursor: null }
 }

@@ -95,7 +95,7 @@ function readRoutes(app: Routes, store: KeyValueStore): void {
     async ({ params: { '*': key }, query }, reply) => {
       const found = await node.look(query.stale, (state) => {
         const stored = readKey(state, encodeKey(key))
-        return stored && showEntry(state, stored)
+        return stored && showEntry(node.replica, stored)
       })
       if (found === undefined) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
       reply.header('etag', tagOf(found.version))
@@ -115,7 +115,7 @@ function readRoutes(app: Routes, store: KeyValueStore): void {
     },
     async ({ query, identity }) => {
       const ranges = new KeyScope(identity).narrow(encodeKey(query.prefix))
-      return node.look(query.stale, (state) => store.finish(readKeyPage(state, ranges, query)))
+      return node.look(query.stale, (state) => store.finish(readKeyPage(node.replica, state, ranges, query)))
     },
   )
 
