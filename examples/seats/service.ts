@@ -53,7 +53,7 @@ export const machine = defineMachine({
       if ([...seats.where('holder', holder)].length >= seatsPerUserMax)
         throw ctx.rejection('too-many', `You can have ${seatsPerUserMax} seats`)
       seats.set(seat, { holder, status: 'held' })
-      ctx.schedule(seat, { afterMs: holdMs }, 'expire', seat)
+      ctx.schedule(seat, { ttlMs: holdMs }, 'expire', seat)
       return new Date(ctx.timeOfDay + holdMs)
     },
     buy({ seats }, seat, ctx) {
