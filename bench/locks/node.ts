@@ -1,7 +1,7 @@
 // One node of the lock service with a storage, as in `quorate serve`. On command, it also acquires many locks
 // itself, without clients. Argument: the folder of the storage.
 
-import { defaultConfig, lockService, locks } from '@quorate/locks'
+import { defaultConfig, lockService } from '@quorate/locks'
 import { inParallel, type Measured, measureCalls } from '../support/callers.ts'
 import { locksPort } from '../support/clients/quorate.ts'
 import { serveCommands } from '../support/line-program.ts'

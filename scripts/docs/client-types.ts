@@ -64,7 +64,12 @@ export async function generateClientTypes(url: string): Promise<string> {
     }
   }
   const header = "// Generated from the services' schemas. To update it, run: npm run docs -- --reference"
-  const text = [header, "import type { Page } from './base/calls.ts'", ...[...services].map(formatService), ...types.declare()].join('\n\n')
+  const text = [
+    header,
+    "import type { Page } from './base/calls.ts'",
+    ...[...services].map(formatService),
+    ...types.declare(),
+  ].join('\n\n')
   const biome = join(root, 'node_modules/.bin/biome')
   return `${execFileSync(biome, ['format', `--stdin-file-path=${clientTypesPath}`], { cwd: root, input: text })}`
 }
@@ -92,7 +97,8 @@ class Types {
     const all = [...this.#named].sort(([a], [b]) => (a < b ? -1 : 1))
     return all.map(([name, schema]) => {
       const comment = formatComment(schema.description, 0)
-      if (schema.properties === undefined) return `${comment}export type ${name} = ${this.#formatBody(schema)}`
+      if (schema.properties === undefined)
+        return `${comment}export type ${name} = ${this.#formatBody(schema)}`
       const [baseName, base] = all.filter(([, other]) => isExtension(schema, other)).sort(byFields)[0] ?? []
       const own = Object.entries(schema.properties).filter(([key]) => base?.properties?.[key] === undefined)
       const body = this.#formatBody({ ...schema, properties: Object.fromEntries(own) })
@@ -106,7 +112,8 @@ class Types {
     if (values !== undefined) return values.map((value) => JSON.stringify(value)).join(' | ')
     const choices = schema.anyOf ?? schema.oneOf
     if (choices !== undefined) return choices.map((choice) => this.format(choice)).join(' | ')
-    if (typeof type === 'object') return type.map((each) => this.#formatBody({ ...schema, type: each })).join(' | ')
+    if (typeof type === 'object')
+      return type.map((each) => this.#formatBody({ ...schema, type: each })).join(' | ')
     if (prefixItems !== undefined) return `readonly [${prefixItems.map((item) => this.format(item))}]`
     if (type === 'array') return `readonly (${this.format(items ?? {})})[]`
     if (isPage(schema)) return `Page<${this.format(properties?.['items']?.items ?? {})}>`
@@ -125,7 +132,9 @@ class Types {
       const optional = type === 'unknown' ? '?: unknown' : `?: ${type} | undefined`
       return `${formatComment(shown, 6)}readonly ${JSON.stringify(key)}${required.includes(key) ? `: ${type}` : optional}`
     })
-    return fields.some((field) => field.includes('\n')) ? `{\n${fields.join('\n')}\n}` : `{ ${fields.join('; ')} }`
+    return fields.some((field) => field.includes('\n'))
+      ? `{\n${fields.join('\n')}\n}`
+      : `{ ${fields.join('; ')} }`
   }
 }
 
@@ -149,5 +158,7 @@ function formatComment(text: string | undefined, indent: number): string {
   // The OpenAPI document has this description for each response that has none.
   if (text === undefined || text === 'Default Response') return ''
   const lines = `${text}.`.match(new RegExp(`\\S.{0,${112 - indent}}(?= |$)`, 'g')) ?? []
-  return lines.length === 1 ? `/** ${lines[0]} */\n` : `/**\n${lines.map((line) => ` * ${line}\n`).join('')} */\n`
+  return lines.length === 1
+    ? `/** ${lines[0]} */\n`
+    : `/**\n${lines.map((line) => ` * ${line}\n`).join('')} */\n`
 }

@@ -79,7 +79,11 @@ function formatRejections(service: string): string {
   const text = readSources(`services/${service}/src`)
   const statuses = findPart(text, /statuses(?::|.*? =) \{(.*?)\}/s)
   const rows = readComments(findPart(text, /const rejections = \[(.*?)\] as const/s)).map(
-    ([code, meaning]) => [`\`${code}\``, new RegExp(`[ ']${code}'?: (\\d+)`).exec(statuses)?.[1] ?? '409', meaning],
+    ([code, meaning]) => [
+      `\`${code}\``,
+      new RegExp(`[ ']${code}'?: (\\d+)`).exec(statuses)?.[1] ?? '409',
+      meaning,
+    ],
   )
   return formatTable(['code', 'status', 'meaning'], rows)
 }

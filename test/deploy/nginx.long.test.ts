@@ -1,7 +1,7 @@
 // The lock service and the configuration store behind a real nginx. It buffers and compresses answers, and
 // replaces the Host header.
 
-import { lockService, locks } from '@quorate/locks'
+import { lockService } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
 import { store, storeRoutes } from '@quorate/store'
 import * as uvu from 'uvu'

@@ -5,9 +5,9 @@ import {
   type HoldOptions,
   type Page,
   type QueryOptions,
-  type ServiceTypes,
   ServiceCalls,
   ServiceRejection,
+  type ServiceTypes,
   type StreamOptions,
   type WatchOptions,
 } from './base/calls.ts'
@@ -123,14 +123,14 @@ export function connect<Service extends TypedService>(
 }
 
 /** Returns an object that has a function for every name. Only the compiler knows which names the service has. */
-function byName<Options>(call: (name: string, input: unknown, options?: Options) => unknown): object {
+function byName(call: (name: string, input: unknown, options: never) => unknown): object {
   return new Proxy(
     {},
     {
       get(_, name) {
         // `await` and `JSON.stringify` look up these names on any object.
         if (typeof name === 'symbol' || name === 'then' || name === 'toJSON') return undefined
-        return (input: unknown, options?: Options) => call(name, input, options)
+        return (input: unknown, options: never) => call(name, input, options)
       },
     },
   )

@@ -1,17 +1,15 @@
 // Generated from the services' schemas. To update it, run: npm run docs -- --reference
 
+import type { Page } from './base/calls.ts'
+
 /** The operations of the service with the namespace `locks`. */
 export interface LocksOperations {
   readonly commands: {
     /** Opens a session. A repeated id returns the existing session. */
     openSession(input: {
-      /** Default: a random id. */
       readonly id?: string | undefined
-      /** Names the holder to people, such as `backup.sh on web1`. */
       readonly program?: string | undefined
-      /** The default follows the timeouts of Corosync, and each renewal names it. */
       readonly ttlMs?: number | undefined
-      /** How long the locks stay blocked after the session expires or an operator ends it. Default: 0. */
       readonly lockDelayMs?: number | undefined
     }): {
       readonly ttlMs: number
@@ -37,44 +35,24 @@ export interface LocksOperations {
     acquire(input: {
       readonly session: string
       readonly id: string
-      /**
-       * Increase it whenever a command gets no response. Late commands with a lower one are then rejected. Default:
-       * 0.
-       */
       readonly generation?: number | undefined
       readonly wants: readonly WantedLock[]
-      /** Name of the task that sends the request. Several tasks can share a session. Default: "". */
       readonly owner?: string | undefined
-      /**
-       * How long the request may wait in the queue. 0: not at all; `null`: as long as the session lives. Default:
-       * null.
-       */
       readonly waitMs?: number | null | undefined
-      /** Whether the owner may acquire what it already holds. Default: false. */
       readonly reentrant?: boolean | undefined
-      /** Whether a request that causes a deadlock is rejected. Default: true. */
       readonly detectDeadlock?: boolean | undefined
-      /** String that describes the holder to others, such as its address. Default: null. */
       readonly value?: string | null | undefined
     }): RequestStatus
     /** Releases what the request holds, or ends its wait. */
     release(input: {
       readonly session: string
       readonly id: string
-      /**
-       * Increase it whenever a command gets no response. Late commands with a lower one are then rejected. Default:
-       * 0.
-       */
       readonly generation?: number | undefined
     }): { readonly released: boolean }
     /** Changes the string that describes the holder to others. */
     proclaim(input: {
       readonly session: string
       readonly id: string
-      /**
-       * Increase it whenever a command gets no response. Late commands with a lower one are then rejected. Default:
-       * 0.
-       */
       readonly generation?: number | undefined
       readonly value: string | null
     }): undefined
@@ -82,10 +60,6 @@ export interface LocksOperations {
     setValue(input: {
       readonly session: string
       readonly id: string
-      /**
-       * Increase it whenever a command gets no response. Late commands with a lower one are then rejected. Default:
-       * 0.
-       */
       readonly generation?: number | undefined
       readonly lock: string
       readonly name: string
@@ -104,70 +78,39 @@ export interface LocksOperations {
   readonly queries: {
     /** Lists all sessions, sorted by name. */
     sessions(input: {
-      /** Only names that start with this string. Default: "". */
       readonly prefix?: string | undefined
-      /** Cursor of the previous page. Default: the first page. */
       readonly cursor?: string | undefined
-      /** Maximum number of items. A page may have fewer. Default: 100. */
       readonly limit?: number | undefined
-    }): {
-      readonly items: readonly SessionInfo[]
-      /** Selects the next page; `null` on the last one. */
-      readonly cursor: string | null
-    }
+    }): Page<SessionInfo>
     /** Shows a session with the locks that it holds and waits for. */
     session(input: { readonly session: string }): SessionDetails
     /** Returns what became of a request. */
     request(input: {
       readonly session: string
       readonly id: string
-      /**
-       * `decided` waits until the request is granted or ends, and `lost` until it is no longer granted. Default:
-       * "decided".
-       */
       readonly until?: 'decided' | 'lost' | undefined
     }): RequestStatus
     /** Lists the locks in use, sorted by name, each with its first holders and waiters. */
     list(input: {
-      /** Only names that start with this string. Default: "". */
       readonly prefix?: string | undefined
-      /** Cursor of the previous page. Default: the first page. */
       readonly cursor?: string | undefined
-      /** Maximum number of items. A page may have fewer. Default: 100. */
       readonly limit?: number | undefined
-    }): {
-      readonly items: readonly LockInfo[]
-      /** Selects the next page; `null` on the last one. */
-      readonly cursor: string | null
-    }
+    }): Page<LockInfo>
     /** Shows the holders, waiters and values of a lock, even if nobody uses it. */
-    get(input: {
-      readonly lock: string
-      /** Waits until the lock no longer has this tag. */
-      readonly seen?: string | undefined
-    }): TaggedLock
+    get(input: { readonly lock: string; readonly seen?: string | undefined }): TaggedLock
     /** Returns whether a fencing token belongs to a current holder. */
     validate(input: { readonly lock: string; readonly token: number }): boolean
     /** Returns whether an operator has paused all grants. */
     isPaused(input: undefined): boolean
     /** Lists the actions of operators, the oldest first. */
-    audit(input: {
-      /** Cursor of the previous page. Default: the first page. */
-      readonly cursor?: string | undefined
-      /** Maximum number of items. A page may have fewer. Default: 100. */
-      readonly limit?: number | undefined
-    }): {
-      readonly items: readonly {
-        readonly number: number
-        /** Cluster time. */
-        readonly atMs: number
-        readonly by: string
-        readonly action: string
-        readonly details: Readonly<Record<string, string | number | boolean>>
-      }[]
-      /** Selects the next page; `null` on the last one. */
-      readonly cursor: string | null
-    }
+    audit(input: { readonly cursor?: string | undefined; readonly limit?: number | undefined }): Page<{
+      readonly number: number
+      /** Cluster time. */
+      readonly atMs: number
+      readonly by: string
+      readonly action: string
+      readonly details: Readonly<Record<string, string | number | boolean>>
+    }>
   }
   readonly watches: {
     /** Reports the locks that a session loses, and its end. After `check`, read the status of its requests. */
@@ -178,10 +121,7 @@ export interface LocksOperations {
       | { readonly type: 'lost'; readonly id: string; readonly reason: 'session-ended' | 'forced' }
       | { readonly type: 'session-ended'; readonly reason: 'closed' | 'expired' | 'ended-by-operator' }
     /** Reports the names of the locks that have changed. After `null`, any lock may have changed. */
-    changes(input: {
-      /** Only names that start with this string. Default: "". */
-      readonly prefix?: string | undefined
-    }): readonly string[] | null
+    changes(input: { readonly prefix?: string | undefined }): readonly string[] | null
   }
 }
 

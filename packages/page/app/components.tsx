@@ -6,7 +6,8 @@ import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
 import { dayAndTime, duration, exactTime, full, number } from './format.ts'
-import { type CommandOptions, now, refusalOf, useAnswer, useCommand } from './group.ts'
+import { now, refusalOf, useAnswer, useCommand } from './group.ts'
+import type { RequestOptions } from './requests.ts'
 import { untag } from './plain-values.ts'
 
 /** Shows how long ago something happened, or how soon it will happen. The exact time appears on hover. */
@@ -150,11 +151,7 @@ export function Confirm({
 }: {
   readonly title: string
   readonly action: string
-  readonly command: {
-    readonly path: string
-    readonly method: CommandOptions['method']
-    readonly body?: object
-  }
+  readonly command: RequestOptions & { readonly path: string }
   readonly done: string
   /** @param isDone whether the action was carried out */
   onClose(isDone: boolean): void

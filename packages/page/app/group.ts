@@ -207,18 +207,16 @@ export function useLastAnswer<T>(...request: Parameters<typeof useAnswer<T>>): A
   return { ...answer, data: answer.data ?? last }
 }
 
-/** Sends a GET request. If the node has no majority, returns the last state that it knew. */
+/** Sends a GET request or a query. If the node has no majority, returns the last state that it knew. */
 export async function read<T>(path: string, signal: AbortSignal): Promise<T> {
   return nodes.ask<T>(path, { signal }).catch((error) => {
     if (!(error.cause instanceof ServiceError)) throw error
-    const stale = `${path}${path.includes('?') ? '&' : '?'}stale=true`
+    const stale = path.replace(/^[^#]*/, (url) => `${url}${url.includes('?') ? '&' : '?'}stale=true`)
     return nodes.ask<T>(stale, { signal }).catch(() => {
       throw error
     })
   })
 }
-
-export type CommandOptions = RequestOptions & Required<Pick<RequestOptions, 'method'>>
 
 export interface Command {
   readonly isRunning: boolean
@@ -227,7 +225,7 @@ export interface Command {
    * Sends a request that changes something. If it succeeds, returns true and shows the notice `done`, which can depend
    * on the answer.
    */
-  run<T>(path: string, options: CommandOptions, done: string | ((answer: T) => string)): Promise<boolean>
+  run<T>(path: string, options: RequestOptions, done: string | ((answer: T) => string)): Promise<boolean>
 }
 
 /** Number of commands of this page that have succeeded. */

@@ -17,6 +17,7 @@ import {
 } from './components.tsx'
 import { number } from './format.ts'
 import { isRestricted, leaseNews, maySee, refusalOf, timeOfDay, useAnswer, useNews } from './group.ts'
+import { locks } from './operations.ts'
 import { PagedRows } from './paged-rows.tsx'
 
 const kinds = { locks: 'Locks', sessions: 'Sessions' } as const
@@ -24,7 +25,7 @@ const kinds = { locks: 'Locks', sessions: 'Sessions' } as const
 export function Locks(): JSX.Element {
   const kind = route.value[0] === 'sessions' ? 'sessions' : 'locks'
   const name = subject.value
-  const news = useNews('events?lock=') + (kind === 'sessions' ? leaseNews.value : 0)
+  const news = useNews(locks.watch('changes', {})) + (kind === 'sessions' ? leaseNews.value : 0)
   const [prefix, setPrefix] = useState('')
   // A user with prefixes can see its own sessions, but cannot list any.
   const listed = isRestricted.value ? 'locks' : kind
@@ -72,7 +73,7 @@ const LockList = ({ prefix, news }: ListProps): JSX.Element => (
   <PagedRows
     label="Locks"
     list="locks"
-    query={{ prefix }}
+    target={(page) => locks.query('list', { prefix, ...page })}
     news={news}
     columns={['Lock', 'Held by', 'For', 'Waiting']}
     empty={
@@ -121,7 +122,7 @@ const nameHolder = ({ program, value, session }: RequestInfo): string =>
   [program, value].filter(Boolean).join(': ') || session
 
 function LockDetails({ name, news }: { readonly name: string; readonly news: number }): JSX.Element {
-  const { data: lock, error } = useAnswer<LockInfo>(`locks/${encodeURIComponent(name)}`, news)
+  const { data: lock, error } = useAnswer<LockInfo>(locks.query('get', { lock: name }), news)
   const [isAsking, setIsAsking] = useState(false)
   if (lock === undefined) return <Problem error={error} />
   return (
@@ -224,7 +225,7 @@ function Release({ lock, onClose }: { readonly lock: LockInfo; onClose(): void }
     <Confirm
       title={`Release “${name}”?`}
       action="Release the lock"
-      command={{ path: 'operator/force-release', method: 'POST', body: { lock: name } }}
+      command={{ path: locks.command('forceRelease', { lock: name }) }}
       done={`Released ${name}.`}
       onClose={onClose}
     >
@@ -244,7 +245,7 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
     <PagedRows
       label="Sessions"
       list="sessions"
-      query={{ prefix }}
+      target={(page) => locks.query('sessions', { prefix, ...page })}
       news={news}
       columns={['Session', 'Program', 'Locks', 'Expires']}
       empty={
@@ -273,7 +274,7 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
 }
 
 function SessionView({ name, news }: { readonly name: string; readonly news: number }): JSX.Element {
-  const { data, error } = useAnswer<SessionDetails>(`sessions/${encodeURIComponent(name)}`, news)
+  const { data, error } = useAnswer<SessionDetails>(locks.query('session', { session: name }), news)
   const [isAsking, setIsAsking] = useState(false)
   return (
     <>
@@ -320,7 +321,7 @@ function SessionView({ name, news }: { readonly name: string; readonly news: num
         <Confirm
           title={`End the session “${name}”?`}
           action="End the session"
-          command={{ path: `operator/sessions/${encodeURIComponent(name)}`, method: 'DELETE' }}
+          command={{ path: locks.command('endSession', { session: name }) }}
           done={`Ended ${name}.`}
           onClose={() => setIsAsking(false)}
         >

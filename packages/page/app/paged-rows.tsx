@@ -1,5 +1,6 @@
 // A list that the nodes send in pages, such as the locks or the jobs.
 
+import type { Page } from '@quorate/client'
 import type { ComponentChild, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { Problem } from './components.tsx'
@@ -8,52 +9,42 @@ import { read, useLastAnswer } from './group.ts'
 import { Rows, type RowsProps } from './rows.tsx'
 
 interface PagedRowsProps<Item> extends Omit<RowsProps<Item>, 'items' | 'onEnd' | 'head'> {
-  /** Path of the list. The answer has the items in a property with the same name. */
+  /** Name of the list in the style sheet. */
   readonly list: string
-  /** Parameters that select the items. Empty ones are left out. */
-  readonly query: Readonly<Record<string, string>>
+  /** Returns the target of the query for one page. */
+  readonly target: (page: { readonly limit: number; readonly cursor?: string }) => string
   /** Grows when something has changed. */
   readonly news: number
   readonly columns: readonly ComponentChild[]
-}
-
-interface Page<Item> {
-  readonly items: readonly Item[]
-  /** Parameters of the request for the next page; `null` after the last one. */
-  readonly next: string | null
 }
 
 const pageSize = 100
 /** Highest `limit` that the nodes accept for a list. */
 const listedMax = 1_000
 
-/**
- * Requests pages until there are as many items as the `limit` in the path. One page can have fewer, or none,
- * because a node interrupts long searches.
- */
-async function readPages<Item>(path: string, signal: AbortSignal): Promise<Page<Item>> {
-  const [list = '', query] = path.split('?')
-  const limit = Number(new URLSearchParams(query).get('limit'))
-  const items: Item[] = []
-  for (let next = ''; ; ) {
-    const page = await read<Readonly<Record<string, unknown>>>(path + next, signal)
-    items.push(...(page[list] as readonly Item[]))
-    // Besides the list, the answer has the field `before` or `after`. It says where the next page begins.
-    const [name = '', value] = Object.entries(page).find(([each]) => each !== list) ?? []
-    if (value === null) return { items, next: null }
-    next = `&${name}=${encodeURIComponent(`${value}`)}`
-    if (items.length >= limit) return { items, next }
+/** Requests pages until there are `limit` items. One page can have fewer, or none, because a node interrupts long searches. */
+async function readPages<Item>(
+  target: PagedRowsProps<Item>['target'],
+  limit: number,
+  signal: AbortSignal,
+): Promise<Page<Item>> {
+  let { items, cursor } = await read<Page<Item>>(target({ limit }), signal)
+  while (cursor !== null && items.length < limit) {
+    const page = await read<Page<Item>>(target({ limit, cursor }), signal)
+    items = [...items, ...page.items]
+    cursor = page.cursor
   }
+  return { items, cursor }
 }
 
 /** Loads more items when the user scrolls to the end. */
-export function PagedRows<Item>({ list, query, news, columns, ...rows }: PagedRowsProps<Item>): JSX.Element {
+export function PagedRows<Item>({ list, target, news, columns, ...rows }: PagedRowsProps<Item>): JSX.Element {
   const [limit, setLimit] = useState(pageSize)
-  const given = Object.entries(query).filter(([, value]) => value !== '')
-  const search = new URLSearchParams([...given, ['limit', `${limit}`]])
-  const { data, error } = useLastAnswer<Page<Item>>(`${list}?${search}`, news, readPages)
+  const { data, error } = useLastAnswer(target({ limit }), news, (_, signal) =>
+    readPages<Item>(target, limit, signal),
+  )
   if (data === undefined) return <Problem error={error} />
-  const { items, next } = data
+  const { items, cursor: next } = data
   return (
     <>
       <Problem error={error} />

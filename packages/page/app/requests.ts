@@ -5,7 +5,7 @@ import { signal } from '@preact/signals'
 import { ServiceError } from '@quorate/client'
 import { askOnce, follow, Nodes, pause, type Request, resultOf } from '@quorate/client/base'
 
-/** The default method is GET. */
+/** The default method is GET, and POST for an operation. */
 export interface RequestOptions extends Partial<Pick<Request, 'method' | 'headers' | 'body'>> {
   readonly signal?: AbortSignal
 }
@@ -70,10 +70,10 @@ export class Requests {
    * @throws {ServiceError} the request was refused. `unavailable`: no node could serve it. If a node has said why, its
    * refusal is the `cause`
    */
-  async ask<T>(path: string, { method = 'GET', signal, ...options }: RequestOptions = {}): Promise<T> {
+  async ask<T>(target: string, { signal, ...options }: RequestOptions = {}): Promise<T> {
     const first = this.url.peek()
-    const request = { method, path: `/${path}`, ...options }
-    const isCommand = method !== 'GET'
+    const request = { ...toRequest(target), ...options }
+    const isCommand = request.method !== 'GET' && !target.startsWith('queries/')
     const asked = isCommand
       ? askOnce(this.#openNodes({ deadlineMs: answerMs }), request, { signal })
       : this.#openNodes().ask(() => request, { signal })
@@ -82,7 +82,7 @@ export class Requests {
     })
     // Meanwhile, another request may have moved the page to another node.
     if (this.url.peek() === first) this.use(answer.node.url)
-    return resultOf(answer)
+    return target.includes('#') ? resultOf<{ readonly result: T }>(answer).result : resultOf(answer)
   }
 
   /**
@@ -101,7 +101,7 @@ export class Requests {
     while (!end.aborted) {
       const stream = AbortSignal.any([end, this.#streams.signal])
       try {
-        const events = follow<never>(this.#openNodes({ silenceMs }), `/${path}`, stream, options)
+        const events = follow<never>(this.#openNodes({ silenceMs }), () => toRequest(path), stream, options)
         for await (const { event, data, node } of events) {
           if (stream.aborted) break
           // Followers learn from `open` that they may have missed events.
@@ -134,6 +134,13 @@ export class Requests {
       ...options,
     })
   }
+}
+
+/** @param target a path, or a target of operations.ts */
+function toRequest(target: string): Request {
+  const [, path, body] = /^([^#]*)(?:#(.*))?$/s.exec(target) ?? []
+  if (body === undefined) return { method: 'GET', path: `/${path}` }
+  return { method: 'POST', path: `/${path}`, headers: { 'content-type': 'application/json' }, body }
 }
 
 /** Replaces the client's list of what each node did by a sentence for the user. */

@@ -1,5 +1,4 @@
 export type { Identity } from '@quorate/client'
-export { main } from './command-line/index.ts'
 // These two modules add fields to the types of Fastify, which the published declarations would otherwise lack.
 export type {} from './access/audit.ts'
 export { describeRequest, writeAudit } from './access/audit.ts'
@@ -8,10 +7,8 @@ export type { Identities, TokenOptions } from './access/identities.ts'
 export { checkUnrestricted, type PrefixRule, Scope } from './access/prefixes.ts'
 export { allow, checkRole, type Role } from './access/rules.ts'
 export type { Authenticate, User } from './access/users.ts'
-export type { AccessOptions, ServiceRoutes } from './http/app.ts'
-export { readBackup } from './operator/backup.ts'
 export { limitGarbage } from './bounds/garbage.ts'
-export { conditionOf, tagOf } from './http/conditions.ts'
+export { main } from './command-line/index.ts'
 export type { Call, Collector, WatchCall } from './derived/call.ts'
 export {
   type DefinedService,
@@ -23,27 +20,14 @@ export {
 export { type Feed, type Operation, type OperationBuilder, operationsOf } from './derived/operation.ts'
 export { type PageEntry, pageFields, pageLengthMax, pageOf } from './derived/pages.ts'
 export type { Topics } from './derived/topics.ts'
-export { DevGroup, type DevOptions } from './node/dev-group.ts'
+export type { AccessOptions, ServiceRoutes } from './http/app.ts'
+export { conditionOf, tagOf } from './http/conditions.ts'
 export { type EventFeed, type EventStreams, eventText, type StreamOptions } from './http/event-streams.ts'
 export { answerRejections, RequestError } from './http/failures.ts'
 export { idempotencyHeaders } from './http/idempotency.ts'
 export { type HttpLimits, hasShare, Quota, searchMs } from './http/limits.ts'
 export { listen } from './http/listen.ts'
-export { addGauges, type Gauges } from './monitoring/metrics.ts'
-export { type NodeOptions, type OpenNode, openNode, type Service } from './node/node.ts'
-export { logQuorum } from './operator/operator-messages.ts'
-export { openOperatorSocket } from './operator/operator-socket.ts'
 export type { Polls } from './http/polls.ts'
-export { interruption, type ServiceProgram, serve, serveCommand } from './program/program.ts'
-export {
-  type Calls,
-  type RpcCall,
-  RpcError,
-  type RpcInterface,
-  type RpcMetadata,
-  type RpcMethod,
-  rpcCodes,
-} from './rpc/calls.ts'
 export {
   type Describes,
   events,
@@ -55,7 +39,23 @@ export {
   stale,
   strict,
 } from './http/schemas.ts'
+export { addGauges, type Gauges } from './monitoring/metrics.ts'
+export { DevGroup, type DevOptions } from './node/dev-group.ts'
+export { type NodeOptions, type OpenNode, openNode, type Service } from './node/node.ts'
 export { ServiceNode, type SharedConfig } from './node/service-node.ts'
+export { readBackup } from './operator/backup.ts'
+export { logQuorum } from './operator/operator-messages.ts'
+export { openOperatorSocket } from './operator/operator-socket.ts'
+export { interruption, type ServiceProgram, serve, serveCommand } from './program/program.ts'
+export {
+  type Calls,
+  type RpcCall,
+  RpcError,
+  type RpcInterface,
+  type RpcMetadata,
+  type RpcMethod,
+  rpcCodes,
+} from './rpc/calls.ts'
 export { checkQuota, type FindProblems, type FoundProblem, type ProblemOptions } from './status/problems.ts'
 export type { NewEvent } from './status/timeline.ts'
 export { findAuthority } from './tls/authority.ts'

@@ -63,7 +63,11 @@ export class KeepAlive {
   async #confirm(node: Node): Promise<boolean> {
     const { calls, lease, session } = this.#commands
     const sentAtMs = performance.now()
-    const request = { ...calls.request('commands', 'keepAlive', { session }), answerMs: this.#safeMs, stays: true }
+    const request = {
+      ...calls.request('commands', 'keepAlive', { session }),
+      answerMs: this.#safeMs,
+      stays: true,
+    }
     try {
       const answer = await calls.nodes.attempt(node, request, lease.signal)
       if (answer instanceof NoAnswer) throw answer

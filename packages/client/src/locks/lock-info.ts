@@ -5,7 +5,11 @@ import type { LockInfo } from '../types.ts'
 import { holdMs, type LockCalls } from './commands.ts'
 
 /** Yields a lock now, and again after each change. If changes follow quickly, some are skipped, but never the last. */
-export async function* changes(calls: LockCalls, lock: string, signal?: AbortSignal): AsyncGenerator<LockInfo> {
+export async function* changes(
+  calls: LockCalls,
+  lock: string,
+  signal?: AbortSignal,
+): AsyncGenerator<LockInfo> {
   const options = { signal, holdMs, untilMs: Number.POSITIVE_INFINITY }
   for (let seen: string | undefined; ; ) {
     const shown = await calls.query('get', { lock, seen }, options)
@@ -15,7 +19,11 @@ export async function* changes(calls: LockCalls, lock: string, signal?: AbortSig
 }
 
 /** Yields all locks whose names begin with `prefix`, and then each one again when it has changed. */
-export async function* watch(calls: LockCalls, prefix: string, signal: AbortSignal): AsyncGenerator<LockInfo> {
+export async function* watch(
+  calls: LockCalls,
+  prefix: string,
+  signal: AbortSignal,
+): AsyncGenerator<LockInfo> {
   const seen = new Set<string>()
   // A watch that has begun outlasts a dead host.
   const patience = { signal, untilMs: Number.POSITIVE_INFINITY }
@@ -23,7 +31,8 @@ export async function* watch(calls: LockCalls, prefix: string, signal: AbortSign
     for await (const { value } of calls.stream('changes', () => ({ prefix }), end)) yield* value ?? [null]
   }
   for await (const changed of readAhead(readNames, (name) => name, signal)) {
-    if (changed === null) for await (const { lock } of calls.list('list', { prefix }, patience)) seen.add(lock)
+    if (changed === null)
+      for await (const { lock } of calls.list('list', { prefix }, patience)) seen.add(lock)
     else seen.add(changed)
     // If events were missed, also yield the locks that were in use before: they may be free now.
     for (const lock of changed === null ? [...seen] : [changed]) {

@@ -99,7 +99,8 @@ export class Session implements AsyncDisposable {
   private constructor(calls: LockCalls, id: string, opening: Opening) {
     const { sentAtMs, ttlMs, graceMs } = opening
     const message = 'No node has confirmed the session in time, so others may get its locks'
-    const reason = () => new ServiceError('session-ended', `${message}. ${calls.nodes.problems || pausedHint}`)
+    const reason = () =>
+      new ServiceError('session-ended', `${message}. ${calls.nodes.problems || pausedHint}`)
     this.id = id
     this.graceMs = graceMs
     this.#commands = new Commands(calls, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)

@@ -42,7 +42,7 @@ const files = defineService({
     count: ({ files }) => files.size,
   },
   events: 'reader',
-  routes(app) {
+  setup(app) {
     app.get('/files/:file', { schema: {}, ...allow('reader', { files: 'file' }) }, () => ({}))
     app.get('/folders/:folder', allow('reader', { folders: 'folder' }), () => ({}))
     app.get('/forgotten', allow('reader'), () => ({}))

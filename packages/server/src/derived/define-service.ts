@@ -18,8 +18,8 @@ import type {
 import { type Role, roles } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
 import { answerRejections } from '../http/failures.ts'
-import type { Service } from '../node/node.ts'
 import type { Routes } from '../http/schemas.ts'
+import type { Service } from '../node/node.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import type { Host } from './call.ts'
 import {
@@ -265,7 +265,9 @@ function listEndpoints(definition: AnyDefinition): Map<string, Endpoint> {
     for (const [name, value] of Object.entries(all)) {
       // The name is part of a URL, and a property of the client. A slash follows the part of a combined machine.
       if (!/^[\w-]+(\/[\w-]+)?$/.test(name) || name === 'then' || name === 'toJSON')
-        refuse(`${option} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`)
+        refuse(
+          `${option} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`,
+        )
       const endpoint = make(name, value)
       // The shell calls commands and queries by their names alone.
       const rivals = endpoint.kind === 'watches' ? ['watches'] : ['commands', 'queries']

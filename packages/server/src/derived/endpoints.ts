@@ -166,7 +166,11 @@ async function sendHistory(exchange: Exchange, report: Report): Promise<FastifyR
     throw new RequestError(503, 'VersionTooNew', 'The group has just switched to another version. Ask again')
   const position = reply.request.headers['last-event-id'] as string | undefined
   const failed = (error: unknown): object => describeFailure(exchange, error)
-  return streams.send(reply.request, reply, (wake) => new HistoryFeed({ replica, report, position, wake, failed }))
+  return streams.send(
+    reply.request,
+    reply,
+    (wake) => new HistoryFeed({ replica, report, position, wake, failed }),
+  )
 }
 
 async function sendFeed({ input, result, open }: AnyWatch, exchange: Exchange): Promise<FastifyReply> {

@@ -83,8 +83,20 @@ function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url
       const response = { ...(own.response as object), ...success }
       return { url, schema: { ...own, ...describeRule({ role, prefixes }), operationId, ...body, response } }
     }
-    const config = { role, prefixes, isSafe, admitsUsers: true, isOneCommand: true, swaggerTransform } as const
-    app.route({ ...route, method, schema: describe(shown, (interfaces[newest] as Interface).machine), config })
+    const config = {
+      role,
+      prefixes,
+      isSafe,
+      admitsUsers: true,
+      isOneCommand: true,
+      swaggerTransform,
+    } as const
+    app.route({
+      ...route,
+      method,
+      schema: describe(shown, (interfaces[newest] as Interface).machine),
+      config,
+    })
   }
 }
 
@@ -96,7 +108,10 @@ async function respond(
   const { request } = reply
   const { node } = host
   const codec = chooseCodec(request)
-  const { stale = false, holdMs = 0 } = request.query as { readonly stale?: boolean; readonly holdMs?: number }
+  const { stale = false, holdMs = 0 } = request.query as {
+    readonly stale?: boolean
+    readonly holdMs?: number
+  }
   // While the group runs an older version, only a read can tell whether its state has this version's shape.
   const isStale = stale && [0, machine.version].includes(node.replica.version)
   const isCommand = endpoint.kind === 'commands'

@@ -66,7 +66,10 @@ const retry = { 'retry-after': '1' }
  * Sets the HTTP status for rejections of a service's machine, by their codes. All other codes have the status 409. This
  * applies only to the routes of `app`.
  */
-export function answerRejections(app: FastifyInstance, statuses: Readonly<Record<string, number | undefined>>): void {
+export function answerRejections(
+  app: FastifyInstance,
+  statuses: Readonly<Record<string, number | undefined>>,
+): void {
   app.setErrorHandler<FastifyError>((error) => {
     // The error handler of `answerFailures` comes next, and sends the answer.
     throw error instanceof Rejection ? Object.assign(error, { statusCode: statuses[error.code] }) : error

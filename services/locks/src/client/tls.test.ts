@@ -9,23 +9,19 @@ import { openNode, Tls } from '@quorate/server'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
-import { locks } from '../machine/machine.ts'
 import { lockService } from '../server/service.ts'
 import { patience } from './client-suite.test-support.ts'
 
 test('a client sends its token only to a node whose certificate it trusts', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lock-tls-'))
   const paths = certify(folder, 'node')
-  const node = await openNode(
-    lockService,
-    {
-      group: 'locks',
-      transport: new MemoryNetwork({ nodes: [1] }).node(1),
-      voters: [1],
-      log: null,
-      tls: new Tls(paths),
-    },
-  )
+  const node = await openNode(lockService, {
+    group: 'locks',
+    transport: new MemoryNetwork({ nodes: [1] }).node(1),
+    voters: [1],
+    log: null,
+    tls: new Tls(paths),
+  })
   const urls = [await node.listen(0)]
   await node.replica.ready()
   await node.service.identities.addToken('ann', 'secret', { role: 'client' })

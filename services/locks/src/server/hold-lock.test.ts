@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { HeldLock } from '@quorate/server'
 import { is, match, ok } from 'uvu/assert'
-import { lockHolder } from './hold-lock.ts'
+import { type HeldLock, lockHolder } from './hold-lock.ts'
 import { type Context, nodesSuite } from './service.test-support.ts'
 
 const test = nodesSuite('hold-lock')

@@ -7,8 +7,8 @@ import { RenewableLease } from '@quorate/lease'
 import type { LockReplica } from '../machine/machine.ts'
 import { clientOfNode, type SessionLease } from '../machine/sessions.ts'
 import { type ReadonlyLockState, type Request, requestKey } from '../machine/state.ts'
-import { Renewals } from './renewals.ts'
 import type { LockNode } from './define.ts'
+import { Renewals } from './renewals.ts'
 
 /** A lock that this node holds. Child processes can use it as their lease: see `@quorate/lease/process`. */
 export interface HeldLock extends HeldLease {

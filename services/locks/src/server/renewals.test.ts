@@ -44,9 +44,9 @@ test('a session is not renewed if its client disconnects', async () => {
     commands.push(sessions)
     return sessions.map((session) => ({ ttlMs: 1_000, expiresAtMs: Number(session) }))
   })
-  const response = { destroyed: false }
+  const response = { isClosed: false }
   const [left, stayed] = [renewals.renew('1', response), renewals.renew('2')]
-  response.destroyed = true
+  response.isClosed = true
   is((await stayed).expiresAtMs, 2)
   equal(commands, [['2']])
   is((await left.catch((error) => error)).code, 'session-ended')

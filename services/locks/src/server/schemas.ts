@@ -17,7 +17,11 @@ export const name = (lengthMax: number): z.ZodString =>
 /** The name of a lock or an election, wherever it occurs. */
 export const lockName: z.ZodString = name(nameLengthMax)
 
-export const prefix = z.string().max(nameLengthMax).default('').describe('Only names that start with this string')
+export const prefix = z
+  .string()
+  .max(nameLengthMax)
+  .default('')
+  .describe('Only names that start with this string')
 export const id = name(idLengthMax)
 export const session = id
 export const value = z.string().max(valueLengthMax).nullable()
@@ -64,12 +68,16 @@ export const lockInfo = z
     permits: z.number().describe('Number of permits of a semaphore; 0 for an ordinary lock'),
     used: z
       .number()
-      .describe('Permits in use. For an ordinary lock, the number of exclusive holds: an owner can have several'),
+      .describe(
+        'Permits in use. For an ordinary lock, the number of exclusive holds: an owner can have several',
+      ),
     sharers: z.number(),
     waiting: z.number(),
     delayedUntilMs: z
       .number()
-      .describe('Cluster time until which the lock is blocked after a holder has lost its session; otherwise 0'),
+      .describe(
+        'Cluster time until which the lock is blocked after a holder has lost its session; otherwise 0',
+      ),
     values: z.record(z.string(), z.string()).describe('Named values, which stay after the release'),
     holders: z.array(requestInfo).describe('The first holders, sorted by session and owner'),
     waiters: z.array(requestInfo).describe('The first waiters, in the order of the queue'),

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { MemoryNetwork } from '@quorate/core'
 import { DevGroup, type DevOptions, type OpenNode } from '@quorate/server'
 import { suite, type Test } from 'uvu'
-import { type LockReplica, locks } from '../machine/machine.ts'
+import type { LockReplica, locks } from '../machine/machine.ts'
 import { lockService } from './service.ts'
 
 /** Limits that only a hanging request exceeds, however slow the host is. */

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, match } from 'uvu/assert'
-import { type Nodes, nodesSuite, pathOf } from '../service.test-support.ts'
 import { Waits } from '../define.ts'
+import { type Nodes, nodesSuite, pathOf } from '../service.test-support.ts'
 import { LockEvents, unreadMax } from './events.ts'
 
 const test = nodesSuite('events')

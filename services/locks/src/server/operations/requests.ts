@@ -19,7 +19,9 @@ const requestFields = {
     .int()
     .min(0)
     .default(0)
-    .describe('Increase it whenever a command gets no response. Late commands with a lower one are then rejected'),
+    .describe(
+      'Increase it whenever a command gets no response. Late commands with a lower one are then rejected',
+    ),
 }
 
 /** The `id` names the request, and the `generation` rejects late copies. */
@@ -53,9 +55,14 @@ export const requestOperations = {
       waitMs: milliseconds
         .nullable()
         .default(null)
-        .describe('How long the request may wait in the queue. 0: not at all; `null`: as long as the session lives'),
+        .describe(
+          'How long the request may wait in the queue. 0: not at all; `null`: as long as the session lives',
+        ),
       reentrant: z.boolean().default(false).describe('Whether the owner may acquire what it already holds'),
-      detectDeadlock: z.boolean().default(true).describe('Whether a request that causes a deadlock is rejected'),
+      detectDeadlock: z
+        .boolean()
+        .default(true)
+        .describe('Whether a request that causes a deadlock is rejected'),
       value: holderValue.default(null),
     }),
     result: requestStatus,
@@ -81,7 +88,9 @@ export const requestOperations = {
       until: z
         .enum(['decided', 'lost'])
         .default('decided')
-        .describe('`decided` waits until the request is granted or ends, and `lost` until it is no longer granted'),
+        .describe(
+          '`decided` waits until the request is granted or ends, and `lost` until it is no longer granted',
+        ),
     }),
     result: requestStatus,
     async run(input, call) {

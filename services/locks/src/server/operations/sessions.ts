@@ -58,8 +58,13 @@ export const sessionOperations = {
     result: lease.extend({
       session: z.string(),
       defaultTtlMs: z.number().describe('TTL that survives the failure of another host'),
-      failureDetectionMs: z.number().describe('How long nobody can renew a session when a host dies; 0 if unknown'),
-      warning: z.string().optional().describe('Present if `ttlMs` is too short to survive the failure of a host'),
+      failureDetectionMs: z
+        .number()
+        .describe('How long nobody can renew a session when a host dies; 0 if unknown'),
+      warning: z
+        .string()
+        .optional()
+        .describe('Present if `ttlMs` is too short to survive the failure of a host'),
     }),
     async run({ id, program = null, ttlMs = null, lockDelayMs }, { identity, idempotencyKey, node, submit }) {
       const session = sessionName(identity, id ?? makeId(idempotencyKey))
@@ -67,7 +72,12 @@ export const sessionOperations = {
       const opened = await submit.openSession(input)
       const { failureDetectionMs, leaseMs: defaultTtlMs } = node.replica.status
       const outage = { failureDetectionMs, defaultTtlMs }
-      return { session, ...opened, ...outage, warning: shortSessionWarning(outage, opened.ttlMs) ?? undefined }
+      return {
+        session,
+        ...opened,
+        ...outage,
+        warning: shortSessionWarning(outage, opened.ttlMs) ?? undefined,
+      }
     },
   }),
 
@@ -124,14 +134,18 @@ export const sessionOperations = {
   }),
 
   losses: define.watch({
-    summary: 'Reports the locks that a session loses, and its end. After `check`, read the status of its requests',
+    summary:
+      'Reports the locks that a session loses, and its end. After `check`, read the status of its requests',
     role: 'reader',
     names: 'scoped',
     input: strict({ session }),
     result: z.discriminatedUnion('type', [
       z.object({ type: z.literal('check') }),
       z.object({ type: z.literal('lost'), id: z.string(), reason: z.enum(['session-ended', 'forced']) }),
-      z.object({ type: z.literal('session-ended'), reason: z.enum(['closed', 'expired', 'ended-by-operator']) }),
+      z.object({
+        type: z.literal('session-ended'),
+        reason: z.enum(['closed', 'expired', 'ended-by-operator']),
+      }),
     ]),
     open({ session }, call) {
       checkReader(call.identity, session)
