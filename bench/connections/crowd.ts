@@ -27,9 +27,9 @@ const overview: Tab = {}
 /** Tabs of the first ten pages. Further pages repeat them in the same order. */
 const tabs: readonly Tab[] = [
   ...Array<Tab>(7).fill(overview),
-  { stream: '/log/events' },
-  { stream: '/watch?prefix=' },
-  { stream: '/events?lock=', list: '/locks?limit=100' },
+  { stream: 'GET /log/events' },
+  { stream: 'POST /watches/store/changes' },
+  { stream: 'POST /watches/locks/changes', list: 'POST /queries/locks/list' },
 ]
 
 /** Minimum time between two list requests of a page, in ms. */
@@ -51,24 +51,31 @@ async function open(clients: number): Promise<void> {
     if (opened >= clients) return false
     const place = opened++
     const id = `client-${place}`
-    const ask = async (path: string, body: object, status: number): Promise<string> =>
-      expect(await nodeOf(place).http.ask('POST', path, JSON.stringify(body)), status)
-    const { session } = JSON.parse(await ask('/sessions', { id, ttlMs }, 201)) as { session: string }
-    await ask(`/sessions/${session}/requests`, { id, wants: [{ mode: 'exclusive', lock: id }] }, 200)
+    const submit = async (name: string, input: object): Promise<string> =>
+      expect(await nodeOf(place).http.ask('POST', `/commands/locks/${name}`, JSON.stringify(input)), 200)
+    const { session } = JSON.parse(await submit('openSession', { id, ttlMs })).result as { session: string }
+    await submit('acquire', { session, id, wants: [{ mode: 'exclusive', lock: id }] })
     sessions.push(session)
     return true
   })
 }
 
-/** Connects to a node. Returns a function that sends a request without a body. */
-function openConnection({ host, port }: Node, heard = (): void => undefined): (request: string) => void {
+/** Connects to a node. Returns a function that sends a request. */
+function openConnection(
+  { host, port }: Node,
+  heard = (): void => undefined,
+): (request: string, input?: object) => void {
   const socket = connect({ host, port, noDelay: true })
   sockets.add(socket)
   socket.on('data', heard)
   socket.on('close', () => {
     if (sockets.has(socket)) throw new Error(`Node ${host} has closed a connection`)
   })
-  return (request) => void socket.write(`${request} HTTP/1.1\r\nhost: ${host}\r\n\r\n`)
+  return (request, input = {}) => {
+    const body = request.startsWith('POST') ? JSON.stringify(input) : ''
+    const type = body && `content-type: application/json\r\ncontent-length: ${body.length}\r\n`
+    socket.write(`${request} HTTP/1.1\r\nhost: ${host}\r\n${type}\r\n${body}`)
+  }
 }
 
 function openPage(node: Node, { stream, list }: Tab): void {
@@ -81,19 +88,19 @@ function openPage(node: Node, { stream, list }: Tab): void {
     isWaiting = true
     setTimeout(() => {
       isWaiting = false
-      read(`GET ${list}`)
+      read(`${list}`)
     }, listMs)
   }
-  openConnection(node, heard)(`GET ${stream}`)
+  openConnection(node, heard)(stream)
 }
 
 /** Opens the pages, and connects the clients. These renew their sessions and watch for the loss of their locks. */
 function join(pages: number): void {
   for (let place = 0; place < pages; place++) openPage(nodeOf(place), tabs[place % tabs.length] as Tab)
   const renew = sessions.map((session, place) => {
-    openConnection(nodeOf(place))(`GET /events?losses=${session}`)
+    openConnection(nodeOf(place))('POST /watches/locks/losses', { session })
     const send = openConnection(nodeOf(place))
-    return () => send(`PUT /sessions/${session}/alive`)
+    return () => send('POST /commands/locks/keepAlive', { session })
   })
   const beginMs = performance.now()
   let renewed = 0

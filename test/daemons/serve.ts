@@ -76,15 +76,23 @@ async function untilReady(...nodeids: number[]): Promise<void> {
   for (const nodeid of nodeids) while ((await ask(nodeid, 'GET', '/readyz')).status !== 200) await sleep(100)
 }
 
-const session = '/sessions/ann:s'
-const later = '/sessions/ann:later'
-const wanting = { id: 'x', wants: [{ mode: 'exclusive', lock: 'x' }] }
+/** Calls an operation of the lock service, such as `queries/get`, and returns its result. */
+async function call(nodeid: number, path: string, input: object): Promise<Answer['body']> {
+  const { status, body } = await ask(nodeid, 'POST', `/${path.replace('/', '/locks/')}`, input)
+  is(status, 200, JSON.stringify(body))
+  return body.result
+}
+
+const show = (nodeid: number, lock: string) => call(nodeid, 'queries/get', { lock })
+
+const session = 'ann:s'
+const wanting = { session, id: 'x', wants: [{ mode: 'exclusive', lock: 'x' }] }
 
 /** Waits at this node until the session `later` has the lock. Each request waits for at most 50 s. */
-async function untilGranted(nodeid: number): Promise<Answer> {
+async function untilGranted(nodeid: number): Promise<Answer['body']> {
   for (;;) {
-    const answer = await ask(nodeid, 'POST', `${later}/requests?holdMs=50000`, wanting)
-    if (answer.status !== 202) return answer
+    const result = await call(nodeid, 'commands/acquire?holdMs=50000', { ...wanting, session: 'ann:later' })
+    if (result.status !== 'waiting') return result
   }
 }
 
@@ -94,10 +102,10 @@ test('three services answer only clients with a known token', async () => {
   await cluster.node(1).reload()
   for (const { id } of cluster.nodes) start(id)
   await untilReady(1, 2, 3)
-  is((await ask(1, 'GET', '/locks')).status, 401)
+  is((await ask(1, 'POST', '/queries/locks/list')).status, 401)
   const create = ['token', 'create', 'ann', '--role', 'operator', '--url', `unix:${operatorSocket(2)}`]
   token = (await cluster.node(2).exec(process.execPath, [...quorate, ...create])).stdout.trim()
-  is((await ask(1, 'GET', '/locks')).status, 200)
+  is((await ask(1, 'POST', '/queries/locks/list')).status, 200)
 })
 
 test('SIGTERM ends a service that still waits for the vote of its node', async () => {
@@ -111,21 +119,21 @@ test('SIGTERM ends a service that still waits for the vote of its node', async (
 })
 
 test('if a service is killed, its sessions survive, and clients of other nodes still get their locks', async () => {
-  is((await ask(1, 'POST', '/sessions', { id: 's', ttlMs: 300_000 })).status, 201)
-  const granted = await ask(1, 'POST', `${session}/requests`, wanting)
-  await ask(2, 'POST', '/sessions', { id: 'later', ttlMs: 300_000 })
+  await call(1, 'commands/openSession', { id: 's', ttlMs: 300_000 })
+  const granted = await call(1, 'commands/acquire', wanting)
+  await call(2, 'commands/openSession', { id: 'later', ttlMs: 300_000 })
   const waits = untilGranted(2)
   await end(1, 'SIGKILL')
-  equal((await ask(3, 'POST', `${session}/requests`, wanting)).body, granted.body)
-  is((await ask(3, 'PUT', `${session}/alive`)).status, 200)
-  equal((await ask(3, 'DELETE', `${session}/requests/x`)).body, { released: true })
-  ok((await waits).body.tokens.x > granted.body.tokens.x)
+  equal(await call(3, 'commands/acquire', wanting), granted)
+  await call(3, 'commands/keepAlive', { session })
+  equal(await call(3, 'commands/release', { session, id: 'x' }), { released: true })
+  ok((await waits).tokens.x > granted.tokens.x)
 })
 
 test('the limits of all nodes follow a change in the map of one node', async () => {
   await cluster.node(3).exec('corosync-cmapctl', ['-s', 'quorate.locks.ttlMinMs', 'u32', '9000'])
   const configured = async (): Promise<unknown> =>
-    (await ask(2, 'GET', '/operator/config')).body.config.ttlMinMs
+    (await ask(2, 'GET', '/settings/locks.ttlMinMs')).body.value
   while ((await configured()) !== 9000) await sleep(50)
 })
 
@@ -136,7 +144,7 @@ test('locks survive a restart of all nodes', async () => {
   for (const nodeid of [1, 2, 3]) equal(await end(nodeid, 'SIGTERM'), [0, null])
   for (const { id } of cluster.nodes) start(id)
   await untilReady(1, 2, 3)
-  const { holders } = (await ask(3, 'GET', '/locks/x')).body
+  const { holders } = await show(3, 'x')
   equal(
     holders.map(({ session: of }: { session: string }) => of),
     ['ann:later'],
@@ -151,16 +159,16 @@ test('quorate lock run keeps its lock when the node that it talks to is killed',
   const child = cluster.node(3).spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   const exit = once(child, 'exit')
   await once(child.stdout as Readable, 'data')
-  const [holder] = (await ask(3, 'GET', '/locks/held')).body.holders
+  const [holder] = (await show(3, 'held')).holders
   const expiry = async (): Promise<number> =>
-    (await ask(3, 'GET', `/sessions/${holder.session}`)).body.expiresAtMs
+    (await call(3, 'queries/session', { session: holder.session })).expiresAtMs
   await Promise.all([end(1, 'SIGKILL'), cluster.node(1).daemon.kill('SIGKILL')])
   const last = await expiry()
   while ((await expiry()) === last) await sleep(200)
-  equal((await ask(2, 'GET', '/locks/held')).body.holders, [holder])
+  equal((await show(2, 'held')).holders, [holder])
   child.stdin?.end()
   equal(await exit, [5, null])
-  equal((await ask(2, 'GET', '/locks/held')).body.holders, [])
+  equal((await show(2, 'held')).holders, [])
 })
 
 test('the last of three nodes names the missing ones, and goes on when its operator forces it', async () => {
@@ -175,7 +183,7 @@ test('the last of three nodes names the missing ones, and goes on when its opera
     .node(3)
     .exec('curl', [...options, operatorSocket(3), 'http://operator/force', '--json', order])
   equal(JSON.parse(stdout).voters.nodeids, [3])
-  is((await ask(3, 'GET', '/locks/x')).body.holders.length, 1)
+  is((await show(3, 'x')).holders.length, 1)
 })
 
 test.after(async () => {

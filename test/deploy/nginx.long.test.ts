@@ -15,9 +15,9 @@ test('events of the lock service pass the proxy at once', async () => {
   const group = await DevGroup.open(lockService)
   {
     await using nginx = await Nginx.open(group.url(1))
-    const { body } = await fetch(`${nginx.url}/events?lock=`)
+    const { body } = await fetch(`${nginx.url}/watches/locks/changes`, { method: 'POST' })
     const reader = body?.pipeThrough(new TextDecoderStream()).getReader()
-    match((await reader?.read())?.value ?? '', /^event: current/)
+    match((await reader?.read())?.value ?? '', /^event: item/)
     await reader?.cancel()
   }
   await group.close()

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { SessionInfo, Status } from '@quorate/client'
+import type { Page, SessionInfo, Status } from '@quorate/client'
 import { JobClient, type RunInfo } from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
 import { CorosyncCluster } from '@quorate/testkit'
@@ -29,10 +29,10 @@ const jobClient = (nodeid: number): JobClient =>
   new JobClient({ urls: [`unix:${socketOf(nodeid)}`], ...patience })
 
 /** Asks a node, and waits until it answers. */
-async function get<T>(nodeid: number, path: string): Promise<T> {
+async function get<T>(nodeid: number, path: string, method: 'GET' | 'POST' = 'GET'): Promise<T> {
   const nodes = new Nodes([`unix:${socketOf(nodeid)}`], patience)
   try {
-    return resultOf(await nodes.ask(() => ({ method: 'GET', path })))
+    return resultOf(await nodes.ask(() => ({ method, path })))
   } finally {
     nodes.close()
   }
@@ -144,7 +144,9 @@ test('a dead host ends no work on the others, before and after a reload to a lon
   }
 
   const sessions = async () =>
-    (await get<{ sessions: SessionInfo[] }>(2, '/sessions')).sessions.filter(({ requests }) => requests > 0)
+    (await get<{ result: Page<SessionInfo> }>(2, '/queries/locks/sessions', 'POST')).result.items.filter(
+      ({ requests }) => requests > 0,
+    )
   const loseHost = async (): Promise<void> => {
     await cluster.partition([[2, 3]])
     // A command that begins now, as from cron, waits for the group.

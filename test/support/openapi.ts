@@ -35,11 +35,13 @@ export interface Parts {
 
 export interface Route {
   readonly method: string
-  /** Path with gaps, such as `/jobs/{job}`. */
+  /** Path with gaps, such as `/drains/{nodeid}`. */
   readonly template: string
   /** Schema of the `Parts`. */
   readonly schema: Schema
   readonly isBodyText: boolean
+  /** True for a GET, a query or a watch. */
+  readonly isRead: boolean
   /** Names of the headers that the route declares. */
   readonly headers: readonly string[]
   /** Lowest role that may use the route; `undefined` if it is public. */
@@ -76,6 +78,7 @@ export async function readRoutes(url: string): Promise<Route[]> {
           template,
           schema,
           isBodyText: type === 'text/plain',
+          isRead: method === 'get' || /^\/(queries|watches)\//.test(template),
           headers,
           role,
           prefixes,

@@ -7,8 +7,8 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
 import { dayAndTime, duration, exactTime, full, number } from './format.ts'
 import { now, refusalOf, useAnswer, useCommand } from './group.ts'
-import type { RequestOptions } from './requests.ts'
 import { untag } from './plain-values.ts'
+import type { RequestOptions } from './requests.ts'
 
 /** Shows how long ago something happened, or how soon it will happen. The exact time appears on hover. */
 export function Moment({ ms }: { readonly ms: number }): JSX.Element {

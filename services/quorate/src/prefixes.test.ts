@@ -38,18 +38,24 @@ async function ask(...request: Parameters<typeof send>) {
 }
 
 test('the report of a deadlock leaves out foreign locks', async () => {
-  const acquire = (person: Person, lock: string) =>
-    ask(person, 'POST', `/sessions/${person}:s/requests`, { id: lock, wants: [{ mode: 'exclusive', lock }] })
-  for (const person of ['ann', 'root'] as const)
-    await ask(person, 'POST', '/sessions', { id: 's', ttlMs: 300_000 })
-  await ask('root', 'POST', '/sessions', { id: 'second', ttlMs: 300_000 })
-  const second = (lock: string) =>
-    ask('root', 'POST', '/sessions/root:second/requests', { id: lock, wants: [{ mode: 'exclusive', lock }] })
+  const acquire = (person: Person, lock: string, id = 's') =>
+    ask(person, 'POST', '/commands/locks/acquire', {
+      session: `${person}:${id}`,
+      id: lock,
+      wants: [{ mode: 'exclusive', lock }],
+    })
+  const open = (person: Person, id: string) =>
+    ask(person, 'POST', '/commands/locks/openSession', { id, ttlMs: 300_000 })
+  await Promise.all([open('ann', 's'), open('root', 's'), open('root', 'second')])
+  const second = (lock: string) => acquire('root', lock, 'second')
   await Promise.all([acquire('ann', 'app/a'), acquire('root', 'app/b'), second('secret')])
   await acquire('root', 'secret')
   await second('app/a')
   const { error } = (await acquire('ann', 'app/b')).body
-  equal([error.code, error.cycle.map(({ lock }: { lock: string }) => lock)], ['deadlock', ['app/b', 'app/a']])
+  equal(
+    [error.code, error.data.cycle.map(({ lock }: { lock: string }) => lock)],
+    ['deadlock', ['app/b', 'app/a']],
+  )
 })
 
 test('the report of a cycle of jobs leaves out foreign jobs', async () => {

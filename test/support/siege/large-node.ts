@@ -42,8 +42,12 @@ async function send(method: 'PUT' | 'POST', url: string, payload: object | strin
 
 const text = 'x'.repeat(1_000)
 const sessions = ['large', ...'123456789']
-for (const id of sessions) await send('POST', '/sessions', { id, ttlMs: 300_000 })
-setInterval(() => Promise.all(sessions.map((id) => send('PUT', `/sessions/ann:${id}/alive`))), 60_000)
+for (const id of sessions) await send('POST', '/commands/locks/openSession', { id, ttlMs: 300_000 })
+setInterval(
+  () =>
+    Promise.all(sessions.map((id) => send('POST', '/commands/locks/keepAlive', { session: `ann:${id}` }))),
+  60_000,
+)
 
 // 8,000 holders and 1,000 waiters of one lock, and 1,000 other locks.
 await repeat(10_000, (place) =>
@@ -63,15 +67,19 @@ await repeat(10_000, (place) =>
 await repeat(300, (place) => send('PUT', `/keys/large${place || ''}`, text.repeat(60)))
 await repeat(20, (part) => {
   const keys = Array.from({ length: 1_000 }, (_, place) => ({ key: `many/${part}/${place}`, value: 'x' }))
-  return send('POST', '/keys', { keys })
+  return send('POST', '/commands/store/putAll', { keys })
 })
 for (const ID of [1, 2]) await send('POST', '/v3/lease/grant', { ID, TTL: 86_400 })
 await send('POST', '/v3/lock/lock', { name: btoa('contest'), lease: 1 })
-await send('PUT', '/jobs/large', { command: 'seq 200000' })
-await send('POST', '/jobs/large/runs')
+await send('POST', '/commands/jobs/put', { job: 'large', spec: { command: 'seq 200000' } })
+await send('POST', '/commands/jobs/run', { job: 'large' })
 await repeat(500, async (place) => {
-  await send('PUT', `/jobs/job${place}`, { handler: 'absent', description: text, cron: '0 2 1 1 *' })
-  await send('POST', `/jobs/job${place}/runs`)
+  const job = `job${place}`
+  await send('POST', '/commands/jobs/put', {
+    job,
+    spec: { handler: 'absent', description: text, cron: '0 2 1 1 *' },
+  })
+  await send('POST', '/commands/jobs/run', { job })
 })
 
 process.on('message', async () => {

@@ -24,24 +24,24 @@ interface Target {
 
 /** Values for which the sample of the OpenAPI document would be refused, or would get only a short answer. */
 const adjustments: Readonly<Record<string, Parts>> = {
-  'GET /events': { query: { lock: '' } },
-  'GET /locks/{lock}/changes': { query: { seen: 'another' } },
   'GET /machine/rows': { query: { service: 'store', table: 'changes', limit: 200 } },
   'GET /settings/{name}': { path: { name: 'http.deadlineMs' } },
   'POST /batch': {
     body: { calls: Array.from({ length: 128 }, () => ({ method: 'GET', path: '/keys/large' })) },
   },
-  'PUT /jobs/{job}': { body: { handler: 'absent' } },
+  'POST /commands/jobs/put': { body: { job: 'small', spec: { handler: 'absent' } } },
 }
 
-function makeTarget({ method, template, schema, isBodyText }: Route, lastIndex: number): Target {
+function makeTarget({ method, template, schema, isBodyText, isRead }: Route, lastIndex: number): Target {
   const title = `${method} ${template}`
   // Reads ask for the largest things, and changes must leave them as they are.
-  const sample = sampleOf(schema, '', method === 'GET' ? 'large' : 'small') as Parts
-  const { maximum } = schema.properties?.['query']?.properties?.['limit'] ?? {}
-  const query = { ...sample.query, ...(maximum && { limit: maximum }) }
+  const sample = sampleOf(schema, '', isRead ? 'large' : 'small') as Parts
+  const withLimit = (part: 'query' | 'body'): object | undefined => {
+    const { maximum } = schema.properties?.[part]?.properties?.['limit'] ?? {}
+    return maximum === undefined ? undefined : { [part]: { ...(sample[part] as object), limit: maximum } }
+  }
   const path = { ...sample.path, index: lastIndex }
-  const parts = { ...sample, path, query, ...adjustments[title] }
+  const parts = { ...sample, path, ...withLimit('query'), ...withLimit('body'), ...adjustments[title] }
   const line = `${method} ${formatTarget(template, parts)} HTTP/1.1\r\n`
   if (parts.body === undefined) return { title, head: line, body: '' }
   const body = isBodyText ? `${parts.body}` : JSON.stringify(parts.body)

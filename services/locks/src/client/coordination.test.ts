@@ -1,6 +1,7 @@
 // Elections, fences, and what others see of a lock.
 
 import { createServer } from 'node:http'
+import { json } from 'node:stream/consumers'
 import { Fence, LockClient, ServiceError, type Session, shared } from '@quorate/client'
 import { eventText, listen } from '@quorate/server'
 import { equal, is, ok, throws } from 'uvu/assert'
@@ -77,11 +78,12 @@ test('a list of locks is sorted by name, and each change of a watched lock is se
 test('a watch does not fall behind if a lock changes faster than the client can read it', async () => {
   const unused = { used: 0, sharers: 0, waiting: 0, delayedUntilMs: 0, values: {} }
   const changes = [...Array.from({ length: 500 }, () => 'busy'), 'quiet']
-  await using site = createServer(({ url = '' }, response) => {
-    const lock = url.replace('/locks/', '')
-    response.setHeader('content-type', url.startsWith('/events') ? 'text/event-stream' : 'application/json')
-    if (!url.startsWith('/events')) response.end(JSON.stringify({ ...unused, lock }))
-    else response.write(changes.map((lock) => eventText('changed', { lock })).join(''))
+  await using site = createServer(async (request, response) => {
+    const isWatch = request.url?.startsWith('/watches')
+    const input = (await json(request)) as object
+    response.setHeader('content-type', isWatch ? 'text/event-stream' : 'application/json')
+    if (isWatch) response.write(changes.map((lock) => eventText('item', [lock])).join(''))
+    else response.end(JSON.stringify({ result: { ...unused, ...input } }))
   })
   await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(site, 0)}`] })
   let looks = 0

@@ -8,7 +8,7 @@ import { listen } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
-import { Nodes, pathOf } from '../server/service.test-support.ts'
+import { Nodes } from '../server/service.test-support.ts'
 import { patience } from './client-suite.test-support.ts'
 
 interface Context {
@@ -45,10 +45,10 @@ test.after.each(async ({ client, relay }) => {
 
 /** Returns the time at which the group will end a session. */
 const expiry = async ({ nodes }: Context, id: string): Promise<number> =>
-  (await nodes.ask('GET', pathOf(id))).body.expiresAtMs
+  (await nodes.query('session', { session: id })).body.expiresAtMs
 
 const lockOf = async ({ nodes }: Pick<Context, 'nodes'>, lock: string) =>
-  (await nodes.ask('GET', `/locks/${lock}`)).body
+  (await nodes.query('get', { lock })).body
 
 test('a session survives the death of its node', async (context) => {
   const { client, relay } = context
@@ -111,7 +111,7 @@ test('if its node hangs, a client learns from another node that an operator took
   const { signal } = await session.acquire('taken away')
   const lost = new Promise((resolve) => signal.addEventListener('abort', resolve))
   relay.hang()
-  await nodes.ask('POST', '/operator/force-release', { lock: 'taken away' }, { node: 2 })
+  await nodes.submit('forceRelease', { lock: 'taken away' }, { node: 2 })
   // The first node does not answer, so the client switches to the next one.
   await session.acquire('other')
   await lost
@@ -284,7 +284,7 @@ for (const [name, answer] of Object.entries(proxies))
     const client = new LockClient({ urls, ...patience, deadlineMs: 100, silenceMs: 100 })
     const session = await client.openSession({ ttlMs: 60_000 })
     const { signal } = await session.acquire('taken')
-    await nodes.ask('POST', '/operator/force-release', { lock: 'taken' })
+    await nodes.submit('forceRelease', { lock: 'taken' })
     if (!signal.aborted) await once(signal, 'abort')
     is(signal.reason.code, 'released-by-operator')
     await client.close()

@@ -42,7 +42,7 @@ test('a session follows the default lifetime, keeps what it was granted, and war
     nodes.network.setFailureDetection(3, ms)
     while (nodes.replica(1).status.failureDetectionMs !== ms) await sleep(2)
   }
-  const renew = async ({ id }: Session) => (await nodes.ask('PUT', `/sessions/${id}/alive`)).body
+  const renew = async ({ id }: Session) => (await nodes.submit('keepAlive', { session: id })).body
   await reload(8_000)
   const [usual, fixed] = [await client.openSession(), await client.openSession({ ttlMs: 40_000 })]
   equal([usual.ttlMs, usual.graceMs, warnings], [27_000, 5_000, []])
@@ -60,7 +60,7 @@ test('a session follows the default lifetime, keeps what it was granted, and war
   is(warnings.length, 2)
   match(warnings[0] as string, /ttl of 20 s, the death of any host .* about 8 s .* 27 s/)
   match(warnings[1] as string, 'a grace of 10 s')
-  is((await nodes.ask('POST', '/sessions', { ttlMs: 20_000 })).body.warning, warnings[0])
+  is((await nodes.submit('openSession', { ttlMs: 20_000 })).body.warning, warnings[0])
   await client.close()
   await nodes.close()
 })

@@ -18,7 +18,7 @@ const refusal = async (act: Promise<unknown>): Promise<ServiceError> => {
 
 /** Resolves when `count` requests wait for the lock. */
 async function untilWaiting({ nodes }: ClientContext, lock: string, count = 1): Promise<void> {
-  while ((await nodes.ask('GET', `/locks/${encodeURIComponent(lock)}`)).body.waiting !== count);
+  while ((await nodes.query('get', { lock })).body.waiting !== count);
 }
 
 test('a lock is released at the end of its block, and the next holder gets a higher token', async (context) => {
@@ -119,7 +119,7 @@ test("when an operator takes a lock away, only that lock's signal fires", async 
   const [a] = (await openSessions(context, 1)) as [Session]
   const [taken, kept] = [await a.acquire('taken'), await a.acquire('kept')]
   const lost = new Promise((resolve) => taken.signal.addEventListener('abort', resolve))
-  await context.nodes.ask('POST', '/operator/force-release', { lock: 'taken' })
+  await context.nodes.submit('forceRelease', { lock: 'taken' })
   await lost
   is(taken.signal.reason.code, 'released-by-operator')
   is(kept.signal.aborted, false)
@@ -131,7 +131,7 @@ test('when a session ends, its locks and its waiting calls are notified', async 
   const lock = await a.acquire('held')
   const waits = refusal(a.acquire('waited for'))
   await untilWaiting(context, 'waited for')
-  await context.nodes.ask('DELETE', `/operator/sessions/${encodeURIComponent(a.id)}`)
+  await context.nodes.submit('endSession', { session: a.id })
   is((await waits).code, 'session-ended')
   is(lock.signal.reason.code, 'session-ended')
   is((await refusal(a.acquire('another'))).code, 'session-ended')

@@ -25,6 +25,10 @@ export interface AskOptions {
   readonly token?: string
 }
 
+interface CallOptions extends AskOptions {
+  readonly holdMs?: number
+}
+
 export class Nodes {
   readonly group: DevGroup<typeof locks>
 
@@ -33,8 +37,7 @@ export class Nodes {
   }
 
   static async open(options: DevOptions = {}): Promise<Nodes> {
-    const service = lockService
-    return new Nodes(await DevGroup.open(service, { log: null, limits: patientLimits, ...options }))
+    return new Nodes(await DevGroup.open(lockService, { log: null, limits: patientLimits, ...options }))
   }
 
   get urls(): readonly string[] {
@@ -70,11 +73,28 @@ export class Nodes {
     return { status, headers, body: isJson ? JSON.parse(payload) : payload }
   }
 
+  /** Calls a command. The body of the response is its result, or else has the `error`. */
+  readonly submit = (name: string, input?: object, options?: CallOptions): Promise<Answer> =>
+    this.#call(`/commands/locks/${name}`, input, options)
+
+  /** Like `submit`, for a query. */
+  readonly query = (name: string, input?: object, options?: CallOptions): Promise<Answer> =>
+    this.#call(`/queries/locks/${name}`, input, options)
+
+  async #call(path: string, input?: object, { holdMs, ...options }: CallOptions = {}): Promise<Answer> {
+    const answer = await this.ask(
+      'POST',
+      holdMs === undefined ? path : `${path}?holdMs=${holdMs}`,
+      input,
+      options,
+    )
+    return answer.status === 200 ? { ...answer, body: answer.body.result } : answer
+  }
+
   /** Opens a session, and returns its name. */
   async openSession(options: AskOptions & { readonly ttlMs?: number } = {}): Promise<string> {
     const { ttlMs = 60_000, ...rest } = options
-    const { body } = await this.ask('POST', '/sessions', { ttlMs }, rest)
-    return body.session
+    return (await this.submit('openSession', { ttlMs }, rest)).body.session
   }
 
   /**
@@ -83,25 +103,21 @@ export class Nodes {
    *
    * @param more replaces or extends the body of the request
    */
-  acquire(
-    session: string,
-    lock: string,
-    more: object = {},
-    { holdMs = 0, ...options }: AskOptions & { readonly holdMs?: number } = {},
-  ): Promise<Answer> {
-    const body = { id: lock, wants: [{ mode: 'exclusive', lock }], ...more }
-    return this.ask('POST', `${pathOf(session)}/requests?holdMs=${holdMs}`, body, options)
+  acquire(session: string, lock: string, more: object = {}, options?: CallOptions): Promise<Answer> {
+    return this.submit(
+      'acquire',
+      { session, id: lock, wants: [{ mode: 'exclusive', lock }], ...more },
+      options,
+    )
   }
 
   release(session: string, lock: string, options?: AskOptions): Promise<Answer> {
-    return this.ask('DELETE', `${pathOf(session)}/requests/${lock}`, undefined, options)
+    return this.submit('release', { session, id: lock }, options)
   }
 
-  /** Returns how many long polls a node holds open, and for how many events they wait. */
-  async polling(node = 1): Promise<{ readonly polls: number; readonly events: number | undefined }> {
-    const { polls, metrics } = this.node(node).service
-    const waits = await metrics.getSingleMetric('quorate_locks_waits')?.get()
-    return { polls: polls.count, events: waits?.values[0]?.value }
+  /** Returns how many long polls a node holds open. */
+  polling(node = 1): number {
+    return this.node(node).service.polls.count
   }
 
   /** Resolves when a node holds exactly `polls` long polls open. Default: one long poll, on node 1. */
@@ -113,11 +129,6 @@ export class Nodes {
     return this.group.close()
   }
 }
-
-export const pathOf = (session: string): string => `/sessions/${encodeURIComponent(session)}`
-
-/** Result of `polling` if no client waits. */
-export const noPolls = { polls: 0, events: 0 }
 
 export interface Context {
   nodes: Nodes

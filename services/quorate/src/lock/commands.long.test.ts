@@ -233,7 +233,11 @@ test('show prints how many permits each holder has', async (context) => {
 test('ls says why nobody gets a lock that is blocked after its holder was lost', async ({ client, urls }) => {
   const session = await client.openSession({ ttlMs: 60_000, lockDelayMs: 60_000 })
   await session.acquire('delayed')
-  await fetch(`${urls[0]}/operator/sessions/${encodeURIComponent(session.id)}`, { method: 'DELETE' })
+  await fetch(`${urls[0]}/commands/locks/endSession`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ session: session.id }),
+  })
   equal((await finish('lock', 'ls', 'delayed')).out, [
     'delayed: held by nobody; blocked for a while, because a holder lost its session',
   ])

@@ -53,7 +53,7 @@ test('no weak client can flood the log, or keep the changes of an operator out o
       await ask(token, { method: 'POST', path: '/batch', body })
     }
   log.assertBounded(['fencer', 'tenant'])
-  for (const route of routes.filter(({ role, method }) => role === 'operator' && method !== 'GET')) {
+  for (const route of routes.filter(({ role, isRead }) => role === 'operator' && !isRead)) {
     log.takeOutcomes()
     const status = await ask('operator', sample(route, 7_000))
     equal([route.template, log.takeOutcomes().at(-1)], [route.template, status])

@@ -1,6 +1,7 @@
 // Sends odd texts and numbers to every field of every route in the OpenAPI document.
 
 import { suite } from 'uvu'
+import { ok } from 'uvu/assert'
 import {
   bytesOf,
   type Field,
@@ -47,13 +48,14 @@ function* cases(...kinds: Field['kind'][]): Iterable<Case> {
 function partsOf({ route, field }: Case, value: unknown, name: string): Parts {
   const parts = field.fill(value, name) as Parts
   if (field.place[1] === 'prefixes') return { ...parts, body: { ...(parts.body as object), role: 'reader' } }
-  if (route.schema.properties?.['body']?.properties?.['command'] === undefined) return parts
-  const spec = parts.body as { request?: object }
+  if (route.template !== '/commands/jobs/put') return parts
+  const { spec, ...body } = parts.body as { spec: { request?: object } }
   if (spec.request !== undefined && !('urlFile' in spec.request))
     spec.request = { url: 'http://127.0.0.1:1/', ...spec.request }
   const work =
     'request' in spec || 'handler' in spec ? {} : 'input' in spec ? { handler: name } : { command: 'true' }
-  return { ...parts, body: { ...work, ...('timeZone' in spec && { cron: '0 2 1 1 *' }), ...spec } }
+  const cron = 'timeZone' in spec && { cron: '0 2 1 1 *' }
+  return { ...parts, body: { ...body, spec: { ...work, ...cron, ...spec } } }
 }
 
 const refusalOf = ({ status, body }: Answer): string | null =>
@@ -106,12 +108,12 @@ async function createAll(name: string): Promise<void> {
     if (answer.status >= 300) throw new Error(`${method} ${template}: ${answer.body?.error?.message}`)
   }
   await create('PUT', `/keys/${name}`, 'a', { ttlMs: 60_000 })
-  await create('PUT', `/jobs/${name}`, { handler: name })
-  await create('POST', '/sessions', { id: name })
+  await create('POST', '/commands/jobs/put', { job: name, spec: { handler: name } })
+  await create('POST', '/commands/locks/openSession', { id: name })
   // Another session holds the lock, so requests for it wait.
-  await create('POST', '/sessions', { id: `${name}-holder` })
+  await create('POST', '/commands/locks/openSession', { id: `${name}-holder` })
   const wants = [{ mode: 'exclusive', lock: name }]
-  await create('POST', `/sessions/ann:${name}-holder/requests`, { id: name, wants })
+  await create('POST', '/commands/locks/acquire', { session: `ann:${name}-holder`, id: name, wants })
 }
 
 /** Returns the values that an answer has under this name, at any depth. */
@@ -120,16 +122,22 @@ const valuesOf = (answer: unknown, name: string): unknown[] =>
     ? Object.entries(answer).flatMap(([key, value]) => (key === name ? [value] : valuesOf(value, name)))
     : []
 
+/** The reads that show what a change has made. Each gets the fields of the change and of its result that it needs. */
+const readings: Readonly<Record<string, string>> = {
+  '/keys/{*}': '/keys/{*}',
+  '/commands/jobs/put': '/queries/jobs/get',
+  '/commands/locks/openSession': '/queries/locks/session',
+}
+
 /** Returns what the node says about a field after a change: in its answer, and when it is asked for the thing. */
 async function echoesOf({ route, field }: Case, parts: Parts, answer: Answer): Promise<unknown[]> {
-  if (route.method === 'GET' || answer.status >= 300) return []
-  const reading = routes.find(
-    ({ method, template }) =>
-      method === 'GET' &&
-      template.replace(/\/\{[^/]*$/, '') === route.template.replace(/\/\{[^/]*$/, '') &&
-      template.endsWith('}'),
-  )
-  const shown = reading && (await send(stage.url, reading, { path: { ...parts.path, ...answer.body } }))
+  if (route.isRead || answer.status >= 300) return []
+  const reading = routes.find(({ isRead, template }) => isRead && template === readings[route.template])
+  const known = { ...(parts.body as object), ...(answer.body as { result?: object }).result }
+  const needed = reading?.schema.properties?.['body']?.required
+  const body = needed && Object.fromEntries(needed.map((key) => [key, Reflect.get(known, key)]))
+  const shown = reading && (await send(stage.url, reading, { path: { ...parts.path }, body }))
+  ok(shown === undefined || shown.status === 200 || route.method === 'DELETE', JSON.stringify(shown))
   return valuesOf([answer.body, shown?.body], field.place.at(-1) as string)
 }
 
@@ -145,7 +153,7 @@ test('a number or duration counts exactly, or is refused', async () => {
     for (const number of [...oddNumbers, ...largeNumbers, ...blanks]) {
       const name = stage.newName()
       const value = field.kind === 'duration' ? `${number}ms` : number
-      if (route.method !== 'GET' && Number.isSafeInteger(number)) await createAll(name)
+      if (!route.isRead && Number.isSafeInteger(number)) await createAll(name)
       stage.received.length = 0
       const parts = partsOf(each, value, name)
       const answer = await send(stage.url, route, parts)

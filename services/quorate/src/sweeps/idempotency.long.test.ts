@@ -12,14 +12,14 @@ import { Clients, Stage } from './stage.test-support.ts'
 /** The routes that need no `Idempotency-Key`, by the reason. */
 const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'The client names the request by an id, and `generation` refuses late copies': [
-    'POST /sessions/{session}/requests',
-    'DELETE /sessions/{session}/requests/{id}',
-    'PUT /sessions/{session}/requests/{id}/value',
-    'PUT /locks/{lock}/values/{name}',
+    'POST /commands/locks/acquire',
+    'POST /commands/locks/release',
+    'POST /commands/locks/proclaim',
+    'POST /commands/locks/setValue',
   ],
   'A copy renews the session again, or finds that it has ended': [
-    'PUT /sessions/{session}/alive',
-    'DELETE /sessions/{session}',
+    'POST /commands/locks/keepAlive',
+    'POST /commands/locks/closeSession',
   ],
   'A copy asks for the state that the first request has made': [
     'PUT /drains/{nodeid}',
@@ -38,8 +38,8 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   ],
   'Each of its calls has a key of its own': ['POST /batch'],
   'The request concerns only its node, and is no command': [
-    'POST /attempts/{run}/lease',
-    'POST /attempts/{run}/outcome',
+    'POST /commands/jobs/renewAttempt',
+    'POST /commands/jobs/endAttempt',
     'POST /fenced',
     'POST /force',
   ],
@@ -51,7 +51,7 @@ let routes: readonly Route[]
 
 test.before(async () => {
   stage = await Stage.open()
-  routes = (await readRoutes(stage.url)).filter(({ method }) => method !== 'GET')
+  routes = (await readRoutes(stage.url)).filter(({ isRead }) => !isRead)
 })
 test.after(() => stage.close())
 
@@ -71,9 +71,11 @@ async function prepare(route: Route, { store, jobs, locks }: Clients): Promise<P
   const [run] = await jobs.run(name)
   const session = await locks.openSession({ ttlMs: 60_000 })
   await session.acquire(name)
-  const { path, query = {}, body } = sampleOf(route.schema, '', name) as Parts
-  const isJob = titleOf(route) === 'PUT /jobs/{job}'
-  return { path: { ...path, run, session: session.id }, query, body: isJob ? { handler: name } : body }
+  const parts = sampleOf(route.schema, '', name) as Parts
+  if (typeof parts.body !== 'object') return parts
+  const made: Record<string, unknown> = { run, session: session.id, spec: { handler: name } }
+  const fields = Object.entries(parts.body as object).map(([key, value]) => [key, made[key] ?? value])
+  return { ...parts, body: Object.fromEntries(fields) }
 }
 
 /** Commands that nodes and sessions submit by themselves. */
@@ -107,7 +109,8 @@ async function openLossyProxy() {
   const server = createServer((incoming, response) => {
     const { method, headers, url } = incoming
     const sent = request(`${stage.url}${url}`, { method, headers }, (answer) => {
-      if (method === 'GET') answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))
+      if (method === 'GET' || url?.startsWith('/queries'))
+        answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))
       else answer.resume().on('end', () => response.destroy())
     })
     incoming.pipe(sent)
@@ -138,7 +141,7 @@ test('if the answer to a change is lost, a client gets the first outcome from th
 })
 
 test('a session is opened once, even if the limits change before the request is repeated', async () => {
-  const route = { method: 'POST', template: '/sessions', isBodyText: false }
+  const route = { method: 'POST', template: '/commands/locks/openSession', isBodyText: false }
   const parts = { body: { ttlMs: 60_000 }, headers: { 'idempotency-key': stage.newName() } }
   const first = await send(stage.nodes.url(1), route, parts)
   const locks = stage.nodes.node(2).replica.part('locks')

@@ -26,8 +26,6 @@ export const prefixesOf = (prefix: string): NonNullable<Identity['prefixes']> =>
 /** Finds the names and sessions of `app/`, whose texts may mention foreign things. */
 const isOwn = /app\/|(client|operator):/
 
-const path = encodeURIComponent
-
 export class Neighbours {
   readonly nodes: Nodes
   /** Token of `rival`, an operator without restrictions, who owns all foreign things. */
@@ -63,23 +61,27 @@ export class Neighbours {
     return text === '' ? (undefined as T) : JSON.parse(text)
   }
 
+  /** Calls an operation, such as `commands/jobs/run`, and returns its result. @throws {Error} it is refused */
+  async call<T>(token: string, operation: string, input: object): Promise<T> {
+    return (await this.ask<{ result: T }>(token, 'POST', `/${operation}`, input)).result
+  }
+
   /** Creates one thing of each kind with this name, or restores it. `text` becomes its content. */
   async plant(token: string, name: string, text: string): Promise<void> {
-    const ask = <T>(method: string, target: string, body?: unknown) =>
-      this.ask<T>(token, method, target, body)
-    await ask('PUT', `/keys/${path(name)}?ttlMs=3600000`, text)
-    await ask('PUT', `/jobs/${path(name)}`, { handler: name, input: text, overlap: 'allow' })
-    await ask('PUT', `/jobs/${path(`${name}/hourly`)}`, { handler: name, input: text, every: '50m' })
+    const put = (job: string, more: object) =>
+      this.call(token, 'commands/jobs/put', { job, spec: { handler: name, input: text, ...more } })
+    await this.ask(token, 'PUT', `/keys/${encodeURIComponent(name)}?ttlMs=3600000`, text)
+    await put(name, { overlap: 'allow' })
+    await put(`${name}/hourly`, { every: '50m' })
     await this.hold(token, name, text)
   }
 
   /** Lets a client hold the lock with this name, in a session with the same name. */
   async hold(token: string, name: string, text: string): Promise<void> {
-    const ask = <T>(method: string, target: string, body?: unknown) =>
-      this.ask<T>(token, method, target, body)
-    const { session } = await ask<{ session: string }>('POST', '/sessions', { id: name, ttlMs: 300_000 })
+    const opening = { id: name, ttlMs: 300_000 }
+    const { session } = await this.call<{ session: string }>(token, 'commands/locks/openSession', opening)
     const wants = [{ mode: 'shared', lock: name }]
-    await ask('POST', `/sessions/${path(session)}/requests`, { id: 'held', wants, value: text })
+    await this.call(token, 'commands/locks/acquire', { session, id: 'held', wants, value: text })
   }
 
   /** Makes news of each kind about foreign things. Returns their name. */
@@ -136,9 +138,6 @@ export class Neighbours {
     )
     this.#working.push(working.finally(() => client.close()))
     const [run] = await client.run(name)
-    await waitUntil(
-      async () =>
-        (await this.ask<{ output: { end: number } }>(this.rival, 'GET', `/runs/${run}`)).output.end > 0,
-    )
+    await waitUntil(async () => (await client.output(run as number)) !== '')
   }
 }

@@ -29,7 +29,7 @@ test.before(async () => {
   routes = await readRoutes(group.nodes.url(1))
   for (const role of roles)
     tokens[role] = await group.nodes.createToken(role, { role, prefixes: prefixesOf('app/') })
-  runToken = (await group.ask<RunInfo>(group.rival, 'GET', '/runs/1')).token
+  runToken = (await group.call<RunInfo>(group.rival, 'queries/jobs/getRun', { run: 1 })).token
 })
 test.after.each(() => {
   for (const { stream } of answers) stream?.destroy()
@@ -66,14 +66,14 @@ async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query')
 /** Adds what a valid request needs beyond its schema, and lets it use the session of its sender. */
 function complete(route: Route, given: unknown, sender: string): Parts {
   const parts = JSON.parse(JSON.stringify(given).replaceAll('"ann:', `"${sender}:`))
-  const { body, query } = parts
-  if (titleOf(route) === 'PUT /jobs/{job}') {
-    if (body.request !== undefined && !('urlFile' in body.request)) body.request.url ??= 'http://127.0.0.1:1/'
-    const isCommand = ['user', 'directory', 'env', 'envFiles'].some((field) => field in body)
-    if (isCommand) body.command = 'true'
-    if (!('command' in body || 'request' in body)) body.handler ??= names.own
+  const { body } = parts
+  if (route.template === '/commands/jobs/put') {
+    const { spec } = body
+    if (spec.request !== undefined && !('urlFile' in spec.request)) spec.request.url ??= 'http://127.0.0.1:1/'
+    const isCommand = ['user', 'directory', 'env', 'envFiles'].some((field) => field in spec)
+    if (isCommand) spec.command = 'true'
+    if (!('command' in spec || 'request' in spec)) spec.handler ??= names.own
   }
-  if (route.template === '/events' && Object.keys(query).length === 0) query.lock = ''
   if (body?.token !== undefined) body.token = runToken
   return parts
 }
@@ -83,7 +83,8 @@ const sampleRequest = (route: Route, name: string, sender: string): Parts =>
   complete(route, sampleOf(route.schema, '', name), sender)
 
 /** The sample of a run's id is 1, which is foreign. */
-const namesRun = ({ template }: Route): boolean => template.includes('{run}')
+const namesRun = ({ schema }: Route): boolean =>
+  schema.properties?.['body']?.properties?.['run'] !== undefined
 
 const isOpenTo = ({ role: needed, prefixes }: Route, role: Role): boolean =>
   needed === undefined ||
@@ -92,7 +93,7 @@ const isOpenTo = ({ role: needed, prefixes }: Route, role: Role): boolean =>
 /** Restores the things of `app/`, which the previous route may have changed. */
 async function plantOwn(): Promise<void> {
   for (const role of ['client', 'operator'] as const)
-    await group.ask(tokens[role], 'DELETE', `/sessions/${encodeURIComponent(`${role}:${names.own}`)}`)
+    await group.call(tokens[role], 'commands/locks/closeSession', { session: `${role}:${names.own}` })
   await group.plant(tokens.operator, names.own, 'plain')
   await group.hold(tokens.client, names.own, 'plain')
 }
@@ -120,7 +121,7 @@ async function stirStreams(): Promise<void> {
   if (streams.length === 0) return
   // The changes of jobs are the news that a node holds back longest.
   const witness = await ask(
-    routes.find(({ template }) => template === '/schedule/events') as Route,
+    routes.find(({ template }) => template === '/watches/jobs/changes') as Route,
     {},
     group.rival,
   )
@@ -138,7 +139,7 @@ async function stirStreams(): Promise<void> {
 test('each route is public, or states its role and how it treats prefixes', () => {
   const silent = routes.filter(({ role, prefixes }) => role !== undefined && prefixes === undefined)
   equal(silent.map(titleOf), [], "Give these routes a rule, as in allow('operator', 'unrestricted')")
-  const changing = routes.filter(({ method, role = 'reader' }) => method !== 'GET' && role === 'reader')
+  const changing = routes.filter(({ isRead, role = 'reader' }) => !isRead && role === 'reader')
   // A batch changes nothing by itself. Each of its calls needs the role of its own route.
   equal(
     changing.map(titleOf),
@@ -189,10 +190,10 @@ test('a role with prefixes can use its own names where the rule of the route say
 
 /** Fields that may contain a foreign name, because they only select, or describe something of the sender. */
 const plainTexts = new Set([
-  ...['prefix', 'after', 'text', 'seen'].map((name) => `query.${name}`),
-  ...['id', 'owner', 'program', 'value', 'description', 'tag', 'output', 'message'].map(
-    (name) => `body.${name}`,
-  ),
+  ...['prefix', 'cursor', 'text', 'seen'].map((name) => `read ${name}`),
+  ...['id', 'name', 'owner', 'program', 'value', 'output', 'message'].map((name) => `body.${name}`),
+  ...['description', 'tag'].map((name) => `body.spec.${name}`),
+  ...['prefix', 'after', 'text'].map((name) => `query.${name}`),
   'body.keys.value',
   'path.id',
   'path.name',
@@ -205,8 +206,8 @@ test('each field refuses a foreign name, in the same words whether it exists or 
       const place = field.place.join('.')
       // The refusals of a batch are in the answers of its calls: see batches/route.test.ts of the server.
       if (field.kind !== 'text' || route.template === '/batch') continue
-      const isSession = /\.(session|losses)$/.test(place)
-      const isPlain = plainTexts.has(place) || `${route.template} ${place}` === '/events query.lock'
+      const isSession = place.endsWith('.session')
+      const isPlain = plainTexts.has(place) || (route.isRead && plainTexts.has(`read ${field.place[1]}`))
       for (const role of roles)
         for (const namesIn of place.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
           const askFor = async (name: string): Promise<Answer> => {
@@ -227,7 +228,7 @@ test('each field refuses a foreign name, in the same words whether it exists or 
 test('a search finds nothing foreign', async () => {
   await sweep(async (route) => {
     for (const { place, kind, fill } of fieldsOf(route.schema))
-      if (route.method === 'GET' && place[0] === 'query' && kind === 'text')
+      if (route.isRead && place[0] !== 'path' && kind === 'text')
         for (const text of ['', 'app', 'app.', 'secre'])
           await ask(route, complete(route, fill(text, names.own), 'operator'), tokens.operator)
   })

@@ -22,7 +22,8 @@ for (const front of fronts)
       rounds += 1
       const { growthMb, statuses } = await siege.run(attack)
       ok(growthMb < growthMbMax[front], `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
-      if (name === 'unread' && title.startsWith('GET /') && !statuses.has(200)) refused.push(title)
+      if (name === 'unread' && /^(GET |POST \/(queries|watches))\//.test(title) && !statuses.has(200))
+        refused.push(title)
     }
     ok(rounds > roundsMin[front], `There were only ${rounds} attacks`)
     // The group has no authority at that time.

@@ -2,18 +2,18 @@
 
 import { once } from 'node:events'
 import { equal, is, ok } from 'uvu/assert'
-import { nodesSuite, noPolls, pathOf } from '../service.test-support.ts'
-import { changeText, showLock } from '../state-info.ts'
+import { nodesSuite } from '../service.test-support.ts'
+import { showLock } from '../state-info.ts'
 
 const test = nodesSuite('locks')
 
 test('a lock is shown with its holders and waiters, and an unused lock has neither', async ({ nodes }) => {
   const program = 'backup.sh on web1'
-  const a = (await nodes.ask('POST', '/sessions', { program, ttlMs: 300_000 })).body.session
+  const a = (await nodes.submit('openSession', { program, ttlMs: 300_000 })).body.session
   const b = await nodes.openSession()
   const { body: granted } = await nodes.acquire(a, 'x', { value: 'hello', owner: 'o' })
   await nodes.acquire(b, 'x', { wants: [{ mode: 'shared', lock: 'x' }] })
-  const { body } = await nodes.ask('GET', '/locks/x', undefined, { node: 2 })
+  const { body } = await nodes.query('get', { lock: 'x' }, { node: 2 })
   const { tag, ...shown } = body
   is(tag.length, 16)
   const [held, asked] = [body.holders[0].sinceMs, body.waiters[0].sinceMs]
@@ -53,7 +53,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
       },
     ],
   })
-  const unused = await nodes.ask('GET', '/locks/unused')
+  const unused = await nodes.query('get', { lock: 'unused' })
   equal([unused.status, unused.body.holders, unused.body.waiting], [200, [], 0])
 })
 
@@ -63,8 +63,9 @@ test('an exclusive lock has no sharers, even if its owner also acquires it in sh
   const session = await nodes.openSession()
   await nodes.acquire(session, 'reentered')
   const wants = [{ mode: 'shared', lock: 'reentered' }]
-  for (const id of ['1', '2']) is((await nodes.acquire(session, id, { wants, reentrant: true })).status, 200)
-  const { holders, sharers } = (await nodes.ask('GET', '/locks/reentered')).body
+  for (const id of ['1', '2'])
+    is((await nodes.acquire(session, id, { wants, reentrant: true })).body.status, 'granted')
+  const { holders, sharers } = (await nodes.query('get', { lock: 'reentered' })).body
   equal([holders.length, sharers], [3, 0])
 })
 
@@ -73,9 +74,8 @@ test('names may be long, and contain any characters', async ({ nodes }) => {
   for (const lock of ['a/b/c', 'Größe ?&#%', '語'.repeat(512)]) {
     const { body } = await nodes.acquire(session, lock.slice(0, 9), { wants: [{ mode: 'exclusive', lock }] })
     equal(Object.keys(body.tokens), [lock])
-    const path = `/locks/${encodeURIComponent(lock)}`
-    is((await nodes.ask('GET', path)).body.holders[0].session, session)
-    is((await nodes.ask('GET', `${path}/validate?token=${body.tokens[lock]}`)).body.valid, true)
+    is((await nodes.query('get', { lock })).body.holders[0].session, session)
+    is((await nodes.query('validate', { lock, token: body.tokens[lock] })).body, true)
   }
   is((await nodes.acquire(session, '__proto__')).body.error.code, 'bad-request')
 })
@@ -86,14 +86,14 @@ test('locks are listed by prefix, in pages', async ({ nodes }) => {
     await nodes.acquire(session, lock.replace('/', '-'), {
       wants: [{ mode: 'exclusive', lock }],
     })
-  const names = async (query: string): Promise<unknown[]> => {
-    const { body } = await nodes.ask('GET', `/locks?prefix=list/&${query}`)
-    return [...body.locks.map(({ lock }: { lock: string }) => lock), body.after]
+  const names = async (page: object): Promise<unknown[]> => {
+    const { body } = await nodes.query('list', { prefix: 'list/', ...page })
+    return [...body.items.map(({ lock }: { lock: string }) => lock), body.cursor]
   }
-  equal(await names('limit=2'), ['list/1', 'list/2', 'list/2'])
-  equal(await names('limit=2&after=list/2'), ['list/3', null])
-  equal(await names('limit=3&after=a'), ['list/1', 'list/2', 'list/3', 'list/3'])
-  equal(await names('after=z'), [null])
+  equal(await names({ limit: 2 }), ['list/1', 'list/2', 'list/2'])
+  equal(await names({ limit: 2, cursor: 'list/2' }), ['list/3', null])
+  equal(await names({ limit: 3, cursor: 'a' }), ['list/1', 'list/2', 'list/3', null])
+  equal(await names({ cursor: 'z' }), [null])
 })
 
 test('long values make the pages of a list shorter, but no lock is left out', async ({ nodes }) => {
@@ -109,34 +109,34 @@ test('long values make the pages of a list shorter, but no lock is left out', as
   await Promise.all(names.map((_, place) => nodes.acquire(session, `${place}`, { value, wants })))
   const listed: string[] = []
   for (let after: string | null = 'long/'; after !== null; ) {
-    const { body } = await nodes.ask('GET', `/locks?prefix=long/&limit=1000&after=${after}`)
+    const { body } = await nodes.query('list', { prefix: 'long/', limit: 1_000, cursor: after })
     const { length } = JSON.stringify(body)
     ok(length <= 1_000_000, `${length}`)
-    listed.push(...body.locks.map(({ lock }: { lock: string }) => lock))
-    after = body.after
+    listed.push(...body.items.map(({ lock }: { lock: string }) => lock))
+    after = body.cursor
   }
   equal(listed, names)
-  const { sharers, holders } = (await nodes.ask('GET', '/locks/much')).body
+  const { sharers, holders } = (await nodes.query('get', { lock: 'much' })).body
   is(sharers, 70)
   ok(holders.length > 10 && holders.length < 70)
-  const { requests, requestList } = (await nodes.ask('GET', pathOf(session))).body
+  const { requests, requestList } = (await nodes.query('session', { session })).body
   is(requests, 140)
   ok(requestList.length > 10 && requestList.length < 140)
-  await nodes.ask('DELETE', pathOf(session))
+  await nodes.submit('closeSession', { session })
 })
 
 test('a token is valid while its holder has the lock', async ({ nodes }) => {
   const session = await nodes.openSession()
   const { body } = await nodes.acquire(session, 'fenced')
   const valid = async (token: number): Promise<unknown> =>
-    (await nodes.ask('GET', `/locks/fenced/validate?token=${token}`, undefined, { node: 2 })).body
+    (await nodes.query('validate', { lock: 'fenced', token }, { node: 2 })).body
   const token = body.tokens.fenced
-  equal([await valid(token), await valid(token + 1)], [{ valid: true }, { valid: false }])
+  equal([await valid(token), await valid(token + 1)], [true, false])
   await nodes.release(session, 'fenced')
-  equal(await valid(token), { valid: false })
+  is(await valid(token), false)
   const { body: again } = await nodes.acquire(session, 'fenced')
   ok(again.tokens.fenced > token)
-  is((await nodes.ask('GET', '/locks/fenced/validate?token=x')).status, 400)
+  is((await nodes.query('validate', { lock: 'fenced', token: 'x' })).status, 400)
 })
 
 test('each holder of a shared lock has a valid token', async ({ nodes }) => {
@@ -146,63 +146,69 @@ test('each holder of a shared lock has a valid token', async ({ nodes }) => {
   for (let id = 0; id < 30; id++)
     tokens.push((await nodes.acquire(session, `${id}`, { wants })).body.tokens.shared)
   for (const token of [tokens[0], tokens.at(-1)])
-    is((await nodes.ask('GET', `/locks/shared/validate?token=${token}`)).body.valid, true)
-  is((await nodes.ask('GET', '/locks?prefix=shared')).body.locks[0].holders.length, 10)
-  is((await nodes.ask('GET', '/locks/shared')).body.holders.length, 30)
+    is((await nodes.query('validate', { lock: 'shared', token })).body, true)
+  is((await nodes.query('list', { prefix: 'shared' })).body.items[0].holders.length, 10)
+  is((await nodes.query('get', { lock: 'shared' })).body.holders.length, 30)
 })
 
 test('named values are set by the holder, and stay after the release', async ({ nodes }) => {
   const session = await nodes.openSession()
   await nodes.acquire(session, 'valued')
   const set = (name: string, value: string | null) =>
-    nodes.ask('PUT', `/locks/valued/values/${name}`, { session, id: 'valued', value })
-  is((await set('position', '42')).status, 204)
+    nodes.submit('setValue', { session, id: 'valued', lock: 'valued', name, value })
+  is((await set('position', '42')).status, 200)
   for (let n = 1; n < 16; n++) await set(`${n}`, '')
   equal((await set('one-more', '')).body.error.code, 'too-many-values')
   for (let n = 1; n < 16; n++) await set(`${n}`, null)
   await nodes.release(session, 'valued')
-  equal((await nodes.ask('GET', '/locks/valued')).body.values, { position: '42' })
+  equal((await nodes.query('get', { lock: 'valued' })).body.values, { position: '42' })
   is((await set('position', '43')).body.error.code, 'not-holder')
 })
 
 test('a client that follows a lock also sees changes that happen between its requests', async ({ nodes }) => {
   const [a, b] = [await nodes.openSession(), await nodes.openSession()]
-  const changes = (query: string) =>
-    nodes.ask('GET', `/locks/followed/changes?${query}`, undefined, { node: 3 })
-  const first = changes('holdMs=50000')
+  const get = (seen?: string, holdMs = 0) =>
+    nodes.query('get', { lock: 'followed', seen }, { holdMs, node: 3 })
+  const first = get((await get()).body.tag, 50_000)
   await nodes.untilPolling({ node: 3 })
   await nodes.acquire(a, 'followed')
   const { body } = await first
-  equal([body.changed, body.holders[0].session], [true, a])
-  is((await changes(`seen=${body.tag}`)).body.changed, false)
+  is(body.holders[0].session, a)
+  equal((await get(body.tag)).body, body)
   await nodes.release(a, 'followed')
   await nodes.acquire(b, 'followed')
-  const { body: second } = await changes(`seen=${body.tag}&holdMs=50000`)
-  equal([second.changed, second.holders[0].session], [true, b])
-  const { body: same } = await changes(`seen=${second.tag}&holdMs=20`)
-  equal(same, { changed: false, tag: second.tag })
-  equal(await nodes.polling(3), noPolls)
+  const { body: second } = await get(body.tag, 50_000)
+  is(second.holders[0].session, b)
+  equal((await get(second.tag, 20)).body, second)
+  is(nodes.polling(3), 0)
 })
 
 test('a client that disconnects early leaves no long poll open', async ({ nodes }) => {
-  const { app, service } = nodes.node(3)
+  const { app } = nodes.node(3)
+  const { tag: seen } = (await nodes.query('get', { lock: 'left' })).body
   const controller = new AbortController()
   // The node cannot read until it receives messages again.
   nodes.network.withhold(3)
   const asked = once(app.server, 'request')
-  const answer = fetch(`${nodes.urls[2]}/locks/left/changes?holdMs=50000`, { signal: controller.signal })
+  const answer = fetch(`${nodes.urls[2]}/queries/locks/get?holdMs=50000`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ lock: 'left', seen }),
+    signal: controller.signal,
+  })
   const [, response] = await asked
+  await nodes.untilPolling({ node: 3 })
   controller.abort()
   await Promise.all([answer.catch(() => undefined), once(response, 'close')])
   nodes.network.release(3)
-  await service.read(() => undefined)
-  equal(await nodes.polling(3), noPolls)
+  await nodes.untilPolling({ polls: 0, node: 3 })
 })
 
 test('all clients that wait for the same change share the text of the answer', async ({ nodes }) => {
   await nodes.acquire(await nodes.openSession(), 'shared text')
-  const text = () => changeText(showLock(nodes.replica().state, 'shared text'))
-  is(text(), text())
+  const show = () => showLock(nodes.replica().state, 'shared text')
+  is(show(), show())
+  ok(Object.isFrozen(show()))
 })
 
 test.run()

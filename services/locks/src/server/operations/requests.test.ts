@@ -2,7 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { equal, is, match } from 'uvu/assert'
-import { nodesSuite, noPolls, pathOf } from '../service.test-support.ts'
+import { Topics } from '../../../../../packages/server/src/derived/topics.ts'
+import { topic } from '../define.ts'
+import { nodesSuite } from '../service.test-support.ts'
 
 const test = nodesSuite('requests')
 
@@ -27,9 +29,9 @@ test('a request with waitMs 0 is refused if the lock is not free', async ({ node
   const [a, b] = [await nodes.openSession(), await nodes.openSession()]
   await nodes.acquire(a, 'try')
   const refused = await nodes.acquire(b, 'try', { waitMs: 0 }, { holdMs: 10_000 })
-  equal([refused.status, refused.body], [409, { status: 'none' }])
+  equal([refused.status, refused.body], [200, { status: 'none' }])
   const waiting = await nodes.acquire(b, 'try', { id: 'later' })
-  equal([waiting.status, waiting.body], [202, { status: 'waiting', others: 0 }])
+  equal([waiting.status, waiting.body], [200, { status: 'waiting', others: 0 }])
 })
 
 test('a waiting client is answered as soon as its lock is granted, even if the release went to another node', async ({
@@ -42,26 +44,26 @@ test('a waiting client is answered as soon as its lock is granted, even if the r
   await nodes.release(a, 'held')
   const { status, body } = await later
   equal([status, body.status], [200, 'granted'])
-  equal(await nodes.polling(2), noPolls)
+  equal(await nodes.polling(2))
 })
 
 test('after holdMs the client gets an answer, and its request keeps waiting', async ({ nodes }) => {
   const [a, b] = [await nodes.openSession(), await nodes.openSession()]
   await nodes.acquire(a, 'slow')
   const first = await nodes.acquire(b, 'slow', {}, { holdMs: 20 })
-  equal([first.status, first.body], [202, { status: 'waiting', others: 0 }])
-  const followed = nodes.ask('GET', `${pathOf(b)}/requests/slow?holdMs=50000`, undefined, { node: 3 })
+  equal([first.status, first.body], [200, { status: 'waiting', others: 0 }])
+  const followed = nodes.query('request', { session: b, id: 'slow' }, { holdMs: 50_000, node: 3 })
   await nodes.untilPolling({ node: 3 })
   await nodes.release(a, 'slow')
   is((await followed).body.status, 'granted')
-  for (const node of [1, 3]) equal(await nodes.polling(node), noPolls)
+  for (const node of [1, 3]) equal(await nodes.polling(node))
 })
 
 test('a waiting client is answered as soon as its request has waited for waitMs', async ({ nodes }) => {
   const [a, b] = [await nodes.openSession(), await nodes.openSession()]
   await nodes.acquire(a, 'impatient')
   const { status, body } = await nodes.acquire(b, 'impatient', { waitMs: 50 }, { holdMs: 50_000 })
-  equal([status, body], [409, { status: 'none' }])
+  equal([status, body], [200, { status: 'none' }])
 })
 
 test('a waiting request is answered when it is released or its session ends', async ({ nodes }) => {
@@ -73,40 +75,41 @@ test('a waiting request is answered when it is released or its session ends', as
   equal((await cancelled).body, { status: 'none' })
   const ended = nodes.acquire(b, 'given-up', { id: '2' }, { holdMs: 50_000 })
   await nodes.untilPolling()
-  await nodes.ask('DELETE', pathOf(b), undefined, { node: 2 })
+  await nodes.submit('closeSession', { session: b }, { node: 2 })
   const { status, body } = await ended
   equal([status, body.error.code], [410, 'session-ended'])
-  equal(await nodes.polling(), noPolls)
+  equal(await nodes.polling())
 })
 
 test('a holder can wait for the loss of its lock', async ({ nodes }) => {
   const session = await nodes.openSession()
-  const path = (id: string) => `${pathOf(session)}/requests/${id}?until=lost&holdMs=50000`
+  const untilLost = (id: string) =>
+    nodes.query('request', { session, id, until: 'lost' }, { holdMs: 50_000, node: 2 })
   for (const [lock, end] of [
-    ['forced', () => nodes.ask('POST', '/operator/force-release', { lock: 'forced' })],
+    ['forced', () => nodes.submit('forceRelease', { lock: 'forced' })],
     ['given-back', () => nodes.release(session, 'given-back', { node: 3 })],
   ] as const) {
     await nodes.acquire(session, lock)
-    const answer = nodes.ask('GET', path(lock), undefined, { node: 2 })
+    const answer = untilLost(lock)
     await nodes.untilPolling({ node: 2 })
     await end()
     equal((await answer).body, { status: 'none' })
   }
   await nodes.acquire(session, 'ended')
-  const answer = nodes.ask('GET', path('ended'), undefined, { node: 2 })
+  const answer = untilLost('ended')
   await nodes.untilPolling({ node: 2 })
-  await nodes.ask('DELETE', `/operator${pathOf(session)}`)
+  await nodes.submit('endSession', { session })
   is((await answer).status, 410)
-  equal(await nodes.polling(2), noPolls)
+  equal(await nodes.polling(2))
 })
 
 test('an expired session loses its locks to the waiting requests', async ({ nodes }) => {
   const [short, long] = [await nodes.openSession({ ttlMs: 2_000 }), await nodes.openSession()]
   await nodes.acquire(short, 'expiring')
-  const answer = nodes.ask('GET', `${pathOf(short)}/requests/expiring?until=lost&holdMs=50000`)
-  is((await nodes.acquire(long, 'expiring', {}, { holdMs: 50_000, node: 2 })).status, 200)
+  const answer = nodes.query('request', { session: short, id: 'expiring', until: 'lost' }, { holdMs: 50_000 })
+  is((await nodes.acquire(long, 'expiring', {}, { holdMs: 50_000, node: 2 })).body.status, 'granted')
   is((await answer).status, 410)
-  equal(await nodes.polling(), noPolls)
+  equal(await nodes.polling())
 })
 
 test('a request that can never be granted is refused with the reason', async ({ nodes }) => {
@@ -117,33 +120,33 @@ test('a request that can never be granted is refused with the reason', async ({ 
   const deadlock = await nodes.acquire(b, 'x')
   equal([deadlock.status, deadlock.body.error.code], [409, 'deadlock'])
   equal(
-    deadlock.body.error.cycle.map(({ session, lock }: Record<string, string>) => [session, lock]),
+    deadlock.body.error.data.cycle.map(({ session, lock }: Record<string, string>) => [session, lock]),
     [
       [b, 'x'],
       [a, 'y'],
     ],
   )
-  is((await nodes.acquire(b, 'x', { detectDeadlock: false })).status, 202)
+  is((await nodes.acquire(b, 'x', { detectDeadlock: false })).body.status, 'waiting')
   await nodes.acquire(a, 's', { wants: [{ mode: 'shared', lock: 's' }] })
   is((await nodes.acquire(a, 's', { id: 'up' })).body.error.code, 'upgrade-refused')
   const other = await nodes.acquire(a, 'p', { wants: [{ mode: 'permits', lock: 's', count: 1, of: 2 }] })
-  equal([other.status, other.body.error.code, other.body.error.lock], [409, 'permits-differ', 's'])
+  equal([other.status, other.body.error.code, other.body.error.data.lock], [409, 'permits-differ', 's'])
 })
 
 test('a holder can change the value that describes it, until it releases the lock', async ({ nodes }) => {
   const session = await nodes.openSession()
   await nodes.acquire(session, 'leader', { value: 'one' })
-  const path = `${pathOf(session)}/requests/leader/value`
-  is((await nodes.ask('PUT', path, { value: 'two' })).status, 204)
-  is((await nodes.ask('GET', '/locks/leader')).body.holders[0].value, 'two')
+  const proclaim = (value: string) => nodes.submit('proclaim', { session, id: 'leader', value })
+  is((await proclaim('two')).status, 200)
+  is((await nodes.query('get', { lock: 'leader' })).body.holders[0].value, 'two')
   await nodes.release(session, 'leader')
-  const refused = await nodes.ask('PUT', path, { value: 'three' })
+  const refused = await proclaim('three')
   equal([refused.status, refused.body.error.code], [409, 'not-holder'])
 })
 
 test('an invalid request, or one without a session, is refused', async ({ nodes }) => {
   is((await nodes.acquire('anybody:gone', 'x')).status, 410)
-  is((await nodes.ask('GET', `${pathOf('anybody:gone')}/requests/x`)).status, 410)
+  is((await nodes.query('request', { session: 'anybody:gone', id: 'x' })).status, 410)
   const session = await nodes.openSession()
   for (const [body, message] of [
     [{ wants: [] }, /wants/],
@@ -163,11 +166,18 @@ test('an invalid request, or one without a session, is refused', async ({ nodes 
 test('a client that waits for a lock is woken only by events of its own request', async ({ nodes }) => {
   const [a, b] = [await nodes.openSession(), await nodes.openSession()]
   await nodes.acquire(a, 'calm')
+  const { subscribe } = Topics.prototype
+  const awaited: string[] = []
+  Topics.prototype.subscribe = function (name, listener) {
+    awaited.push(name)
+    return subscribe.call(this, name, listener)
+  }
   const waits = nodes.acquire(b, 'calm', {}, { holdMs: 50_000 })
-  while ((await nodes.polling()).events === 0) await sleep(2)
-  equal(await nodes.polling(), { polls: 1, events: 1 })
+  while (awaited.length === 0) await sleep(2)
+  Topics.prototype.subscribe = subscribe
+  equal(awaited, [topic.request(b, 'calm')])
   await nodes.release(a, 'calm')
-  is((await waits).status, 200)
+  is((await waits).body.status, 'granted')
 })
 
 test('a client that waits for the loss of its lock gets no answer when others enter the queue', async ({
@@ -175,11 +185,11 @@ test('a client that waits for the loss of its lock gets no answer when others en
 }) => {
   const [a, b, c] = [await nodes.openSession(), await nodes.openSession(), await nodes.openSession()]
   await nodes.acquire(a, 'busy')
-  const lost = nodes.ask('GET', `${pathOf(a)}/requests/busy?until=lost&holdMs=50000`)
+  const lost = nodes.query('request', { session: a, id: 'busy', until: 'lost' }, { holdMs: 50_000 })
   await nodes.untilPolling()
   for (const session of [b, c]) await nodes.acquire(session, 'busy')
   await sleep(20)
-  is((await nodes.polling()).polls, 1)
+  is(nodes.polling(), 1)
   await nodes.release(a, 'busy')
   is((await lost).body.status, 'none')
 })
@@ -188,19 +198,19 @@ test('a client that disconnects does not end its request', async ({ nodes }) => 
   const [a, b] = [await nodes.openSession(), await nodes.openSession()]
   await nodes.acquire(a, 'left')
   const controller = new AbortController()
-  const answer = fetch(`${nodes.urls[0]}${pathOf(b)}/requests?holdMs=50000`, {
+  const answer = fetch(`${nodes.urls[0]}/commands/locks/acquire?holdMs=50000`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ id: 'left', wants: [exclusive('left')] }),
+    body: JSON.stringify({ session: b, id: 'left', wants: [exclusive('left')] }),
     signal: controller.signal,
   })
   await nodes.untilPolling()
   controller.abort()
   is(await answer.catch(() => 'disconnected'), 'disconnected')
   await nodes.untilPolling({ polls: 0 })
-  equal(await nodes.polling(), noPolls)
+  equal(await nodes.polling())
   await nodes.release(a, 'left', { node: 2 })
-  is((await nodes.ask('GET', `${pathOf(b)}/requests/left`, undefined, { node: 3 })).body.status, 'granted')
+  is((await nodes.query('request', { session: b, id: 'left' }, { node: 3 })).body.status, 'granted')
 })
 
 test('a client whose node dies keeps its lock, and can continue on another node', async ({ nodes }) => {
@@ -209,10 +219,10 @@ test('a client whose node dies keeps its lock, and can continue on another node'
   const waits = nodes.acquire(b, 'survives', {}, { holdMs: 50_000 })
   await nodes.untilPolling()
   nodes.network.crashNode(3)
-  is((await nodes.ask('PUT', `${pathOf(a)}/alive`, undefined, { node: 2 })).status, 200)
+  is((await nodes.submit('keepAlive', { session: a }, { node: 2 })).status, 200)
   equal((await nodes.acquire(a, 'survives', {}, { node: 2 })).body, granted)
   is((await nodes.release(a, 'survives', { node: 2 })).body.released, true)
-  is((await waits).status, 200)
+  is((await waits).body.status, 'granted')
 })
 
 test('a node that shuts down answers its waiting clients, whose requests keep waiting', async ({ nodes }) => {
@@ -222,8 +232,8 @@ test('a node that shuts down answers its waiting clients, whose requests keep wa
   await nodes.untilPolling()
   await nodes.node(1).app.close()
   const { status, body } = await waits
-  equal([status, body], [202, { status: 'waiting', others: 0 }])
-  is((await nodes.ask('GET', `${pathOf(b)}/requests/open`, undefined, { node: 2 })).body.status, 'waiting')
+  equal([status, body], [200, { status: 'waiting', others: 0 }])
+  is((await nodes.query('request', { session: b, id: 'open' }, { node: 2 })).body.status, 'waiting')
 })
 
 test.run()

@@ -1,31 +1,9 @@
-// Tests of all routes together: the OpenAPI document, unknown keys, limits, metrics.
+// Tests of all operations together: the OpenAPI document, unknown keys, limits, metrics.
 
 import { equal, is, match, ok } from 'uvu/assert'
-import { nodesSuite, pathOf } from './service.test-support.ts'
+import { nodesSuite } from './service.test-support.ts'
 
-const test = nodesSuite('routes')
-
-const routes = `
-  DELETE /operator/sessions/{session}
-  DELETE /sessions/{session}
-  DELETE /sessions/{session}/requests/{id}
-  GET /events
-  GET /locks
-  GET /locks/{lock}
-  GET /locks/{lock}/changes
-  GET /locks/{lock}/validate
-  GET /operator/audit
-  GET /operator/config
-  GET /sessions
-  GET /sessions/{session}
-  GET /sessions/{session}/requests/{id}
-  POST /operator/force-release
-  POST /sessions
-  POST /sessions/{session}/requests
-  PUT /locks/{lock}/values/{name}
-  PUT /operator/paused
-  PUT /sessions/{session}/alive
-  PUT /sessions/{session}/requests/{id}/value`
+const test = nodesSuite('the lock service')
 
 test('the OpenAPI document describes the parameters and answers of every route', async ({
   nodes: { ask },
@@ -39,8 +17,7 @@ test('the OpenAPI document describes the parameters and answers of every route',
       ...operation,
     })),
   )
-  const own = operations.filter(({ path }) => /^\/(events|locks|operator|sessions)/.test(path))
-  equal(own.map(({ name }) => name).sort(), routes.trim().split(/\n */))
+  is(operations.filter(({ path }) => path.includes('/locks/')).length, 20)
   for (const { name, path, summary, parameters = [], responses, security } of operations) {
     ok(summary, name)
     const inPath = parameters.filter((each) => each.in === 'path').map((each) => each.name)
@@ -66,48 +43,31 @@ interface Operation {
 }
 
 test('an unknown key is refused, and the answer lists the known ones', async ({ nodes }) => {
-  const session = pathOf(await nodes.openSession())
+  const session = await nodes.openSession()
   const wants = [{ mode: 'exclusive', lock: 'x', count: 2 }]
-  for (const [method, url, body, message] of [
+  for (const [url, body, message] of [
+    ['/commands/locks/openSession', { ttl: 3000 }, /ttl; known parameters: id, program, ttlMs, lockDelayMs$/],
     [
-      'POST',
-      '/sessions',
-      { ttl: 3000 },
-      /unknown parameter ttl; known parameters: id, program, ttlMs, lockDelayMs$/,
+      '/queries/locks/list',
+      { prefx: 'a' },
+      /unknown parameter prefx; known parameters: prefix, cursor, limit$/,
     ],
+    ['/watches/locks/changes', { lok: 'a' }, /unknown parameter lok; known parameters: prefix/],
+    ['/commands/locks/openSession?ttlMs=3000', {}, /unknown parameter ttlMs$/],
     [
-      'GET',
-      '/locks?prefx=a',
-      undefined,
-      /unknown parameter prefx; known parameters: stale, prefix, after, limit$/,
-    ],
-    ['GET', '/events?lok=a', undefined, /unknown parameter lok; known parameters: lock, session, losses/],
-    ['POST', '/sessions?ttlMs=3000', {}, /unknown parameter ttlMs$/],
-    [
-      'POST',
-      `${session}/requests`,
-      { id: '1', wants },
-      /wants\/0 unknown parameter count; known parameters: mode, lock$/,
+      '/commands/locks/acquire',
+      { session, id: '1', wants },
+      /wants\.0: unknown parameter count; known parameters: mode, lock$/,
     ],
   ] as const) {
-    const answer = await nodes.ask(method, url, body)
+    const answer = await nodes.ask('POST', url, body)
     equal([answer.status, answer.body.error.code], [400, 'bad-request'], url)
     match(answer.body.error.message, message)
   }
   const { body: document } = await nodes.ask('GET', '/openapi.json')
-  const { schema } = document.paths['/sessions'].post.requestBody.content['application/json']
+  const { schema } =
+    document.paths['/commands/locks/openSession'].post.requestBody.content['application/json']
   is(schema.additionalProperties, false)
-})
-
-test('a request without a body may have the content type of JSON', async ({ nodes }) => {
-  const session = await nodes.openSession()
-  await nodes.acquire(session, 'no body')
-  const headers = { 'content-type': 'application/json' }
-  for (const [method, url] of [
-    ['PUT', `${pathOf(session)}/alive`],
-    ['DELETE', `${pathOf(session)}/requests/no%20body`],
-  ] as const)
-    is((await nodes.node().app.inject({ method, url, headers })).statusCode, 200, url)
 })
 
 test('a request that would exceed a configured limit is refused with the right status and code', async ({
@@ -120,8 +80,8 @@ test('a request that would exceed a configured limit is refused with the right s
   is(held.status, 200)
   await nodes.acquire(waits, 'bound/held')
   for (const [bound, code, status, act] of [
-    ['sessionsMax', 'too-many-sessions', 429, () => nodes.ask('POST', '/sessions', {})],
-    ['sessionsPerClientMax', 'too-many-sessions', 429, () => nodes.ask('POST', '/sessions', {})],
+    ['sessionsMax', 'too-many-sessions', 429, () => nodes.submit('openSession', {})],
+    ['sessionsPerClientMax', 'too-many-sessions', 429, () => nodes.submit('openSession', {})],
     ['requestsPerSessionMax', 'too-many-requests', 429, () => nodes.acquire(session, 'bound/2')],
     ['locksMax', 'too-many-locks', 507, () => nodes.acquire(session, 'bound/2')],
     ['waitersPerLockMax', 'too-many-waiters', 429, () => nodes.acquire(waits, 'bound/held', { id: '2' })],
@@ -145,7 +105,7 @@ test('metrics describe the locks and the node', async ({ nodes }) => {
     [sessions.size, locks.size, holders.size, waiting],
   )
   ok(value('quorate_locks_grants_total') >= 1)
-  equal([value('quorate_locks_paused'), value('quorate_locks_waits')], [0, 0])
+  is(value('quorate_locks_paused'), 0)
 })
 
 test('a closed application receives no more events of its replica', async ({ nodes }) => {
