@@ -19,7 +19,7 @@ export {
 } from './derived/define-service.ts'
 export { type Feed, type Operation, type OperationBuilder, operationsOf } from './derived/operation.ts'
 export { type PageEntry, pageFields, pageLengthMax, pageOf } from './derived/pages.ts'
-export type { Topics } from './derived/topics.ts'
+export { Topics } from './derived/topics.ts'
 export type { AccessOptions, ServiceRoutes } from './http/app.ts'
 export { conditionOf, tagOf } from './http/conditions.ts'
 export { type EventFeed, type EventStreams, eventText, type StreamOptions } from './http/event-streams.ts'
