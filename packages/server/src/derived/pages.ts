@@ -23,8 +23,11 @@ export const pageOf = <Item extends z.ZodType>(
     cursor: z.string().nullable().describe('Selects the next page; `null` on the last one'),
   })
 
-/** An item with the cursor that selects what comes after it. A search yields `undefined` for an item that it skips. */
-export type PageEntry<Item> = readonly [cursor: string, item: Item | undefined]
+/**
+ * An item with the cursor that selects what comes after it. A search yields `undefined` for an item that it skips. An
+ * entry that is `undefined` itself is a step without a cursor: the node may pause there, but the page cannot end there.
+ */
+export type PageEntry<Item> = readonly [cursor: string, item: Item | undefined] | undefined
 
 /**
  * Maximum total length of a page's items as JSON, in characters. A page with a single item may be longer. A node does
@@ -41,7 +44,9 @@ export async function fillPage<Item>(
   const items: Item[] = []
   let cursor: string | null = null
   let length = 0
-  for await (const [next, item] of entries) {
+  for await (const entry of entries) {
+    if (entry === undefined) continue
+    const [next, item] = entry
     if (cursor !== null && performance.now() > endMs) return { items, cursor }
     if (item !== undefined) {
       length += JSON.stringify(plainJson.encode(item)).length
