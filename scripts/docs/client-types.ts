@@ -13,6 +13,7 @@ interface Schema {
   readonly default?: unknown
   readonly type?: string | readonly string[]
   readonly format?: string
+  readonly pattern?: string
   readonly enum?: readonly unknown[]
   readonly const?: unknown
   readonly anyOf?: readonly Schema[]
@@ -120,7 +121,8 @@ class Types {
     if (properties !== undefined) return this.#formatFields(schema)
     if (type === 'object')
       return `Readonly<Record<string, ${typeof others === 'object' ? this.format(others) : 'unknown'}>>`
-    if (schema.format === 'byte') return 'Uint8Array'
+    // A string of `z.base64()` has this format, too, but with a pattern.
+    if (schema.format === 'byte' && schema.pattern === undefined) return 'Uint8Array'
     return type === 'integer' ? 'number' : (type ?? 'unknown')
   }
 
