@@ -2,12 +2,12 @@
 
 import { randomBytes } from 'node:crypto'
 import { limitGarbage } from '@quorate/server'
-import { store, storeRoutes } from '@quorate/store'
+import { storeService } from '@quorate/store'
 import { serveCommands } from '../support/line-program.ts'
 import { openBenchNode } from '../support/open-node.ts'
 
 limitGarbage()
-const node = await openBenchNode({ machine: store, routes: storeRoutes }, 'store', process.argv[2] ?? '')
+const node = await openBenchNode(storeService, 'store', process.argv[2] ?? '')
 const { replica } = node
 await replica.ready({ deadlineMs: 600_000 })
 

@@ -3,7 +3,7 @@
 
 import { lockService } from '@quorate/locks'
 import { DevGroup } from '@quorate/server'
-import { store, storeRoutes } from '@quorate/store'
+import { storeService } from '@quorate/store'
 import * as uvu from 'uvu'
 import { is, match } from 'uvu/assert'
 import { changes } from '../../services/store/tour/visitor.ts'
@@ -25,12 +25,12 @@ test('events of the lock service pass the proxy at once', async () => {
 
 test('changes of the configuration store pass the proxy at once, and entity tags still work', async () => {
   const limits = { deadlineMs: 60_000 }
-  const group = await DevGroup.open({ machine: store, routes: storeRoutes }, { limits })
+  const group = await DevGroup.open(storeService, { limits })
   {
     await using nginx = await Nginx.open(group.url(1))
     const put = (value: string, headers = {}) =>
       fetch(`${nginx.url}/keys/a`, { method: 'PUT', headers, body: value })
-    const watched = changes(`${nginx.url}/watch`, new AbortController().signal)
+    const watched = changes(nginx.url, {}, new AbortController().signal)
     is((await watched.next()).value?.change, 'current')
     is((await put('x')).status, 201)
     let change = await watched.next()

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { MemoryNetwork } from '@quorate/core'
 import { openNode } from '@quorate/server'
-import { store, storeRoutes } from '@quorate/store'
+import { storeService } from '@quorate/store'
 import type { Root } from 'protobufjs'
 import { hangLimitMs } from '../support/wait-until.ts'
 import { type Exchange, play } from './play.ts'
@@ -11,7 +11,7 @@ import { type Exchange, play } from './play.ts'
 export async function playOurs(root: Root, seed: number, count: number): Promise<Exchange[]> {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'g', transport, voters: [1], insecure: true, limits: { deadlineMs: hangLimitMs } }
-  const node = await openNode({ machine: store, routes: storeRoutes }, options)
+  const node = await openNode(storeService, options)
   try {
     await node.replica.ready()
     return await play(await node.listen(0), root, seed, count)

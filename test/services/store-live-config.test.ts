@@ -3,7 +3,7 @@
 import { StoreClient } from '@quorate/client'
 import { type ConfigProblem, liveConfig } from '@quorate/cmap-config'
 import { DevGroup } from '@quorate/server'
-import { store, storeRoutes } from '@quorate/store'
+import { storeService } from '@quorate/store'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { z } from 'zod'
@@ -16,7 +16,7 @@ const schema = z.object({
 
 test('liveConfig follows transactions, keeps the last valid value, and reports the end of its access', async () => {
   const options = { insecure: false, log: null, limits: { deadlineMs: hangLimitMs } }
-  const group = await DevGroup.open({ machine: store, routes: storeRoutes }, options)
+  const group = await DevGroup.open(storeService, options)
   await using _ = { [Symbol.asyncDispose]: () => group.close() }
   const connection = { urls: [group.url(1)], answerMs: hangLimitMs, deadlineMs: hangLimitMs }
   const token = await group.createToken('root', { role: 'operator' })

@@ -29,7 +29,7 @@ export { type AcquireOptions, type Lock, permits, shared, type Want } from './lo
 export type { CampaignOptions, Session, SessionOptions } from './locks/session.ts'
 export type * from './machine.ts'
 export * from './settings.ts'
-export * from './store/answers.ts'
 export { type PutOptions, StoreClient } from './store/client.ts'
+export { decodeValue, type KeyName } from './store/contents.ts'
 export type { TrackedChanges, TrackedKey, TrackedKeys } from './store/track.ts'
 export type * from './types.ts'

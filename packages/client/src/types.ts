@@ -125,6 +125,113 @@ export interface LocksOperations {
   }
 }
 
+/** The operations of the service with the namespace `store`. */
+export interface StoreOperations {
+  readonly commands: {
+    /** Sets the values of several keys, in one transaction. */
+    putAll(input: { readonly keys: readonly KeyContent[] }): {
+      /** Revision of the store at which the change was made. */
+      readonly version: number
+    }
+    /** Deletes the keys that start with a prefix, as many as one request may change. */
+    deletePrefix(input: { readonly prefix: string }): {
+      readonly deleted: number
+      /** Keys that still have the prefix. Send another request to delete them. */
+      readonly remaining: number
+    }
+    /** Drops the history of all keys before a revision. */
+    compact(input: { readonly revision: number }): {
+      /** Oldest revision that the store keeps. */
+      readonly compacted: number
+    }
+  }
+  readonly queries: {
+    /** Lists the keys that start with a prefix, sorted by their bytes. */
+    list(input: {
+      readonly prefix?: string | undefined
+      readonly cursor?: string | undefined
+      readonly limit?: number | undefined
+    }): KeyPage
+    /** Lists the changes of a key that were not compacted, the newest first. */
+    history(input: {
+      readonly key: string
+      readonly cursor?: string | undefined
+      readonly limit?: number | undefined
+    }): Page<KeyRevision>
+  }
+  readonly watches: {
+    /** Reports the current keys with a prefix, and then their changes. No transaction is split. */
+    changes(input: {
+      readonly prefix?: string | undefined
+      readonly after?: number | undefined
+    }): readonly KeyChange[]
+  }
+}
+
+/**
+ * The changes of one transaction have the same `version`. `current` means that all changes up to this revision of
+ * the store were reported, and no later one. So it never comes in the middle of a transaction.
+ */
+export type KeyChange = KeyPut | KeyDeletion | { readonly type: 'current'; readonly revision: number }
+
+/** A key with its value. */
+export interface KeyContent {
+  readonly key: string
+  /** The exact key in base64. Present if it is not UTF-8: `key` then has replacement characters. */
+  readonly keyBase64?: string | undefined
+  readonly value: string
+  /** Present if the value is not UTF-8. `value` is then in base64: see `decodeValue`. */
+  readonly encoding?: 'base64' | undefined
+}
+
+export interface KeyDeletion {
+  readonly type: 'delete'
+  readonly key: string
+  /** The exact key in base64. Present if it is not UTF-8: `key` then has replacement characters. */
+  readonly keyBase64?: string | undefined
+  /** Revision of the store at which the change was made. */
+  readonly version: number
+}
+
+/** A part of a list of keys. */
+export interface KeyPage {
+  /** Revision of the store that all pages of this list show. */
+  readonly revision: number
+  readonly items: readonly KeyValue[]
+  /** Selects the next page; `null` on the last one. */
+  readonly cursor: string | null
+}
+
+export interface KeyPut extends KeyContent {
+  readonly type: 'put'
+  /** Revision of the store at which the change was made. */
+  readonly version: number
+}
+
+/** A put or a deletion in the history of a key. */
+export interface KeyRevision {
+  /** Revision of the store at which the change was made. */
+  readonly version: number
+  /** `null` for a deletion. */
+  readonly value: string | null
+  /** Present if the value is not UTF-8. `value` is then in base64: see `decodeValue`. */
+  readonly encoding?: 'base64' | undefined
+  /** True if the key did not exist before. */
+  readonly created: boolean
+  /** Time of day in milliseconds since 1970. */
+  readonly timeMs: number
+  /** Name of the identity that made the change; `null` if the key has expired. */
+  readonly by: string | null
+}
+
+/** A key as the store returns it. */
+export interface KeyValue extends KeyContent {
+  /** Revision of the store at which the change was made. */
+  readonly version: number
+  /** Cluster time at which the key expires, in milliseconds since 1970; `null` if it does not. */
+  readonly expiresAtMs: number | null
+}
+
 /** A lock with its holders and waiters. */
 export interface LockInfo {
   readonly lock: string

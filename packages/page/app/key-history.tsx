@@ -1,26 +1,17 @@
 // The history of a key, from the store. Each change can be reverted.
 
-import { decodeValue, type KeyHistory, type KeyRevision } from '@quorate/client'
+import { decodeValue, type KeyRevision } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { Difference, Moment, Problem, SureButton } from './components.tsx'
 import { bytes } from './format.ts'
-import { read, useAnswer, useCommand } from './group.ts'
+import { useAnswer, useCommand } from './group.ts'
+import { store } from './operations.ts'
+import { readPages } from './paged-rows.tsx'
 
 const shownAtFirst = 20
 
 export const countBytes = (base64: string): number => atob(base64).length
-
-/** Returns at least `count` changes, if the key has so many. */
-async function readChanges(path: string, count: number, signal: AbortSignal): Promise<KeyRevision[]> {
-  const changes: KeyRevision[] = []
-  for (let query: string | null = ''; query !== null && changes.length < count; ) {
-    const page: KeyHistory = await read(`${path}?limit=${shownAtFirst + 1}${query}`, signal)
-    changes.push(...page.changes)
-    query = page.before === null ? null : `&before=${page.before}`
-  }
-  return changes
-}
 
 export function History({
   name,
@@ -34,21 +25,23 @@ export function History({
 }): JSX.Element {
   const [shown, setShown] = useState(shownAtFirst)
   const { run, error: refusal, isRunning } = useCommand()
-  const encoded = encodeURIComponent(name)
+  const target = (page: object): string =>
+    store.query('history', { ...page, key: name, limit: shownAtFirst + 1 })
   // The last change that is shown needs the one before it.
-  const { data: changes, error } = useAnswer(`history/${encoded}`, `${revision} ${shown}`, (path, signal) =>
-    readChanges(path, shown + 1, signal),
+  const { data, error } = useAnswer(target({}), `${revision} ${shown}`, (_, signal) =>
+    readPages<KeyRevision>(target, shown + 1, signal),
   )
-  if (changes === undefined) return <Problem error={error} />
+  if (data === undefined) return <Problem error={error} />
+  const changes = data.items
 
   const restore = async ({ value, encoding }: Content): Promise<void> => {
-    const [last] = changes as [KeyRevision]
+    const [last] = changes as readonly [KeyRevision]
     const headers = last.value === null ? { 'if-none-match': '*' } : { 'if-match': `"${last.version}"` }
     const request =
       value === null
         ? ({ method: 'DELETE' } as const)
         : ({ method: 'PUT', body: decodeValue({ value, encoding }) } as const)
-    await run(`keys/${encoded}`, { ...request, headers }, `Reverted ${name}.`)
+    await run(`keys/${encodeURIComponent(name)}`, { ...request, headers }, `Reverted ${name}.`)
     onReverted()
   }
   return (

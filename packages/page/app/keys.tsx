@@ -1,6 +1,6 @@
 // The keys of the configuration store: a tree of names, an editor for values, and the history of each key.
 
-import type { KeyValue } from '@quorate/client'
+import type { KeyChange, KeyValue } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
@@ -31,6 +31,7 @@ import {
 } from './group.ts'
 import { countBytes, History } from './key-history.tsx'
 import { foldersOf, type KeyRow, rowsOf } from './key-tree.ts'
+import { store } from './operations.ts'
 import { Rows } from './rows.tsx'
 import { ValueField } from './value-field.tsx'
 
@@ -83,7 +84,27 @@ function useKeys(text: string): Listing {
     timer.current = undefined
     setKnown(new Map(arriving.current.keys))
   }
-  useEvents(isCut ? null : `watch?prefix=${encodeURIComponent(prefix)}`, {
+  const apply = (change: KeyChange): void => {
+    const stream = arriving.current
+    const isFull = (): boolean => stream.keys.size > listed.keysMax || stream.length > listed.lengthMax
+    if (isFull()) return
+    if (change.type === 'put') {
+      const { key, value, encoding, version } = change
+      stream.keys.set(key, { version, preview: encoding ? 'binary' : value.slice(0, previewLength) })
+      if (!stream.isCurrent) stream.length += value.length
+    }
+    if (change.type === 'delete') stream.keys.delete(change.key)
+    // `current` means that the node has sent all changes so far.
+    if (change.type === 'current') {
+      stream.isCurrent = true
+      timer.current ??= setTimeout(update, updateMs)
+    }
+    if (!isFull()) return
+    update()
+    setIsLarge(true)
+    setCutPrefix(prefix)
+  }
+  useEvents(isCut ? null : store.watch('changes', { prefix }), {
     open() {
       // The page continues to show the old list until this stream has sent all keys.
       clearTimeout(timer.current)
@@ -91,24 +112,8 @@ function useKeys(text: string): Listing {
       arriving.current = { keys: new Map(), length: 0, isCurrent: false }
       setCutPrefix(null)
     },
-    event(name, { key, value, encoding, version }: KeyValue) {
-      const stream = arriving.current
-      const isFull = (): boolean => stream.keys.size > listed.keysMax || stream.length > listed.lengthMax
-      if (isFull()) return
-      if (name === 'put') {
-        stream.keys.set(key, { version, preview: encoding ? 'binary' : value.slice(0, previewLength) })
-        if (!stream.isCurrent) stream.length += value.length
-      }
-      if (name === 'delete') stream.keys.delete(key)
-      // `current` means that the node has sent all changes so far.
-      if (name === 'current') {
-        stream.isCurrent = true
-        timer.current ??= setTimeout(update, updateMs)
-      }
-      if (!isFull()) return
-      update()
-      setIsLarge(true)
-      setCutPrefix(prefix)
+    event(name, changes: readonly KeyChange[]) {
+      if (name === 'item') for (const change of changes) apply(change)
     },
   })
   return { known, isLarge, isCut }

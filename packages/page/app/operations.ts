@@ -1,7 +1,7 @@
 // Names the operations of our services as targets. A target is a path, and for an operation also its input as JSON after
 // a `#`. It is a string, so that hooks can compare it with the last one.
 
-import type { LocksOperations, ServiceTypes } from '@quorate/client'
+import type { LocksOperations, ServiceTypes, StoreOperations } from '@quorate/client'
 import type { InputOf } from '@quorate/client/base'
 
 function targetsOf<Types extends Pick<ServiceTypes, 'commands' | 'queries' | 'watches'>>(namespace: string) {
@@ -13,3 +13,4 @@ function targetsOf<Types extends Pick<ServiceTypes, 'commands' | 'queries' | 'wa
 }
 
 export const locks = targetsOf<LocksOperations>('locks')
+export const store = targetsOf<StoreOperations>('store')

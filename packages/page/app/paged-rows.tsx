@@ -23,7 +23,7 @@ const pageSize = 100
 const listedMax = 1_000
 
 /** Requests pages until there are `limit` items. One page can have fewer, or none, because a node interrupts long searches. */
-async function readPages<Item>(
+export async function readPages<Item>(
   target: PagedRowsProps<Item>['target'],
   limit: number,
   signal: AbortSignal,

@@ -120,7 +120,7 @@ test('keys, jobs and runs count to the share of their client', async () => {
   const { store, jobs } = await group.node(1).replica.read((state) => state)
   const { jobs: count, openRuns } = jobs.accounts.get('twin') ?? {}
   equal([store.accounts.has('twin'), count, openRuns, jobs.accounts.has('root')], [true, 1, 1, false])
-  not.match((await ask('twin', 'GET', '/keys')).text, 'account')
+  not.match((await ask('twin', 'POST', '/queries/store/list', {})).text, 'account')
 })
 
 test.run()

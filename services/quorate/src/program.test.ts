@@ -33,7 +33,7 @@ test('the command line takes precedence over the environment', async () => {
   const seen: IncomingHttpHeaders[] = []
   const server = createServer(({ headers }, response) => {
     seen.push(headers)
-    response.setHeader('content-type', 'application/json').end('{"keys": []}')
+    response.setHeader('content-type', 'application/json').end('{"result": {"items": []}}')
   })
   const url = `http://127.0.0.1:${await listen(server, 0)}`
   const [first, second] = [file('first', 'one\n'), file('second', 'two\n')]

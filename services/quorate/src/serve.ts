@@ -5,7 +5,7 @@ import { jobRoutes, jobs } from '@quorate/jobs'
 import { lockHolder, lockService, locks } from '@quorate/locks'
 import { type Routes, type Service, type ServiceNode, serveCommand } from '@quorate/server'
 import type { Command } from '@quorate/server/command-line'
-import { store, storeRoutes } from '@quorate/store'
+import { store, storeService } from '@quorate/store'
 import { prefixKinds } from './access.ts'
 import { serveCluster } from './cluster/service.ts'
 import { defaultPort } from './connection.ts'
@@ -25,7 +25,7 @@ export async function routes(
 ): Promise<void> {
   const lockNode = node.part('locks')
   await app.register(lockService.routes, lockNode)
-  await app.register(storeRoutes, node.part('store'))
+  await app.register(storeService.routes, node.part('store'))
   const holdLock = lockHolder(lockNode)
   await app.register(jobRoutes({ ...runnerOptions(options), holdLock }), node.part('jobs'))
   serveCluster(app, node, options.port ?? defaultPort)

@@ -5,7 +5,7 @@ import { LockClient, StoreClient } from '@quorate/client'
 import { combine, type Machine, MemoryNetwork } from '@quorate/core'
 import { lockService, locks } from '@quorate/locks'
 import { type OpenNode, openNode, type Service } from '@quorate/server'
-import { store, storeRoutes } from '@quorate/store'
+import { store, storeService } from '@quorate/store'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { patience } from './program.test-support.ts'
@@ -23,7 +23,7 @@ const newService: Service<typeof upgraded> = {
   machine: upgraded,
   async routes(app, node) {
     await app.register(lockService.routes, node.part('locks'))
-    await app.register(storeRoutes, node.part('store'))
+    await app.register(storeService.routes, node.part('store'))
   },
 }
 

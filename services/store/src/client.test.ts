@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { decodeValue, type KeyChange, ServiceError, StoreClient } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -47,8 +48,6 @@ async function readNews(watch: AsyncGenerator<KeyChange>): Promise<string[]> {
   }
 }
 
-const large = 'x'.repeat(300_000)
-
 test('a key is put, read, listed and deleted', async ({ client }) => {
   is(await client.get('a/b ?'), null)
   const version = await client.put('a/b ?', 'é')
@@ -57,6 +56,32 @@ test('a key is put, read, listed and deleted', async ({ client }) => {
   equal([await client.get('a/b ?'), await collect(client.list('a/'))], [entry, [entry]])
   ok(((await client.get('b'))?.expiresAtMs ?? 0) > 0)
   equal([await client.delete('b'), await client.delete('b')], [true, false])
+})
+
+test('a stale read succeeds on a node without a majority', async ({ client, group, visitor }) => {
+  await client.put('a', 'old')
+  await client.get('a')
+  await using alone = new StoreClient({ urls: [group.url(1)], answerMs: 60_000, deadlineMs: 60_000 })
+  group.network.partition([[1], [2, 3]])
+  await visitor.untilUnhealthy(1)
+  await visitor.untilHealthy([2, 3])
+  await visitor.askQuietly(2, 'PUT /keys/a', { value: 'new' })
+  const linearizable = alone.get('a')
+  is((await alone.get('a', { stale: true }))?.value, 'old')
+  group.network.heal()
+  is((await linearizable)?.value, 'new')
+})
+
+test('a stale read never shares a batch', async () => {
+  const urls: unknown[] = []
+  await using site = createServer(({ url }, response) => {
+    urls.push(url)
+    response.setHeader('content-type', 'application/json').end('{}')
+  }).listen(0, '127.0.0.1')
+  await once(site, 'listening')
+  await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
+  await Promise.all([client.get('a'), client.get('b', { stale: true })])
+  equal(urls.sort(), ['/keys/a', '/keys/b?stale=true'])
 })
 
 test('a change is refused if its condition does not hold', async ({ client }) => {
@@ -68,7 +93,7 @@ test('a change is refused if its condition does not hold', async ({ client }) =>
 })
 
 test('all pages of a list show one revision, and keys that are not UTF-8 stay apart', async ({ client }) => {
-  const names = ['/g==', '/w==']
+  const [names, large] = [['/g==', '/w=='], 'x'.repeat(300_000)]
   await client.putAll([
     ...['a', 'b'].map((key) => ({ key, value: large })),
     ...names.map((keyBase64) => ({ key: '?', keyBase64, value: large })),
@@ -83,13 +108,16 @@ test('all pages of a list show one revision, and keys that are not UTF-8 stay ap
   const overtaken = client.list()
   await overtaken.next()
   await client.delete('c')
-  equal([await client.compact(), await client.compact(), await codeOf(overtaken.next())], [4, 4, 'compacted'])
+  equal(
+    [await client.compact(), await client.compact(), await codeOf(collect(overtaken))],
+    [4, 4, 'compacted'],
+  )
 })
 
 test('the history of a key has each change, over several pages, until it is compacted', async ({
   client,
 }) => {
-  const bytes = Uint8Array.of(0xff, 0)
+  const [bytes, large] = [Uint8Array.of(0xff, 0), 'x'.repeat(600_000)]
   for (const value of [large, large, bytes]) await client.put('a/b', value)
   await client.delete('a/b')
   await client.put('a/b', '')
@@ -151,15 +179,17 @@ test('a watch starts over after a compaction, and reports what was deleted meanw
 })
 
 test('a watch reports a transaction once, even if a stream ends in the middle of it', async () => {
-  const put = (key: string, version: number): string =>
-    `event: put\ndata: ${JSON.stringify({ key, value: 'x', version })}\n\n`
+  const put = (key: string, version: number): KeyChange => ({ type: 'put', key, value: 'x', version })
+  const item = (...changes: KeyChange[]): string => `event: item\ndata: ${JSON.stringify(changes)}\n\n`
+  const last = item(put('b', 3), put('c', 3), { type: 'current', revision: 3 })
   const streams: Record<string, string> = {
-    '/watch?prefix=&after=1': put('a', 2) + put('b', 3),
-    '/watch?prefix=&after=2': `${put('b', 3)}${put('c', 3)}event: current\ndata: {"revision":3}\n\n`,
+    '{"prefix":"","after":1}': item(put('a', 2)) + last.slice(0, last.indexOf('"c"')),
+    '{"prefix":"","after":2}': last,
   }
-  await using site = createServer(({ url = '' }, response) => {
-    response.setHeader('content-type', url in streams ? 'text/event-stream' : 'application/json')
-    response.end(streams[url] ?? '{"revision":1,"keys":[],"cursor":null}')
+  await using site = createServer(async (request, response) => {
+    const stream = streams[await text(request)]
+    response.setHeader('content-type', stream ? 'text/event-stream' : 'application/json')
+    response.end(stream ?? '{"result":{"revision":1,"items":[],"cursor":null}}')
   }).listen(0, '127.0.0.1')
   await once(site, 'listening')
   await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })

@@ -1,5 +1,7 @@
 // The events of the tour, and how they are printed: as text for people, or as one JSON object per line for programs.
 
+import type { KeyPage } from '@quorate/client'
+
 /** An HTTP request to a node, with its answer. */
 export interface Exchange {
   readonly event: 'request'
@@ -16,8 +18,7 @@ export interface Exchange {
 export interface Body {
   readonly version?: number
   readonly value?: string
-  readonly revision?: number
-  readonly keys?: readonly object[]
+  readonly result?: KeyPage
   readonly error?: { readonly code: string; readonly message: string }
 }
 

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import type { Tell } from './narrator.ts'
-import { type Change, Visitor } from './visitor.ts'
+import { asJson, type Change, Visitor } from './visitor.ts'
 
 export const nodes: readonly number[] = [1, 2, 3]
 
@@ -40,7 +40,7 @@ async function commands(visitor: Visitor): Promise<void> {
   )
   await visitor.ask(1, 'PUT /keys/app/colour', { value: 'blue' })
   await visitor.ask(2, 'PUT /keys/app/size', { value: '10' })
-  await visitor.ask(3, 'GET /keys?prefix=app/')
+  await visitor.ask(3, 'POST /queries/store/list', asJson({ prefix: 'app/' }))
 }
 
 async function race(visitor: Visitor): Promise<void> {
@@ -138,10 +138,12 @@ async function partition(visitor: Visitor): Promise<void> {
 
 /** Compares the contents of all nodes. Each read is linearizable, so the node first catches up. */
 async function end(visitor: Visitor): Promise<void> {
-  const answers = await Promise.all(nodes.map((node) => visitor.askQuietly(node, 'GET /keys?prefix=')))
+  const answers = await Promise.all(
+    nodes.map((node) => visitor.askQuietly(node, 'POST /queries/store/list', asJson({ limit: 1_000 }))),
+  )
   const digests = answers.map(({ body }) =>
     createHash('sha256').update(JSON.stringify(body)).digest('hex').slice(0, 12),
   )
-  visitor.tell({ event: 'end', revision: answers[0]?.body.revision ?? 0, digests })
+  visitor.tell({ event: 'end', revision: answers[0]?.body.result?.revision ?? 0, digests })
   if (new Set(digests).size > 1) process.exitCode = 1
 }

@@ -1,7 +1,7 @@
 // The client of the tour. It sends requests to the nodes over HTTP, as any client does, and reports the answers.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { GroupEvent } from '@quorate/client'
+import type { GroupEvent, KeyChange } from '@quorate/client'
 import type { Body, Exchange, Tell } from './narrator.ts'
 import type { Stage } from './tour.ts'
 
@@ -12,6 +12,12 @@ export interface Question {
   readonly value?: string
   readonly headers?: Readonly<Record<string, string>>
 }
+
+/** Returns the question that sends the input of an operation. */
+export const asJson = (input: object): Required<Question> => ({
+  value: JSON.stringify(input),
+  headers: { 'content-type': 'application/json' },
+})
 
 export class Visitor<Own extends Pick<Stage, 'url'> = Stage> {
   readonly stage: Own
@@ -57,7 +63,7 @@ export class Visitor<Own extends Pick<Stage, 'url'> = Stage> {
 
   /** Yields the keys with `prefix` and then their changes, as a client of the node receives them. */
   watch(node: number, prefix: string): AsyncGenerator<Change, void, void> {
-    return changes(`${this.stage.url(node)}/watch?prefix=${prefix}`, this.#signal)
+    return changes(this.stage.url(node), { prefix }, this.#signal)
   }
 
   async readTimeline(node: number): Promise<GroupEvent[]> {
@@ -131,7 +137,7 @@ export class Visitor<Own extends Pick<Stage, 'url'> = Stage> {
   }
 }
 
-/** An event of `GET /watch`. */
+/** A change from the watch `changes`, or the event `no-quorum`. */
 export interface Change {
   readonly change: string
   readonly data: {
@@ -142,9 +148,19 @@ export interface Change {
   }
 }
 
-/** Yields the events of a stream. Disconnects when the reader stops. */
-export async function* changes(url: string, signal: AbortSignal): AsyncGenerator<Change, void, void> {
-  const { body } = await fetch(url, { signal })
+/** Follows the watch `changes` at the node with this URL. Disconnects when the reader stops. */
+export async function* changes(
+  url: string,
+  input: object,
+  signal: AbortSignal,
+): AsyncGenerator<Change, void, void> {
+  const { value, headers } = asJson(input)
+  const { body } = await fetch(`${url}/watches/store/changes`, {
+    method: 'POST',
+    headers,
+    body: value,
+    signal,
+  })
   if (body === null) throw new Error(`${url} did not return a stream`)
   let text = ''
   for await (const part of body.pipeThrough(new TextDecoderStream())) {
@@ -155,6 +171,7 @@ export async function* changes(url: string, signal: AbortSignal): AsyncGenerator
 }
 
 function parse(block: string): Change[] {
-  const [, change, data] = /^event: (.*)\ndata: (.*)$/.exec(block) ?? []
-  return change === undefined || data === undefined ? [] : [{ change, data: JSON.parse(data) }]
+  const [, event, json = ''] = /^event: (.*)\ndata: (.*)$/.exec(block) ?? []
+  if (event !== 'item') return event === undefined ? [] : [{ change: event, data: {} }]
+  return (JSON.parse(json) as KeyChange[]).map(({ type, ...data }) => ({ change: type, data }))
 }

@@ -1,5 +1,6 @@
 // The client of the configuration store. It uses the store only through HTTP.
 
+import { type QueryOptions, ServiceCalls } from '../base/calls.ts'
 import type { ChangeOptions, Condition } from '../base/conditions.ts'
 import { headersOf, orNull } from '../base/conditions.ts'
 import { checkText, encodeName, encodeQuery } from '../base/encode.ts'
@@ -7,9 +8,10 @@ import { resultOf, ServiceError } from '../base/errors.ts'
 import { askOnce } from '../base/exactly-once.ts'
 import type { ClientOptions, Request } from '../base/nodes.ts'
 import { Nodes } from '../base/nodes.ts'
-import type { KeyChange, KeyContent, KeyHistory, KeyPage, KeyRevision, KeyValue } from './answers.ts'
+import { plainJson } from '../base/values.ts'
+import type { KeyChange, KeyContent, KeyRevision, KeyValue, StoreOperations } from '../types.ts'
 import { type TrackedChanges, type TrackedKeys, trackKeys } from './track.ts'
-import { readPages, watchKeys } from './watch.ts'
+import { keysPerPage, watchKeys } from './watch.ts'
 
 export interface PutOptions extends ChangeOptions {
   /** Time until the key expires, in milliseconds. Default: it does not. */
@@ -30,16 +32,24 @@ export class StoreClient implements AsyncDisposable {
   /** Separates the levels of a key, for `liveConfig`. */
   readonly separator = '/'
   readonly #nodes: Nodes
+  readonly #calls: ServiceCalls<StoreOperations>
   readonly #closing = new AbortController()
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
   constructor({ urls, ...options }: ClientOptions) {
     this.#nodes = new Nodes(urls, options)
+    // Typed JSON would add each field that is `undefined` to each key of `putAll`.
+    this.#calls = new ServiceCalls(this.#nodes, 'store', plainJson)
   }
 
-  /** Returns a key, or `null` if it does not exist. */
-  async get(key: string): Promise<KeyValue | null> {
-    const request = { method: 'GET', path: pathOf(key), batchable: true } as const
+  /** Returns a key, or `null` if it does not exist. With `stale`, this works without a majority, too. */
+  async get(key: string, { stale = false }: Pick<QueryOptions, 'stale'> = {}): Promise<KeyValue | null> {
+    // A stale read must not wait in a batch for calls that need a majority.
+    const request = {
+      method: 'GET',
+      path: pathOf(key) + (stale ? '?stale=true' : ''),
+      batchable: !stale,
+    } as const
     return orNull(async () => resultOf<KeyValue>(await this.#nodes.ask(() => request)))
   }
 
@@ -48,19 +58,13 @@ export class StoreClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `compacted`: this revision was compacted before the last page was read
    */
-  async *list(prefix = ''): AsyncGenerator<KeyValue, void> {
-    for await (const { keys } of readPages(this.#nodes, prefix)) yield* keys
+  list(prefix = ''): AsyncGenerator<KeyValue, void> {
+    return this.#calls.list('list', { prefix, limit: keysPerPage })
   }
 
   /** Yields the changes of a key that were not compacted, the newest first. */
-  async *history(key: string): AsyncGenerator<KeyRevision, void> {
-    for (let before: number | null | undefined; before !== null; ) {
-      const page: KeyHistory = await this.#read(
-        `/history/${encodeName('key', key)}?${encodeQuery({ before })}`,
-      )
-      yield* page.changes
-      before = page.before
-    }
+  history(key: string): AsyncGenerator<KeyRevision, void> {
+    return this.#calls.list('history', { key })
   }
 
   /**
@@ -83,8 +87,7 @@ export class StoreClient implements AsyncDisposable {
    */
   async putAll(contents: readonly KeyContent[]): Promise<number> {
     const keys = contents.map(({ key, keyBase64, value, encoding }) => ({ key, keyBase64, value, encoding }))
-    return (await this.#change<{ version: number }>({ method: 'POST', path: '/keys', body: { keys } }))
-      .version
+    return (await this.#calls.submit('putAll', { keys })).version
   }
 
   /**
@@ -105,9 +108,8 @@ export class StoreClient implements AsyncDisposable {
    * request may change (by default 10,000), this takes several transactions.
    */
   async deletePrefix(prefix: string): Promise<number> {
-    const request = { method: 'DELETE', path: `/keys?prefix=${encodeName('prefix', prefix)}` } as const
     for (let count = 0; ; ) {
-      const { deleted, remaining } = await this.#change<{ deleted: number; remaining: number }>(request)
+      const { deleted, remaining } = await this.#calls.submit('deletePrefix', { prefix })
       count += deleted
       if (remaining === 0) return count
     }
@@ -120,10 +122,9 @@ export class StoreClient implements AsyncDisposable {
    * @returns the oldest revision that the store still has
    */
   async compact(revision?: number): Promise<number> {
-    const query = encodeQuery({ revision: revision ?? (await this.#read<KeyPage>('/keys?limit=1')).revision })
-    const request = { method: 'POST', path: `/compactions?${query}` } as const
+    const input = { revision: revision ?? (await this.#calls.query('list', { limit: 1 })).revision }
     try {
-      return (await this.#change<{ compacted: number }>(request)).compacted
+      return (await this.#calls.submit('compact', input)).compacted
     } catch (error) {
       if (error instanceof ServiceError && error.code === 'compacted')
         return error.details['compacted'] as number
@@ -143,7 +144,7 @@ export class StoreClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   watch(prefix: string, signal: AbortSignal): AsyncGenerator<KeyChange> {
-    return watchKeys(this.#nodes, prefix, signal)
+    return watchKeys(this.#calls, prefix, signal)
   }
 
   /**
@@ -168,10 +169,6 @@ export class StoreClient implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
-  }
-
-  async #read<Result>(path: string): Promise<Result> {
-    return resultOf(await this.#nodes.ask(() => ({ method: 'GET', path })))
   }
 
   async #change<Result>(request: Request, condition: Condition = 'any'): Promise<Result> {

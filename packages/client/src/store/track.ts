@@ -1,6 +1,7 @@
 // Turns a watch into the keys at its start, and sets of changes that belong together.
 
-import { decodeValue, type KeyChange } from './answers.ts'
+import type { KeyChange } from '../types.ts'
+import { decodeValue } from './contents.ts'
 
 export interface TrackedKey {
   readonly key: string

@@ -1,19 +1,12 @@
 // A watch lists the keys at one revision, and then follows the changes after it. Both can continue at any node.
 
-import { encodeQuery } from '../base/encode.ts'
-import { resultOf, ServiceError } from '../base/errors.ts'
-import { follow } from '../base/event-stream.ts'
-import type { Nodes, Patience } from '../base/nodes.ts'
-import type { KeyChange, KeyName, KeyPage } from './answers.ts'
+import type { ServiceCalls } from '../base/calls.ts'
+import { ServiceError } from '../base/errors.ts'
+import type { KeyChange, StoreOperations } from '../types.ts'
+import type { KeyName } from './contents.ts'
 
-export async function* readPages(nodes: Nodes, prefix: string, patience?: Patience): AsyncGenerator<KeyPage> {
-  for (let cursor: string | null | undefined; cursor !== null; ) {
-    const path = `/keys?${encodeQuery({ prefix, cursor })}`
-    const page: KeyPage = resultOf(await nodes.ask(() => ({ method: 'GET', path }), patience))
-    yield page
-    cursor = page.cursor ?? null
-  }
-}
+/** Number of keys that the client requests for each page. */
+export const keysPerPage = 1_000
 
 /** Refusals after which a watch must start over. A revision lies in the future if the group has lost all its data. */
 const lostRevision = ['compacted', 'future-revision']
@@ -24,7 +17,7 @@ const identify = ({ key, keyBase64 }: KeyName): string =>
 
 /** See `StoreClient.watch`. */
 export async function* watchKeys(
-  nodes: Nodes,
+  calls: ServiceCalls<StoreOperations>,
   prefix: string,
   signal: AbortSignal,
 ): AsyncGenerator<KeyChange> {
@@ -34,17 +27,22 @@ export async function* watchKeys(
 
   async function* startOver(): AsyncGenerator<KeyChange> {
     const gone = new Map(known)
-    let version = 0
-    for await (const { revision, keys } of readPages(nodes, prefix, patience)) {
+    let after = 0
+    for await (const { revision, items } of calls.pages('list', { prefix, limit: keysPerPage }, patience)) {
       patience.untilMs = Number.POSITIVE_INFINITY
-      version = revision
-      for (const { expiresAtMs: _, ...found } of keys) {
+      after = revision
+      for (const { expiresAtMs: _, ...found } of items) {
         gone.delete(identify(found))
         yield { type: 'put', ...found }
       }
     }
-    for (const name of gone.values()) yield { type: 'delete', ...name, version }
-    yield* followChanges(nodes, prefix, version, signal)
+    for (const name of gone.values()) yield { type: 'delete', ...name, version: after }
+    // A value has only whole transactions, so the next stream can start exactly after its last change.
+    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), signal, patience))
+      for (const change of value ?? []) {
+        after = change.type === 'current' ? change.revision : change.version
+        yield change
+      }
   }
 
   for (;;)
@@ -62,31 +60,4 @@ export async function* watchKeys(
       signal.throwIfAborted()
       if (!(error instanceof ServiceError && lostRevision.includes(error.code))) throw error
     }
-}
-
-/** Yields only whole transactions, so that the next stream can begin exactly after the last one. */
-async function* followChanges(
-  nodes: Nodes,
-  prefix: string,
-  revision: number,
-  signal: AbortSignal,
-): AsyncGenerator<KeyChange> {
-  let after = revision
-  let transaction: Exclude<KeyChange, { type: 'current' }>[] = []
-  const request = () => ({ method: 'GET', path: `/watch?${encodeQuery({ prefix, after })}` }) as const
-  const options = { untilMs: Number.POSITIVE_INFINITY }
-  for await (const { event, data, isFirst } of follow(nodes, request, signal, options)) {
-    if (isFirst) transaction = []
-    if (event === 'missed') continue
-    const change = { type: event, ...data } as KeyChange
-    const version = transaction[0]?.version
-    if (version !== undefined && (change.type === 'current' || change.version !== version)) {
-      yield* transaction.splice(0)
-      after = version
-    }
-    if (change.type === 'current') {
-      after = change.revision
-      yield change
-    } else transaction.push(change)
-  }
 }

@@ -52,13 +52,11 @@ test('exit codes say whether a key is missing or has another version', async () 
   equal(await done('get', 'cas'), ['b'])
 })
 
-test('a key that browsers would remove from URLs is refused', async () => {
-  for (const key of ['.', '..']) {
-    const { code, problems } = await finish('kv', 'put', key, 'x')
-    is(code, 2)
-    match(problems[0] ?? '', /^A key must not be /)
+test('a key that browsers would remove from URLs can be used', async () => {
+  for (const key of ['.', '..', '...']) {
+    await done('put', key, `is ${key}`)
+    equal(await done('get', key), [`is ${key}`])
   }
-  await done('put', '...', 'x')
 })
 
 test('an empty standard input is refused, because the value may have been forgotten', async () => {

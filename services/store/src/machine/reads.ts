@@ -19,7 +19,7 @@ import {
 export type Pausable<Result> = Generator<undefined, Result, void>
 
 /** Entries that a read looks at between two pauses. */
-export const stepsPerPause = 500
+const stepsPerPause = 500
 
 /** Highest number of keys that a read sorts. Sorting cannot pause. */
 const sortedMax = 100_000

@@ -1,16 +1,10 @@
-// Lists of keys and histories, in pages. A node keeps nothing between two pages, and no page is large.
+// Lists of keys and histories, as entries of pages. A node keeps nothing between two pages.
 
-import type { KeyHistory, KeyRevision, KeyValue } from '@quorate/client'
-import { checkRevision } from '../machine/compaction.ts'
+import type { KeyRevision, KeyValue } from '@quorate/client'
+import { type PageEntry, pageFields } from '@quorate/server'
+import type { z } from 'zod'
 import type { StoreReplica } from '../machine/machine.ts'
-import {
-  type Pausable,
-  Room,
-  readHistory,
-  type KeyValue as StoredKey,
-  scan,
-  stepsPerPause,
-} from '../machine/reads.ts'
+import { readHistory, type KeyValue as StoredKey, scan } from '../machine/reads.ts'
 import {
   type Key,
   type KeyRange,
@@ -20,9 +14,6 @@ import {
   type StoreState,
 } from '../machine/state.ts'
 import { showName, showValue } from './texts.ts'
-
-/** Size of the keys and values of a page, as the quota counts them. A larger value gets a page of its own. */
-const pageBytes = 512 * 1024
 
 /** Returns the cluster time at which a lease expires unless the group stalls; `null` if there is no such lease. */
 export function findExpiry(replica: StoreReplica, lease: bigint | null): number | null {
@@ -37,57 +28,66 @@ export const showEntry = (replica: StoreReplica, found: StoredKey): KeyValue => 
   expiresAtMs: findExpiry(replica, found.lease),
 })
 
-/** A cursor is the revision of the list, and the first key of the next page. */
-export const cursorPattern = /^[1-9]\d{0,15}\.[\w-]*$/
+const cursorOf = (pattern: RegExp): z.ZodOptional<z.ZodString> =>
+  pageFields.cursor.refine(
+    (given) => given === undefined || pattern.test(given),
+    'It must be the cursor of the previous page',
+  )
 
-/** @throws {Rejection} `compacted`, `future-revision`: the store does not have the revision of the cursor */
-export function* readKeyPage(
-  replica: StoreReplica,
-  state: StoreState,
-  ranges: readonly KeyRange[],
-  { cursor, limit }: { readonly cursor?: string | undefined; readonly limit: number },
-): Pausable<{ revision: number; keys: KeyValue[]; cursor: string | null }> {
-  const [given = state.revision, encoded = ''] = cursor?.split('.') ?? []
-  const [revision, first] = [Number(given), Buffer.from(encoded, 'base64url').toString('latin1')]
-  checkRevision(state, revision)
-  const room = new Room(pageBytes)
-  const keys: KeyValue[] = []
-  let steps = 0
-  for (const range of ranges)
-    for (const found of scan(
-      state,
-      first > range.from ? { ...range, from: first } : range,
-      positionAt(revision + 1),
-    )) {
-      if (++steps % stepsPerPause === 0) yield
-      if (found === undefined) continue
-      if (keys.length === limit || !room.tryTake(found))
-        return { revision, keys, cursor: `${revision}.${keyBytes(found.key).toString('base64url')}` }
-      keys.push(showEntry(replica, found))
-    }
-  return { revision, keys, cursor: null }
+/** The revision of the list, and the last key of the previous page. */
+export const listCursor = cursorOf(/^[1-9]\d{0,15}\.[\w-]+$/)
+
+/** The version of the last change of the previous page. */
+export const historyCursor = cursorOf(/^[1-9]\d{0,15}$/)
+
+/** The keys in some ranges, as of a revision, from the key `first` on. */
+export interface KeySelection {
+  readonly ranges: readonly KeyRange[]
+  readonly revision: number
+  readonly first: Key
 }
 
-export function* readHistoryPage(
+/** Without a cursor, the revision is 0. */
+export function parseListCursor(cursor: string | undefined): Omit<KeySelection, 'ranges'> {
+  const [revision = 0, last = ''] = cursor?.split('.') ?? []
+  return { revision: Number(revision), first: `${Buffer.from(last, 'base64url').toString('latin1')}\0` }
+}
+
+/** Like `scan`. The caller has checked that the revision is not compacted. */
+export function* scanKeys(
+  state: StoreState,
+  { ranges, revision, first }: KeySelection,
+): Iterable<StoredKey | undefined> {
+  for (const range of ranges)
+    yield* scan(state, first > range.from ? { ...range, from: first } : range, positionAt(revision + 1))
+}
+
+export function* listKeys(
+  replica: StoreReplica,
+  state: StoreState,
+  selection: KeySelection,
+): Iterable<PageEntry<KeyValue>> {
+  for (const found of scanKeys(state, selection))
+    yield found && [
+      `${selection.revision}.${keyBytes(found.key).toString('base64url')}`,
+      showEntry(replica, found),
+    ]
+}
+
+export function* listHistory(
   state: StoreState,
   key: Key,
-  {
-    before = Number.POSITIVE_INFINITY,
-    limit,
-  }: { readonly before?: number | undefined; readonly limit: number },
-): Pausable<KeyHistory> {
-  const room = new Room(pageBytes)
-  const changes: KeyRevision[] = []
-  let [steps, below] = [0, before]
+  cursor: string | undefined,
+): Iterable<PageEntry<KeyRevision>> {
+  let below = Number(cursor ?? Number.POSITIVE_INFINITY)
   for (const change of readHistory(state, key)) {
-    if (++steps % stepsPerPause === 0) yield
     const { modRevision: version, value, timeMs, by } = change
     // If a transaction has changed the key twice, only the second change was ever visible.
-    if (version >= below) continue
-    if (changes.length === limit || !room.tryTake(change)) return { changes, before: below }
-    const content = value === null ? { value } : showValue(value)
-    changes.push({ version, ...content, created: change.version === 1, timeMs, by })
-    below = version
+    if (version >= below) yield undefined
+    else {
+      const content = value === null ? { value } : showValue(value)
+      yield [`${version}`, { version, ...content, created: change.version === 1, timeMs, by }]
+      below = version
+    }
   }
-  return { changes, before: null }
 }

@@ -3,13 +3,14 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
-import type { KeyPage } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { nodes } from '../../tour/tour.ts'
+import { asJson } from '../../tour/visitor.ts'
 import { store } from '../machine/machine.ts'
-import { storeRoutes } from './routes.ts'
+import { keyContent } from './schemas.ts'
+import { storeService } from './service.ts'
 import { type Context, openNodes, patient } from './three-nodes.test-support.ts'
 
 const ifVersion = (version: number | undefined): Record<string, string> => ({ 'if-match': `"${version}"` })
@@ -56,20 +57,20 @@ test('a second put returns 200 with a higher version, and a deleted key returns 
 
 test('the keys with a prefix are listed in order', async ({ visitor }) => {
   for (const key of ['b/2', 'a/1', 'b/1']) await visitor.askQuietly(1, `PUT /keys/${key}`, { value: key })
-  const { body } = await visitor.askQuietly(2, 'GET /keys?prefix=b/')
+  const { body } = await visitor.askQuietly(2, 'POST /queries/store/list', asJson({ prefix: 'b/' }))
   equal(
-    body.keys?.map((entry) => ('key' in entry ? entry.key : undefined)),
+    body.result?.items.map(({ key }) => key),
     ['b/1', 'b/2'],
   )
 })
 
-test('a page ends at its limit, or when it is large', async ({ group, visitor }) => {
+test('a page ends at its limit, or when it is large', async ({ visitor }) => {
   for (let key = 0; key < 10; key++)
-    await visitor.askQuietly(1, `PUT /keys/${key}`, { value: '.'.repeat(60_000) })
+    await visitor.askQuietly(1, `PUT /keys/${key}`, { value: '.'.repeat(120_000) })
   const sizes = []
-  for (const path of ['/keys?limit=3', '/keys', '/keys?prefix=1&limit=1']) {
-    const { keys, cursor } = (await (await fetch(`${group.url(1)}${path}`)).json()) as KeyPage
-    sizes.push([keys.length, cursor !== null])
+  for (const input of [{ limit: 3 }, {}, { prefix: '1', limit: 1 }]) {
+    const { result } = (await visitor.askQuietly(1, 'POST /queries/store/list', asJson(input))).body
+    sizes.push([result?.items.length, result?.cursor !== null])
   }
   equal(sizes, [
     [3, true],
@@ -79,9 +80,9 @@ test('a page ends at its limit, or when it is large', async ({ group, visitor })
 })
 
 test('HEAD and GET send the same Content-Length, or both send none', async ({ group, visitor }) => {
-  for (let key = 0; key < 35; key++)
-    await visitor.askQuietly(1, `PUT /keys/${key}`, { value: '.'.repeat(60_000) })
-  for (const path of ['/keys?prefix=none', '/keys/1', '/keys', '/watch']) {
+  await visitor.askQuietly(1, 'PUT /keys/small', { value: '.' })
+  await visitor.askQuietly(1, 'PUT /keys/large', { value: '.'.repeat(1_500_000) })
+  for (const path of ['/keys/small', '/keys/large', '/status/events']) {
     const [head, get] = await Promise.all(
       ['HEAD', 'GET'].map(async (method) => {
         const { headers, body } = await fetch(`${group.url(1)}${path}`, { method })
@@ -117,15 +118,14 @@ test('HEAD is answered like GET, without the body', async ({ group, visitor }) =
   for (const [path, status] of [
     ['/healthz', 200],
     ['/status', 200],
-    ['/keys', 200],
     ['/keys/a', 200],
     ['/keys/b', 404],
-    ['/watch', 200],
+    ['/status/events', 200],
   ] as const) {
     const response = await fetch(`${group.url(1)}${path}`, { method: 'HEAD' })
     equal([response.status, await response.text()], [status, ''], path)
   }
-  const refused = await fetch(`${group.url(1)}/watch`, { method: 'POST' })
+  const refused = await fetch(`${group.url(1)}/status/events`, { method: 'POST' })
   equal([refused.status, refused.headers.get('allow')], [405, 'GET, HEAD'])
 })
 
@@ -142,7 +142,7 @@ test('requests from foreign web pages are refused, but /healthz accepts any host
   }
   is(await status('PUT', '/keys/a', { host: 'evil.example' }), 403)
   is(await status('PUT', '/keys/a', { origin: 'https://evil.example' }), 403)
-  is(await status('GET', '/keys', { 'sec-fetch-site': 'cross-site' }), 403)
+  is(await status('GET', '/keys/a', { 'sec-fetch-site': 'cross-site' }), 403)
   is(await status('GET', '/healthz', { host: 'node1.example' }), 200)
   is((await visitor.askQuietly(1, 'GET /keys/a')).status, 404)
 })
@@ -190,7 +190,14 @@ test('an invalid request is refused, and the error says what is wrong', async ({
     [400, /If-None-Match must be/, 'DELETE /keys/a', { headers: { 'if-none-match': '"7"' } }],
     [413, /at most 1572864 bytes/, 'PUT /keys/a', { value: 'x'.repeat(1_572_865) }],
     [400, /unknown parameter ttl; known parameters: ttlMs$/, 'PUT /keys/a?ttl=1000'],
-    [400, /unknown parameter prefx; known parameters: stale, prefix, limit, cursor$/, 'GET /keys?prefx=a'],
+    [
+      400,
+      /unknown parameter prefx; known parameters: prefix, cursor, limit/,
+      'POST /queries/store/list',
+      asJson({ prefx: 'a' }),
+    ],
+    [400, /cursor of the previous page/, 'POST /queries/store/list', asJson({ cursor: '2' })],
+    [400, /cursor of the previous page/, 'POST /queries/store/history', asJson({ key: 'a', cursor: 'x' })],
     [400, /unknown parameter version$/, 'DELETE /keys/a?version=1'],
   ]
   for (const [status, message, request, question] of cases) {
@@ -199,6 +206,51 @@ test('an invalid request is refused, and the error says what is wrong', async ({
     match(answer.body.error?.message ?? '', message)
   }
   is((await visitor.askQuietly(1, 'GET /keys/a')).status, 404)
+})
+
+test('all places accept the same keys', async ({ visitor }) => {
+  const keys = {
+    valid: ['.', '..', '-', 'a//b', '\0', 'é'.repeat(500)],
+    invalid: ['', `${'é'.repeat(500)}x`, 'a\ud800'],
+  }
+  for (const key of [...keys.valid, ...keys.invalid]) {
+    const isValid = keys.valid.includes(key)
+    // A URL cannot express half of a surrogate pair. These are the bytes that a naive encoder would send.
+    const path = `/keys/${key === 'a\ud800' ? 'a%ED%A0%80' : `-?name=${encodeURIComponent(key)}`}`
+    const places: [request: string, input?: object][] = [
+      [`PUT ${path}`],
+      [`GET ${path}`],
+      [`DELETE ${path}`],
+      ['POST /commands/store/putAll', { keys: [{ key, value: '' }] }],
+      ['POST /queries/store/history', { key }],
+      ['POST /commands/store/deletePrefix', { prefix: key }],
+    ]
+    if (key !== '') places.push(['POST /queries/store/list', { prefix: key }])
+    if (key !== '' && !isValid) places.push(['POST /watches/store/changes', { prefix: key }])
+    for (const [request, input] of places) {
+      const { status } = await visitor.askQuietly(1, request, input && asJson(input))
+      is(status < 300 ? 'accepted' : status, isValid ? 'accepted' : 400, `${request} ${JSON.stringify(key)}`)
+    }
+    is(keyContent.safeParse({ key, value: '' }).success, isValid, 'a line of an import file')
+  }
+})
+
+test('the longest key that is not UTF-8 can be exported and imported', async ({ visitor }) => {
+  const putAll = async (content: object): Promise<number> =>
+    (await visitor.askQuietly(1, 'POST /commands/store/putAll', asJson({ keys: [content] }))).status
+  const contentOf = (bytes: number) => ({
+    key: '?',
+    keyBase64: Buffer.alloc(bytes, 0xff).toString('base64'),
+    value: '',
+  })
+  for (const [bytes, status] of [
+    [0, 400],
+    [1_001, 400],
+    [1_000, 200],
+  ] as const)
+    is(await putAll(contentOf(bytes)), status)
+  const [listed] = (await visitor.askQuietly(1, 'POST /queries/store/list')).body.result?.items ?? []
+  is(await putAll({ key: listed?.key, keyBase64: listed?.keyBase64, value: '' }), 200)
 })
 
 test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', async ({ group, visitor }) => {
@@ -234,7 +286,7 @@ test('a reader can only read keys, a client can also change them, and the log na
     },
   }
   const options = { ...patient, insecure: false }
-  const group = await DevGroup.open({ machine, routes: storeRoutes }, options)
+  const group = await DevGroup.open({ ...storeService, machine }, options)
   for (const role of ['reader', 'client'] as const)
     await group.createToken(`the-${role}`, { role, token: role })
   const statusOf = async (method: string, token: string): Promise<number> => {

@@ -1,85 +1,60 @@
-// The plain HTTP interface of the configuration store, on one node.
+// The routes `/keys/KEY`. They are hand-written, so that curl can send a value as it is, and use HTTP's conditions.
 
 import {
   allow,
-  answerRejections,
   conditionOf,
-  events,
   failures,
   idempotencyHeaders,
   RequestError,
   type Routes,
   stale,
+  strict,
   tagOf,
 } from '@quorate/server'
 import type { FastifyRequest } from 'fastify'
-import { serveEtcd } from '../etcd/service.ts'
-import { checkRevision } from '../machine/compaction.ts'
-import { config, requestBytesLimit } from '../machine/config.ts'
+import { z } from 'zod'
+import { requestBytesLimit } from '../machine/config.ts'
 import { type DeleteInput, readKey } from '../machine/single-keys.ts'
-import { encodeKey, type RejectionCode, reject } from '../machine/state.ts'
-import { callerOf, KeyScope } from './key-scope.ts'
-import { KeyValueStore, type StoreNode } from './key-value-store.ts'
-import { manyKeysRoutes } from './many-keys.ts'
-import { readHistoryPage, readKeyPage, showEntry } from './pages.ts'
-import { monitorStore } from './problems.ts'
-import {
-  changed,
-  entry,
-  history,
-  historyQuery,
-  keyPath,
-  list,
-  listQuery,
-  putQuery,
-  renewed,
-  renewQuery,
-  value,
-  watchQuery,
-} from './schemas.ts'
-import { WatchFeed } from './watch-feed.ts'
+import { encodeKey } from '../machine/state.ts'
+import { callerOf } from './key-scope.ts'
+import type { StoreNode } from './key-value-store.ts'
+import { showEntry } from './pages.ts'
+import { expiresAtMs, key, keyValue, version } from './schemas.ts'
 
-const statuses: Readonly<Record<RejectionCode, number>> = {
-  'bad-request': 400,
-  'version-mismatch': 412,
-  'not-found': 404,
-  'no-lease': 409,
-  'lease-exists': 409,
-  'lease-not-found': 404,
-  'future-revision': 400,
-  compacted: 410,
-  'too-large': 413,
-  full: 507,
-}
+/** The key is the rest of the path, whose slashes need not be encoded. */
+const keyPath = strict({ '*': key })
 
-/** Adds the configuration store to a node. */
-export async function storeRoutes(app: Routes, node: StoreNode): Promise<void> {
-  const store = new KeyValueStore(node)
-  app.addHook('onClose', async () => store.watches.close())
-  await app.register(async (plain: Routes) => {
-    answerRejections(plain, statuses)
-    // A value has any content type, because `curl -d` announces a form.
-    plain.removeAllContentTypeParsers()
-    plain.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
-    readRoutes(plain, store)
-    changeRoutes(plain, node)
-    watchRoute(plain, store)
-  })
-  await app.register(async (json: Routes) => {
-    answerRejections(json, statuses)
-    manyKeysRoutes(json, store)
-  })
-  await serveEtcd(app, store)
-  monitorStore(node)
-  node.shareConfig({
-    schema: config,
-    select: (state) => state.config,
-    submit: (changes) => node.submit.configure(changes),
-  })
-}
+/** One day. */
+const ttlMsMax = 86_400_000
 
-function readRoutes(app: Routes, store: KeyValueStore): void {
-  const { node } = store
+const ttlMs = z.coerce
+  .number()
+  .int()
+  .min(1)
+  .max(ttlMsMax)
+  .describe('Time until the key expires, in milliseconds')
+
+/** A request without a body puts an empty value. */
+const value = z.preprocess((given) => given ?? Buffer.alloc(0), z.custom<Buffer>().meta({ type: 'string' }))
+
+const changed = z.object({ key: z.string(), version })
+
+const readTarget = ({
+  params,
+  headers,
+  identity,
+}: FastifyRequest<{ Params: { '*': string } }>): DeleteInput => ({
+  key: encodeKey(params['*']),
+  condition: conditionOf(headers),
+  caller: callerOf(identity),
+})
+
+/** @param app must have no other routes, because this replaces its parsers */
+export function addKeyRoutes(app: Routes, node: StoreNode): void {
+  // A value has any content type, because `curl -d` announces a form.
+  app.removeAllContentTypeParsers()
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+
   app.get(
     '/keys/*',
     {
@@ -87,7 +62,7 @@ function readRoutes(app: Routes, store: KeyValueStore): void {
         summary: 'Returns a key, with its version as the entity tag',
         params: keyPath,
         querystring: stale,
-        response: { 200: entry, ...failures },
+        response: { 200: keyValue, ...failures },
       },
       batchable: true,
       ...allow('reader', { keys: '*' }),
@@ -103,49 +78,6 @@ function readRoutes(app: Routes, store: KeyValueStore): void {
     },
   )
 
-  app.get(
-    '/keys',
-    {
-      schema: {
-        summary: 'Returns a page of the keys that begin with a prefix, sorted by their bytes',
-        querystring: listQuery,
-        response: { 200: list, ...failures },
-      },
-      ...allow('reader', 'scoped'),
-    },
-    async ({ query, identity }) => {
-      const ranges = new KeyScope(identity).narrow(encodeKey(query.prefix))
-      return node.look(query.stale, (state) => store.finish(readKeyPage(node.replica, state, ranges, query)))
-    },
-  )
-
-  app.get(
-    '/history/*',
-    {
-      schema: {
-        summary: 'Returns a page of the changes of a key that were not compacted, the newest first',
-        params: keyPath,
-        querystring: historyQuery,
-        response: { 200: history, ...failures },
-      },
-      ...allow('reader', { keys: '*' }),
-    },
-    async ({ params: { '*': key }, query }) =>
-      node.look(query.stale, (state) => store.finish(readHistoryPage(state, encodeKey(key), query))),
-  )
-}
-
-const readTarget = ({
-  params,
-  headers,
-  identity,
-}: FastifyRequest<{ Params: { '*': string } }>): DeleteInput => ({
-  key: encodeKey(params['*']),
-  condition: conditionOf(headers),
-  caller: callerOf(identity),
-})
-
-function changeRoutes(app: Routes, node: StoreNode): void {
   app.put(
     '/keys/*',
     {
@@ -153,7 +85,7 @@ function changeRoutes(app: Routes, node: StoreNode): void {
         summary: 'Sets the value of a key to the body. With ttlMs, the key expires',
         consumes: ['text/plain'],
         params: keyPath,
-        querystring: putQuery,
+        querystring: strict({ ttlMs: ttlMs.optional() }),
         body: value,
         headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },
@@ -181,9 +113,9 @@ function changeRoutes(app: Routes, node: StoreNode): void {
       schema: {
         summary: 'Renews the lease of a key. Its version stays',
         params: keyPath,
-        querystring: renewQuery,
+        querystring: strict({ ttlMs }),
         headers: idempotencyHeaders,
-        response: { 200: renewed, ...failures },
+        response: { 200: changed.extend({ expiresAtMs }), ...failures },
       },
       batchable: true,
       ...allow('client', { keys: '*' }),
@@ -210,36 +142,6 @@ function changeRoutes(app: Routes, node: StoreNode): void {
     },
     async (request) => {
       return { key: request.params['*'], ...(await node.submitFor(request).delete(readTarget(request))) }
-    },
-  )
-}
-
-function watchRoute(app: Routes, store: KeyValueStore): void {
-  const { node } = store
-  app.get(
-    '/watch',
-    {
-      schema: {
-        summary: 'Server-sent events: first the present keys with a prefix, and then their changes',
-        querystring: watchQuery,
-        response: { 200: events, ...failures },
-      },
-      ...allow('reader', 'scoped'),
-    },
-    async (request, reply) => {
-      const { prefix, after } = request.query
-      // Without this read, a client that comes from another node could receive older values than it has already seen.
-      await node.read((state) => {
-        if (after === undefined || after === state.revision) return
-        if (after > state.revision)
-          reject(
-            'future-revision',
-            `after must be at most the store's revision ${state.revision} (got ${after})`,
-          )
-        checkRevision(state, after + 1)
-      })
-      const ranges = new KeyScope(request.identity).narrow(encodeKey(prefix))
-      return node.streams.send(request, reply, (wake) => new WatchFeed(store, ranges, after, wake))
     },
   )
 }

@@ -2,10 +2,8 @@
 
 import { DevGroup, type DevOptions } from '@quorate/server'
 import { Visitor } from '../../tour/visitor.ts'
-import { store } from '../machine/machine.ts'
-import { storeRoutes } from './routes.ts'
-
-export const service = { machine: store, routes: storeRoutes }
+import type { store } from '../machine/machine.ts'
+import { storeService } from './service.ts'
 
 /** Long time limits, so that no request fails because the host is slow. */
 export const patient = { log: null, limits: { deadlineMs: 60_000 }, unreadMs: 300_000 }
@@ -16,6 +14,6 @@ export interface Context {
 }
 
 export async function openNodes(options: DevOptions = {}): Promise<Context> {
-  const group = await DevGroup.open(service, { ...patient, ...options })
+  const group = await DevGroup.open(storeService, { ...patient, ...options })
   return { group, visitor: new Visitor(group, () => {}, new AbortController().signal) }
 }

@@ -11,7 +11,8 @@ import { type OpenNode, openNode } from '@quorate/server'
 import { suite } from 'uvu'
 import { is } from 'uvu/assert'
 import type { StoreReplica, store } from '../machine/machine.ts'
-import { patient, service } from './three-nodes.test-support.ts'
+import { storeService } from './service.ts'
+import { patient } from './three-nodes.test-support.ts'
 
 interface Context {
   node: OpenNode<typeof store>
@@ -33,7 +34,7 @@ const put = ({ submit }: StoreReplica, key: string, value: string): Promise<unkn
 async function open(): Promise<Context> {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const history = { entriesMax: 1 }
-  const node = await openNode(service, {
+  const node = await openNode(storeService, {
     ...patient,
     group: 'g',
     transport,
@@ -57,7 +58,7 @@ test.before(async (context) => {
 })
 test.after(close)
 
-/** Sends requests to a node. The node runs in this process, so `ask` can return its `ServerResponse`. */
+/** Sends requests to a node. The node runs in this process, so `watch` can return its `ServerResponse`. */
 class Requests {
   readonly #server: Server
   readonly #port: number
@@ -67,11 +68,13 @@ class Requests {
     this.#port = port
   }
 
-  /** Sends a request and does not read the answer. */
-  async ask(path: string): Promise<{ readonly client: Socket; readonly response: ServerResponse }> {
+  /** Starts a watch, and does not read its stream. */
+  async watch(prefix: string): Promise<{ readonly client: Socket; readonly response: ServerResponse }> {
     const client = connect(this.#port, '127.0.0.1').on('error', () => {})
     const asked = once(this.#server, 'request')
-    client.write(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`)
+    const body = JSON.stringify({ prefix })
+    const headers = `host: localhost\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`
+    client.write(`POST /watches/store/changes HTTP/1.1\r\n${headers}\r\n\r\n${body}`)
     const [, response] = await asked
     return { client, response }
   }
@@ -85,20 +88,20 @@ test('a client that does not read its answer is disconnected, but a client that 
   requests,
 }) => {
   // With a short `unreadMs` from the start, a slow host would close a connection before it has read the request.
-  const ask = async (path: string): Promise<Socket> => {
-    const socket = (await requests.ask(path)).response.socket as Socket
+  const watch = async (prefix: string): Promise<Socket> => {
+    const socket = (await requests.watch(prefix)).response.socket as Socket
     is(socket.timeout, patient.unreadMs)
     return socket.setTimeout(100)
   }
-  const waits = await ask('/watch?prefix=none')
+  const waits = await watch('none')
   await once(waits, 'timeout')
-  await once(await ask('/watch'), 'close')
+  await once(await watch(''), 'close')
   is(waits.destroyed, false)
   waits.destroy()
 })
 
 test('a stream that is not read keeps no old state in memory', async ({ node: { replica }, requests }) => {
-  await untilStuck(await requests.ask('/watch'))
+  await untilStuck(await requests.watch(''))
   await untilForgotten(replica)
 })
 

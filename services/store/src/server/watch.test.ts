@@ -1,9 +1,10 @@
 // Watchers receive every change, however slow they are and whatever their replica has missed.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { KeyChange } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import type { Change } from '../../tour/visitor.ts'
+import { asJson, type Change } from '../../tour/visitor.ts'
 import type { StoreReplica } from '../machine/machine.ts'
 import { type Context, openNodes } from './three-nodes.test-support.ts'
 import { Watches } from './watches.ts'
@@ -14,6 +15,11 @@ test.before.each(async (context) => {
   Object.assign(context, await openNodes())
 })
 test.after.each(({ group }) => group.close())
+
+function openStream(url: string, input: object = {}): Promise<Response> {
+  const { value, headers } = asJson(input)
+  return fetch(`${url}/watches/store/changes`, { method: 'POST', headers, body: value })
+}
 
 /** Returns all changes up to a revision of the store. */
 async function changesTo(watched: AsyncIterable<Change>, revision: number): Promise<Change[]> {
@@ -39,6 +45,27 @@ test('a watcher receives the present keys with its prefix, and then their change
   ])
 })
 
+test('the current keys arrive in parts, all from one revision, and a transaction arrives whole', async ({
+  group,
+  visitor,
+}) => {
+  const keys = Array.from({ length: 10 }, (_, key) => ({ key: `${key}`, value: '.'.repeat(40_000) }))
+  const putAll = () => visitor.askQuietly(1, 'POST /commands/store/putAll', asJson({ keys }))
+  await putAll()
+  const { body } = await openStream(group.url(1))
+  await putAll()
+  let text = ''
+  for await (const part of body ?? []) {
+    text += Buffer.from(part)
+    if (text.includes('"revision":3}]\n')) break
+  }
+  const values = [...text.matchAll(/^data: (\[.*)/gm)].map(([, json]) => JSON.parse(`${json}`) as KeyChange[])
+  const versions = values.map((changes) =>
+    changes.flatMap((each) => (each.type === 'put' ? each.version : [])).join(''),
+  )
+  equal(versions.filter(Boolean), [...Array(5).fill('22'), '3'.repeat(10)])
+})
+
 test('a previous value is from the revision before, however often a transaction has changed the key', async ({
   group,
 }) => {
@@ -60,7 +87,7 @@ test('a previous value is from the revision before, however often a transaction 
 })
 
 test('the headers of a stream keep proxies from buffering it', async ({ group }) => {
-  const { headers, body } = await fetch(`${group.url(1)}/watch`)
+  const { headers, body } = await openStream(group.url(1))
   await body?.cancel()
   is(headers.get('x-accel-buffering'), 'no')
   match(headers.get('cache-control') ?? '', /no-transform/)
@@ -81,7 +108,7 @@ test('a watch continues after any revision that is not compacted', async ({ grou
   for (const value of 'abc') await visitor.askQuietly(1, 'PUT /keys/a', { value })
   await group.node(1).replica.submit.compact({ revision: 3 })
   const ask = async (after: number): Promise<string> => {
-    const { status, body } = await fetch(`${group.url(2)}/watch?after=${after}`)
+    const { status, body } = await openStream(group.url(2), { after })
     let text = ''
     for await (const part of body ?? []) {
       text += Buffer.from(part)
@@ -119,19 +146,22 @@ test('after `force`, no revision is used again, and each watch must start over',
   const caller = { name: 'ann', hasShare: false }
   const put = ({ submit }: StoreReplica) =>
     submit.put({ key: 'a', value: Buffer.from('x'), condition: 'any', ttlMs: null, caller })
-  const { body } = await fetch(`${group.url(2)}/watch`)
+  const { body } = await openStream(group.url(2))
   ok(body !== null)
   const parts = body.pipeThrough(new TextDecoderStream())
   group.network.partition([[1], [2, 3]])
   const lost = await put(second)
-  for await (const part of parts.values({ preventCancel: true })) if (part.includes('event: put')) break
+  for await (const part of parts.values({ preventCancel: true })) if (part.includes('"type":"put"')) break
   while (first.status.obstacle === null) await sleep(5)
   first.force({ missing: [2, 3], voters: [1] })
   ok((await put(first)).version > lost.version + 1e9)
   group.network.heal()
   // The stream ends without the new value.
-  for await (const part of parts) is(part.includes('event: put'), false)
-  is((await visitor.askQuietly(1, `GET /watch?after=${lost.version}`)).status, 410)
+  for await (const part of parts) is(part.includes('"type":"put"'), false)
+  is(
+    (await visitor.askQuietly(1, 'POST /watches/store/changes', asJson({ after: lost.version }))).status,
+    410,
+  )
 })
 
 test.run()

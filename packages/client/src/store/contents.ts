@@ -1,0 +1,13 @@
+// Keys and values are bytes, and appear as strings if they are UTF-8.
+
+import type { KeyContent } from '../types.ts'
+
+export type KeyName = Pick<KeyContent, 'key' | 'keyBase64'>
+
+/** Returns a value as `put` takes it: as text, or as bytes if it is not UTF-8. */
+export function decodeValue({
+  value,
+  encoding,
+}: Pick<KeyContent, 'value' | 'encoding'>): string | Uint8Array {
+  return encoding === undefined ? value : Uint8Array.from(atob(value), (byte) => byte.charCodeAt(0))
+}

@@ -1,0 +1,111 @@
+// The operations of the store. Single keys have hand-written routes instead: see routes.ts.
+
+import { operationsOf, pageFields, pageOf, RequestError, strict } from '@quorate/server'
+import { z } from 'zod'
+import { checkRevision } from '../machine/compaction.ts'
+import { requestBytesLimit } from '../machine/config.ts'
+import type { store } from '../machine/machine.ts'
+import { encodeKey, withPrefix } from '../machine/state.ts'
+import { openChanges } from './changes.ts'
+import { KeyScope } from './key-scope.ts'
+import type { KeyValueStore } from './key-value-store.ts'
+import { historyCursor, listCursor, listHistory, listKeys, parseListCursor } from './pages.ts'
+import { key, keyChange, keyContent, keyPage, keyRevision, prefix, revision, version } from './schemas.ts'
+import { readContent } from './texts.ts'
+
+const define = operationsOf<typeof store, KeyValueStore>()
+
+export const operations = {
+  putAll: define.command({
+    summary: 'Sets the values of several keys, in one transaction',
+    role: 'client',
+    names: 'scoped',
+    // Base64 takes four characters for three bytes.
+    inputBytesMax: requestBytesLimit * 1.5,
+    input: strict({ keys: z.array(keyContent).min(1) }),
+    result: z.object({ version }),
+    async run({ keys }, { context, node, identity, submit }) {
+      const puts = keys.map((each) => ({ type: 'put', lease: null, ...readContent(each) }) as const)
+      const { requestBytesMax } = node.state.config
+      // A single key counts as in `PUT /keys/KEY`, so that every exported key can be imported again.
+      const bytes = puts.reduce(
+        (sum, { key, value }) => sum + value.length + (puts.length > 1 ? key.length : 0),
+        0,
+      )
+      if (bytes > requestBytesMax)
+        throw new RequestError(
+          413,
+          'too-large',
+          `The keys and values of a request must have at most ${requestBytesMax} bytes (got ${bytes})`,
+        )
+      const transaction = { comparisons: [], success: puts, failure: [] }
+      return { version: (await context.transact(identity, transaction, { submit })).revision }
+    },
+  }),
+
+  deletePrefix: define.command({
+    summary: 'Deletes the keys that start with a prefix, as many as one request may change',
+    role: 'client',
+    names: 'scoped',
+    input: strict({ prefix: key.describe('Start of the keys') }),
+    result: z.object({
+      deleted: z.number(),
+      remaining: z.number().describe('Keys that still have the prefix. Send another request to delete them'),
+    }),
+    run: ({ prefix }, { context, identity, submit }) =>
+      context.deleteFirst(identity, withPrefix(encodeKey(prefix)), submit),
+  }),
+
+  compact: define.command({
+    summary: 'Drops the history of all keys before a revision',
+    role: 'operator',
+    audit: ['revision'],
+    input: strict({ revision: revision.describe('Oldest revision to keep') }),
+    result: z.object({ compacted: z.number().describe('Oldest revision that the store keeps') }),
+    async run({ revision }, { submit }) {
+      await submit.compact({ revision })
+      return { compacted: revision }
+    },
+  }),
+
+  list: define.query({
+    summary: 'Lists the keys that start with a prefix, sorted by their bytes',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({ prefix, ...pageFields, cursor: listCursor }).prefault({}),
+    result: keyPage,
+    async run(input, call) {
+      const ranges = new KeyScope(call.identity).narrow(encodeKey(input.prefix))
+      let { revision, first } = parseListCursor(input.cursor)
+      const page = await call.page(input, (state) => {
+        revision ||= state.revision
+        checkRevision(state, revision)
+        return listKeys(call.node.replica, state, { ranges, revision, first })
+      })
+      return { revision, ...page }
+    },
+  }),
+
+  history: define.query({
+    summary: 'Lists the changes of a key that were not compacted, the newest first',
+    role: 'reader',
+    names: ({ key }) => ({ keys: key }),
+    input: strict({ key, ...pageFields, cursor: historyCursor }),
+    result: pageOf(keyRevision),
+    run: (input, call) => call.page(input, (state) => listHistory(state, encodeKey(input.key), input.cursor)),
+  }),
+
+  changes: define.watch({
+    summary: 'Reports the current keys with a prefix, and then their changes. No transaction is split',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({
+      prefix,
+      after: revision
+        .optional()
+        .describe('Reports only the changes after this revision, without the current keys'),
+    }).prefault({}),
+    result: z.array(keyChange),
+    open: openChanges,
+  }),
+}
