@@ -14,9 +14,9 @@ import { Nodes } from '../server/service.test-support.ts'
 test('the signals of a session and its lock fire after a pause, even if they were kept in variables', async () => {
   const { now } = performance
   const server = createServer(({ url = '' }, response) => {
-    const isGrant = url.includes('/requests')
+    const isGrant = url.includes('/acquire')
     response.end(
-      JSON.stringify(isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 }),
+      JSON.stringify({ result: isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 } }),
     )
   })
   await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
@@ -67,10 +67,10 @@ test('a session follows the default lifetime, keeps what it was granted, and war
 
 test('a client that was paused until its lease had ended does not renew the session', async () => {
   const { now } = performance
-  const methods: string[] = []
-  const server = createServer(({ method = '' }, response) => {
-    methods.push(method)
-    response.end(JSON.stringify({ session: 'a', ttlMs: 3_000 }))
+  const urls: string[] = []
+  const server = createServer(({ url = '' }, response) => {
+    urls.push(url)
+    response.end(JSON.stringify({ result: { session: 'a', ttlMs: 3_000 } }))
   })
   await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
   const { signal } = await client.openSession()
@@ -81,18 +81,18 @@ test('a client that was paused until its lease had ended does not renew the sess
     performance.now = now
   }
   await client.look('x')
-  equal(methods, ['POST', 'GET'])
+  equal(urls, ['/commands/locks/openSession', '/queries/locks/get'])
   server.close()
 })
 
 test('`acquire` fails if the client was paused until its lease had ended, even if the lock was granted', async () => {
   const { now } = performance
   const server = createServer(({ url = '' }, response) => {
-    const isGrant = url.includes('/requests')
+    const isGrant = url.includes('/acquire')
     // Simulates the pause: the clock jumps ahead. The answer then arrives before the timer of the lease runs.
     if (isGrant) performance.now = () => now.call(performance) + 60_000
     const body = isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 }
-    response.end(JSON.stringify(body))
+    response.end(JSON.stringify({ result: body }))
   })
   await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
   const session = await client.openSession()
