@@ -2,8 +2,6 @@
 
 export { TransientMap } from '@quorate/lease'
 export { describeProgram } from '#transport'
-export { Output } from '../jobs/output.ts'
-export { defaultGraceMs, renewalPart, shortSessionWarning } from '../locks/lifetimes.ts'
 export { batchLimits, type CallAnswer } from './batches.ts'
 export { type InputOf, type ResultOf, ServiceCalls } from './calls.ts'
 export { headersOf, orNull } from './conditions.ts'

@@ -322,7 +322,7 @@ async function describeRoutes(app: FastifyInstance, title: string): Promise<void
 
 const isPublic = ({ config }: RouteOptions): boolean => config?.role === null
 
-/** Returns a name such as `getJobsNameRuns` for `GET /jobs/:name/runs`. Generated clients name their methods after it. */
+/** Returns a name such as `putDrainsNodeid` for `PUT /drains/:nodeid`. Generated clients name their methods after it. */
 const operationIdOf = ({ method, url }: RouteOptions): string =>
   `${method}`.toLowerCase() +
   url.replace('*', 'name').replace(/[^a-z\d]+([a-z\d]?)/gi, (_, first) => first.toUpperCase())

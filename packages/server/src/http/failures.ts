@@ -90,7 +90,7 @@ export function answerFailures(app: FastifyInstance, hasMajority: () => boolean,
     return reply.code(status).headers(headers).send(body)
   })
   app.setNotFoundHandler(({ method, url }) => {
-    const hint = 'see GET /openapi.json. If a name has a slash, send it in the query, as in /jobs/-?name=a/b'
+    const hint = 'see GET /openapi.json. If a name has a slash, send it in the query, as in /keys/-?name=a/b'
     throw new RequestError(404, 'no-such-route', `There is no ${method} ${url} here; ${hint}`)
   })
 }

@@ -1,7 +1,7 @@
 // One attempt of a run.
 
 import type { DescribedCause, JobSpec } from '@quorate/client'
-import type { Output } from '@quorate/client/base'
+import type { Output } from '@quorate/client/shared'
 import type { HeldLease } from '@quorate/lease'
 import type { AttemptInput, AttemptResult } from '../machine/state.ts'
 

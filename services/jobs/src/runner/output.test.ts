@@ -1,6 +1,6 @@
 // The output of an attempt, as the group keeps it.
 
-import { Output } from '@quorate/client/base'
+import { Output } from '@quorate/client/shared'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
 import { Jobs } from '../machine/stage.test-support.ts'

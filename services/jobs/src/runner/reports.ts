@@ -2,7 +2,7 @@
 // next one are collected. So a node that begins or performs many attempts does not fill the log with reports.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Output } from '@quorate/client/base'
+import { Output } from '@quorate/client/shared'
 import { QuorateError, type QuorateErrorCode } from '@quorate/core'
 import type { JobsReplica, ReportInput } from '../machine/machine.ts'
 import { outputSizeMax } from '../machine/output.ts'

@@ -1,7 +1,8 @@
 // Locks for code that runs in the node itself, such as scheduled jobs. Other programs use the client library.
 
 import { randomUUID } from 'node:crypto'
-import { defaultGraceMs, describeProgram, pause, renewalPart } from '@quorate/client/base'
+import { describeProgram, pause } from '@quorate/client/base'
+import { defaultGraceMs, renewalPart } from '@quorate/client/shared'
 import { type HeldLease, Rejection } from '@quorate/core'
 import { RenewableLease } from '@quorate/lease'
 import type { LockReplica } from '../machine/machine.ts'
