@@ -12,3 +12,12 @@ allowBuilds:
 
 # The packageManager pin names the pnpm that scripts/bootstrap.mjs fetches; pnpm must not fetch another.
 pmOnFail: ignore
+
+# openapi-typescript needs the compiler's JavaScript API, which TypeScript 7 lacks. So its peer dependency is replaced with
+# a private copy of TypeScript 5. The prefix npm: keeps the override from removing that copy, too.
+overrides:
+  openapi-typescript>typescript@^5.x: "-"
+packageExtensions:
+  openapi-typescript:
+    dependencies:
+      typescript: npm:typescript@5.9.3
