@@ -200,7 +200,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
           yield* noteKeys(all, known)
         }
       } catch (error) {
-        if (!isGap(error)) throw error
+        // A watch of `operationsOf` has no position to drop, so the same request would fail again.
+        const hasPosition = !isFirst && last?.name !== 'item'
+        if (!isGap(error) || (error.code === 'too-old' && !hasPosition)) throw error
         onStartOver?.()
       }
     }
@@ -294,7 +296,7 @@ function failedStream(data: unknown): ServiceError {
 }
 
 /** Returns whether no node has the entries after a position, or the position belongs to another log or version. */
-const isGap = (error: unknown): boolean =>
+const isGap = (error: unknown): error is ServiceError =>
   error instanceof ServiceError && ['too-old', 'superseded'].includes(error.code)
 
 /** @param present all entries of the table, when a watch starts over */

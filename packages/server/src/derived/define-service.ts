@@ -17,6 +17,7 @@ import type {
 } from '@quorate/core'
 import { type Role, roles } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
+import { limitErrors } from '../bounds/log-limits.ts'
 import { answerRejections } from '../http/failures.ts'
 import type { Routes } from '../http/schemas.ts'
 import type { Service } from '../node/node.ts'
@@ -227,7 +228,8 @@ export function defineService<
     authenticate,
     ...(version !== undefined && { version }),
     async routes(app, node) {
-      const host = { node, topics: new Topics(node.replica, topics), context: undefined as unknown }
+      const { error: report } = limitErrors(app.log)
+      const host = { node, topics: new Topics(node.replica, topics, report), context: undefined as unknown }
       app.addHook('preClose', async () => host.topics.close())
       await app.register(async (derived: Routes) => {
         answerRejections(derived, statuses)

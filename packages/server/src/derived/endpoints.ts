@@ -94,13 +94,29 @@ export const followingEvents = (role: Role): Endpoint => ({
 /** Runs an operation of `operationsOf`. */
 export function running(kind: Kind, definition: AnyCommand | AnyWatch): Endpoint {
   const { names = null } = definition
+  const respond: Endpoint['respond'] =
+    'open' in definition ? (exchange) => sendFeed(definition, exchange) : createRunner(definition)
+  const read: Endpoint['respond'] = (exchange) =>
+    respond(exchange).catch((error) => {
+      throw asFailure(exchange, error)
+    })
   return {
     ...definition,
     kind,
     names: names === 'scoped' ? () => ({}) : names,
-    respond: 'open' in definition ? (exchange) => sendFeed(definition, exchange) : createRunner(definition),
+    // A command may fail after it has changed the state, so its outcome stays unknown.
+    respond: kind === 'commands' ? respond : read,
   }
 }
+
+/** Returns the error that a client gets if the code of a query or watch throws. */
+const asFailure = ({ name }: Exchange, error: unknown): unknown =>
+  [Rejection, RequestError, QuorateError].some((known) => error instanceof known)
+    ? error
+    : queryFailed(name, error)
+
+const queryFailed = (name: string, cause: unknown): ServiceBug =>
+  new ServiceBug(500, 'query-failed', `The function of '${name}' has thrown an error`, cause)
 
 function createRunner({ input, result, run }: AnyCommand): Endpoint['respond'] {
   // Thousands of requests may wait for one change. If they return the same frozen object, they share its JSON.
@@ -129,7 +145,7 @@ function bindSelect(select: Select, schema: Schema | null, exchange: Exchange): 
       selected = select(state, input, caller)
     } catch (cause) {
       if (cause instanceof Rejection) throw cause
-      throw new ServiceBug(500, 'query-failed', `The function of '${name}' has thrown an error`, cause)
+      throw queryFailed(name, cause)
     }
     if (!types.isPromise(selected)) return selected
     // Without this handler, a rejection of the promise would end the process.
@@ -177,7 +193,13 @@ async function sendFeed({ input, result, open }: AnyWatch, exchange: Exchange): 
   const { host, name, reply } = exchange
   const stream: StreamHandle = { wake: () => {}, ends: [] }
   const close = (): void => {
-    for (const end of stream.ends.splice(0)) end()
+    for (const end of stream.ends.splice(0))
+      try {
+        end()
+      } catch (error) {
+        // The other functions must still run, or their subscriptions would leak.
+        reply.request.log.error(error)
+      }
   }
   try {
     const feed = await open(parseInput(input, name, exchange.input), new WatchCall(host, exchange, stream))
@@ -189,7 +211,7 @@ async function sendFeed({ input, result, open }: AnyWatch, exchange: Exchange): 
         return hasFailed ? null : (feed()?.map(format).join('') ?? null)
       } catch (error) {
         hasFailed = true
-        return eventText('failed', describeFailure(exchange, error))
+        return eventText('failed', describeFailure(exchange, asFailure(exchange, error)))
       }
     }
     return host.node.streams.send(reply.request, reply, (wake) => {

@@ -9,12 +9,19 @@ export type Listener<Event> = (event: Event | null) => void
 export class Topics<Event = unknown> {
   readonly #replica: Replica
   readonly #topicsOf: ((event: Event) => readonly string[]) | undefined
+  readonly #report: (error: Error) => void
   readonly #listeners = new Map<string, Set<Listener<Event>>>()
   readonly #unsubscribe: () => void
   #events: EmittedStream | undefined
   #isClosed = false
 
-  constructor(replica: Replica, topicsOf: ((event: Event) => readonly string[]) | undefined) {
+  /** @param report receives the errors of `topicsOf` and of listeners. Other listeners must not suffer from them */
+  constructor(
+    replica: Replica,
+    topicsOf: ((event: Event) => readonly string[]) | undefined,
+    report: (error: Error) => void,
+  ) {
+    this.#report = report
     this.#replica = replica
     this.#topicsOf = topicsOf
     this.#unsubscribe = replica.on('current', () => this.#notifyMissed())
@@ -48,9 +55,7 @@ export class Topics<Event = unknown> {
       const events = this.#replica.events()
       this.#events = events
       try {
-        for await (const { event } of events)
-          for (const topic of topicsOf(event as Event))
-            for (const listener of this.#listeners.get(topic) ?? []) listener(event as Event)
+        for await (const { event } of events) this.#dispatch(event as Event, topicsOf)
       } catch (error) {
         // `Overloaded` means that too many events arrived together, and some were dropped. Start over.
         if (!(error instanceof QuorateError) || error.code !== 'Overloaded') throw error
@@ -59,7 +64,26 @@ export class Topics<Event = unknown> {
     }
   }
 
+  #dispatch(event: Event, topicsOf: (event: Event) => readonly string[]): void {
+    try {
+      for (const topic of topicsOf(event)) this.#notify(this.#listeners.get(topic) ?? [], event)
+    } catch (cause) {
+      this.#report(new Error("The service's function topics has failed", { cause }))
+      // The event may concern any listener.
+      this.#notifyMissed()
+    }
+  }
+
   #notifyMissed(): void {
-    for (const listeners of this.#listeners.values()) for (const listener of listeners) listener(null)
+    for (const listeners of this.#listeners.values()) this.#notify(listeners, null)
+  }
+
+  #notify(listeners: Iterable<Listener<Event>>, event: Event | null): void {
+    for (const listener of listeners)
+      try {
+        listener(event)
+      } catch (cause) {
+        this.#report(new Error('The listener of a topic has thrown an error', { cause }))
+      }
   }
 }
