@@ -1,10 +1,10 @@
 // The routes with which operators manage identities. A client makes its token itself, and sends only the hash. So the
 // token never crosses the network here, and a request can be repeated safely.
 
-import type { IdentityInfo, PageAccess, Permissions } from '@quorate/client'
+import type { Permissions } from '@quorate/client'
 import { z } from 'zod'
 import { RequestError } from '../http/failures.ts'
-import { type Describes, failures, type Routes, stale, strict } from '../http/schemas.ts'
+import { failures, type Routes, stale, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { anybody, checkProven, operator, usesOperatorSocket } from './authenticate.ts'
 import { allow, identityRoles } from './rules.ts'
@@ -18,28 +18,34 @@ export const identityName = z
   )
   .describe('Name of the identity')
 
-const prefixes = z
-  .record(z.string(), z.array(z.string()).readonly())
-  .nullable()
-  .describe('By kind, the prefixes of the names that the identity may use; null if it may use all')
-
-const permissions = { role: z.enum(identityRoles), prefixes }
-
-export const identityInfo = z.object({
-  name: z.string(),
-  ...permissions,
-  credentials: z.array(
-    z.object({
-      id: z.string(),
-      kind: z.enum(['token', 'certificate']),
-      expiresAtMs: z.number().nullable().describe('Milliseconds since 1970; null if it never expires'),
-      createdAtMs: z.number(),
-      createdBy: z.string(),
-    }),
-  ),
+const prefixes = z.record(z.string(), z.array(z.string()).readonly()).meta({
+  title: 'Prefixes',
+  description:
+    "Prefixes of the names that an identity may use, by kind: `{ keys: ['app/'], locks: ['app/'] }`. It may use no name of a kind that is missing",
 })
 
-true satisfies Describes<typeof identityInfo, IdentityInfo>
+const permissions = {
+  role: z
+    .enum(identityRoles)
+    .describe(
+      'A reader may read, a client may also change data, and an operator may do everything. A fencer may only report fenced nodes',
+    ),
+  prefixes: prefixes.nullable().describe('`null` if the identity may use all names'),
+}
+
+const credentialInfo = z
+  .object({
+    id: z.string().describe('Names the credential in a request to revoke it'),
+    kind: z.enum(['token', 'certificate']),
+    expiresAtMs: z.number().nullable().describe('Milliseconds since 1970; `null` if it never expires'),
+    createdAtMs: z.number().describe('Milliseconds since 1970'),
+    createdBy: z.string().describe('Name of the identity that created it'),
+  })
+  .meta({ title: 'CredentialInfo', description: 'A token or a client certificate, without its secret' })
+
+export const identityInfo = z
+  .object({ name: z.string(), ...permissions, credentials: z.array(credentialInfo).readonly() })
+  .meta({ title: 'IdentityInfo', description: 'An identity with its credentials' })
 
 const sha256 = z
   .string()
@@ -88,23 +94,29 @@ export function readPermissions(name: string, { role, prefixes }: CredentialFiel
 
 const pageTokenMs = 3_600_000
 
-const pageAccess = z.object({
-  url: z.string().nullable().describe('URL of the web page'),
-  expiresAtMs: z.number().describe('Milliseconds since 1970'),
-  isLocal: z.boolean().describe('Whether only this node accepts the token, because it has no majority'),
-})
-
-true satisfies Describes<typeof pageAccess, PageAccess>
+const pageAccess = z
+  .object({
+    url: z.string().nullable().describe('URL of the web page; `null` if the node does not listen at a port'),
+    expiresAtMs: z.number().describe('Milliseconds since 1970'),
+    isLocal: z.boolean().describe('Whether only this node accepts the token, because it has no majority'),
+  })
+  .meta({ title: 'PageAccess', description: 'The response of POST /page-tokens' })
 
 /** @param prefixKinds kinds of names to which an identity can be restricted */
 export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: readonly string[]): void {
   const { identities } = node
   const params = strict({ identity: identityName })
-  const own = z.object({
-    name: z.string(),
-    ...permissions,
-    isProven: z.boolean().describe("Whether a credential or the operator's socket proves who the client is"),
-  })
+  const own = z
+    .object({
+      name: z.string(),
+      ...permissions,
+      isProven: z
+        .boolean()
+        .describe(
+          "Whether a credential or the operator's socket proves this identity. Otherwise, the client may be anybody",
+        ),
+    })
+    .meta({ title: 'Identity', description: 'An authenticated client' })
 
   app.get(
     '/identity',

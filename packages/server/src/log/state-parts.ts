@@ -42,7 +42,7 @@ export function describePart(
   const described = { kind: kindOf(part), size: sizeOf(part), after: null }
   if (described.kind === 'none') return described
   if (described.kind === 'value') return { ...described, value: asJson(part, valueLengthMax) }
-  const entries: NonNullable<StatePart['entries']> = []
+  const entries: NonNullable<StatePart['entries']>[number][] = []
   for (const [key, child] of childrenAfter(part as object, after)) {
     if (entries.length === limit) return { ...described, entries, after: entries.at(-1)?.key ?? null }
     const preview = JSON.stringify(asJson(child, previewLengthMax))

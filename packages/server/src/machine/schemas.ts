@@ -1,67 +1,91 @@
 // The answers of /machine.
 
-import type { EffectInfo, MachineList, MachineShapes, TableRow, TimerInfo } from '@quorate/client'
 import { z } from 'zod'
-import type { Describes } from '../http/schemas.ts'
 
-const shortened = z.unknown().describe('Long values are shortened')
+const shortened = z
+  .unknown()
+  .describe('JSON as in /log: a Date is `{ $date }`, for example, and long values are shortened')
 
 const list = <Item extends z.ZodType>(item: Item) =>
   z.object({
-    items: z.array(item),
+    items: z.array(item).readonly(),
     isCut: z.boolean().describe('True if the node has stopped early, so that further items may match'),
   })
 
-const field = z.object({
-  name: z.string(),
-  rows: z.int().nullable().describe('Number of rows; null unless the field is a table'),
-  indexes: z.array(z.string()),
-})
+const field = z
+  .object({
+    name: z.string(),
+    rows: z.int().nullable().describe('Number of rows; `null` unless the field is a table'),
+    indexes: z.array(z.string()).readonly().describe("Names of the table's indexes"),
+  })
+  .meta({ title: 'MachineField', description: "A property at the top level of a machine's state" })
 
-const shape = z.object({
-  service: z.string(),
-  version: z.int().describe('Version that the group runs; 0 if it is unknown'),
-  fields: z.array(field).describe('The properties at the top level of the state'),
-})
+const shape = z
+  .object({
+    service: z.string(),
+    version: z
+      .int()
+      .describe('Version that the group runs; 0 if it is unknown, or the group does not have this part yet'),
+    fields: z.array(field).readonly(),
+  })
+  .meta({
+    title: 'MachineShape',
+    description: 'The shape of a machine, or of one part of a combined machine',
+  })
 
-export const shapes = z.object({
-  isCombined: z.boolean().describe('Whether the services are parts of a combined machine'),
-  services: z.array(shape),
-})
+export const shapes = z
+  .object({
+    isCombined: z
+      .boolean()
+      .describe(
+        'Whether the services are parts of a combined machine. A path in /log then starts with the service',
+      ),
+    services: z.array(shape).readonly(),
+  })
+  .meta({ title: 'MachineShapes', description: 'The response of /machine' })
 
 export const stateValue = z.object({ value: shortened })
 
-export const rowList = list(z.object({ key: z.string(), value: shortened }))
+const row = z
+  .object({ key: z.string(), value: shortened })
+  .meta({ title: 'TableRow', description: 'An entry of a table' })
 
-export const timerList = list(
-  z.object({
+export const rowList = list(row).meta({ title: 'RowList', description: 'The first rows that match a search' })
+
+const timer = z
+  .object({
     key: z.string(),
     name: z.string().describe('Name of the function that the timer calls'),
     input: shortened,
-    dueMs: z.number().nullable().describe('Milliseconds since 1970; null while the time is not known'),
-    cron: z.string().nullable().describe('Expression by which it repeats; null if it fires once'),
-  }),
-)
+    dueMs: z
+      .number()
+      .nullable()
+      .describe('Milliseconds since 1970; `null` while the next time of a cron expression is not known'),
+    cron: z.string().nullable().describe('Expression by which it repeats; `null` if it fires once'),
+  })
+  .meta({ title: 'TimerInfo', description: 'A timer that waits for its time' })
 
-export const effectList = list(
-  z.object({
+export const timerList = list(timer)
+
+const effect = z
+  .object({
     key: z.string(),
     name: z.string(),
     input: shortened,
-    labels: z.array(z.string()).describe('Labels that a node needs to perform the effect'),
+    labels: z.array(z.string()).readonly().describe('Labels that a node needs to perform the effect'),
     attempt: z.int().describe('Number of the present or last attempt; 0 before the first'),
-    node: z.int().nullable().describe('Node that performs it; null while it waits'),
+    node: z.int().nullable().describe('Node that performs it; `null` while it waits'),
     dueMs: z
       .number()
       .nullable()
       .describe(
-        'Earliest time of the next attempt, in milliseconds since 1970; null while a node performs it',
+        'Earliest time of the next attempt, in milliseconds since 1970; `null` while a node performs it',
       ),
-    lastError: z.string().nullable().describe('Why the last unsuccessful attempt has ended'),
-  }),
-)
+    lastError: z
+      .string()
+      .nullable()
+      .describe('Why the last unsuccessful attempt has ended; `null` if there was none'),
+  })
+  .meta({ title: 'EffectInfo', description: 'An effect that has started, and has not finished' })
 
-true satisfies Describes<typeof shapes, MachineShapes>
-true satisfies Describes<typeof rowList, MachineList<TableRow>>
-true satisfies Describes<typeof timerList, MachineList<TimerInfo>>
-true satisfies Describes<typeof effectList, MachineList<EffectInfo>>
+export const effectList = list(effect)

@@ -6,15 +6,15 @@ import type { FastifyBaseLogger } from 'fastify'
 import { z } from 'zod'
 import { allow } from '../access/rules.ts'
 import { RequestError } from '../http/failures.ts'
-import { type Describes, failures, type Routes, strict } from '../http/schemas.ts'
+import { failures, type Routes, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { drain } from '../status/schemas.ts'
 
 const params = strict({ nodeid: z.coerce.number().int().min(1).describe('Node id') })
 
-const answer = z.object({ node: z.int(), drain: drain.nullable() })
-
-true satisfies Describes<typeof answer, DrainAnswer>
+const answer = z
+  .object({ node: z.int(), drain: drain.nullable().describe('`null` unless the node is draining') })
+  .meta({ title: 'DrainAnswer', description: 'The response of the routes below /drains' })
 
 /** Returns the drain of a node, as far as this replica knows it; `null` if the node is not draining. */
 export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): Drain | null {

@@ -3,29 +3,55 @@
 import type { Setting } from '@quorate/client'
 import { z } from 'zod'
 import { allow } from '../access/rules.ts'
-import { type Describes, failures, type Routes, stale, strict } from '../http/schemas.ts'
+import { failures, type Routes, stale, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 
-const value = z.union([z.number(), z.boolean(), z.string()])
+const value = z
+  .union([z.number(), z.boolean(), z.string()])
+  .meta({ title: 'SettingValue', description: 'The value of a setting' })
 
-const setting = z.object({
-  name: z.string(),
-  key: z.string().describe("Key in Corosync's map"),
-  description: z.string(),
-  type: z.enum(['integer', 'number', 'boolean', 'string']),
-  scope: z.enum(['node', 'group']),
-  node: z.int().nullable().describe('The node that the setting belongs to; null for a setting of the group'),
-  default: value.nullable(),
-  value: value.nullable().describe('The value in force'),
-  source: z.enum(['default', 'command', 'file', 'map']),
-  change: z
-    .object({ by: z.string().nullable(), node: z.int(), atMs: z.number() })
-    .nullable()
-    .describe('The last change of a setting of the group'),
-  refusal: z.string().nullable().describe("Why the value in this node's map is not used"),
-})
-
-true satisfies Describes<typeof setting, Setting>
+const setting = z
+  .object({
+    name: z
+      .string()
+      .describe(
+        'Such as `locks.ttlMaxMs`. A name that ends with `.*` stands for settings whose names the operator chooses',
+      ),
+    key: z.string().describe("Key in Corosync's map"),
+    description: z.string(),
+    type: z.enum(['integer', 'number', 'boolean', 'string']),
+    scope: z.enum(['node', 'group']).describe('Whether the setting belongs to one node, or to the group'),
+    node: z
+      .int()
+      .nullable()
+      .describe('The node that the setting belongs to; `null` for a setting of the group'),
+    default: value.nullable().describe('`null` if the setting has no value by default'),
+    value: value
+      .nullable()
+      .describe(
+        'The value in force; `null` if there is none, or if an upgraded node cannot read it until the group switches',
+      ),
+    source: z
+      .enum(['default', 'command', 'file', 'map'])
+      .describe(
+        'Origin of the value. `command`: `quorate config set`, the web page, or an application. `file`: corosync.conf. ' +
+          "`map`: Corosync's map, for example by `corosync-cmapctl`. " +
+          'A setting of one node is always `default` or `map`, because the map keeps no origins',
+      ),
+    change: z
+      .object({
+        by: z.string().nullable().describe('Name of the identity; `null` if the change came from Corosync'),
+        node: z.int().describe('The node on which the change was made'),
+        atMs: z.number().describe('Milliseconds since 1970'),
+      })
+      .nullable()
+      .describe('The last change of a setting of the group; `null` if none is known'),
+    refusal: z
+      .string()
+      .nullable()
+      .describe("Why the value in this node's map is not used; `null` if no value is rejected"),
+  })
+  .meta({ title: 'Setting', description: 'A setting of the group, or of one node' })
 
 const params = strict({ name: z.string().max(255).describe('Name of the setting, such as http.deadlineMs') })
 

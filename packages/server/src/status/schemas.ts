@@ -1,24 +1,28 @@
 // The answers of /status, and the reports between nodes.
 
-import type { GroupEvent, Sample, Status } from '@quorate/client'
 import { z } from 'zod'
-import type { Describes } from '../http/schemas.ts'
 
-const standing = z.object({
-  ok: z.boolean(),
-  code: z.string().describe('Kind of the problem, for programs; `ok` if there is none'),
-  message: z.string().describe('The problem, and what to do about it'),
-})
+const standing = z
+  .object({
+    ok: z.boolean(),
+    code: z.string().describe('Kind of the problem, for programs; `ok` if there is none'),
+    message: z.string().describe('The problem, and what to do about it'),
+  })
+  .meta({ title: 'Standing', description: 'The worst problem that a node knows of, in one line' })
 
-const problem = z.object({
-  code: z.string().describe('Kind of the problem, for programs'),
-  message: z.string().describe('The cause'),
-  remedy: z.string().describe('The action that ends the problem'),
-  node: z.int().nullable().describe('The node that has the problem; null if it concerns the whole group'),
-  isCritical: z.boolean().describe('Whether a node or the group does not work'),
-})
+const problem = z
+  .object({
+    code: z.string().describe('Kind of the problem, for programs, such as `job-failing`'),
+    message: z.string().describe('The cause, without a full stop at the end'),
+    remedy: z.string().describe('The action that fixes the problem, without a full stop at the end'),
+    node: z.int().nullable().describe('The node that has the problem; `null` if it concerns the whole group'),
+    isCritical: z
+      .boolean()
+      .describe('True if a node or the group does not work. `Status.standing` is then not `ok`'),
+  })
+  .meta({ title: 'Problem', description: 'Something that needs the attention of an operator' })
 
-const nodeids = z.array(z.int())
+const nodeids = z.array(z.int()).readonly()
 const count = z.number().min(0)
 const index = z.int().min(0)
 
@@ -33,25 +37,32 @@ export const report = z.object({
   url: z
     .url({ protocol: /^https?$/ })
     .nullable()
-    .describe('URL of the node for clients on other hosts; null if they cannot reach it'),
+    .describe('URL of the node for clients on other hosts; `null` if they cannot reach it'),
   version: z.string().nullable().describe('Version of the program'),
-  role: z.enum(['voter', 'standby', 'learner']),
+  role: z
+    .enum(['voter', 'standby', 'learner'])
+    .describe('A standby has all data, and can be added to the voters. A learner never votes'),
   state: z.enum(['ready', 'catching-up', 'no-quorum']),
-  problems: z.array(problem).describe('The problems that this node reports of itself, the worst first'),
+  problems: z
+    .array(problem)
+    .readonly()
+    .describe('The problems that this node reports of itself, the worst first'),
   reaches: nodeids.describe('Nodes whose services this node reaches, itself included'),
   nodeList: nodeids
     .nullable()
-    .describe('Nodes in the corosync.conf of this node; null if it follows no node list'),
+    .describe(
+      'Nodes in the corosync.conf of this node, in ascending order; `null` if it follows no node list',
+    ),
   settings: z
     .record(z.string(), z.string())
     .nullable()
     .describe(
-      'Settings of this node that do not have their default; null while it starts, and for an identity with prefixes',
+      'Settings of this node that do not have their default, by name; `null` while it starts, and for an identity with prefixes',
     ),
   applied: index.describe('Index of the last entry that the node has applied'),
   stored: index
     .nullable()
-    .describe('Entries up to this index are on the disk of the node; null without storage'),
+    .describe('Entries up to this index are on the disk of the node; `null` without storage'),
   machineVersion: count.describe('Version of the replicated machine in the program'),
   commitsPerSecond: count.describe('Commands applied in the last second'),
   latencyMs: latency
@@ -64,81 +75,99 @@ export const report = z.object({
 
 export type Report = z.infer<typeof report>
 
-export const drain = z.object({
-  until: z
-    .enum(['resume', 'restart'])
-    .describe('`resume`: an operator has drained the node. `restart`: it is stopping, or has stopped'),
-  effects: z
-    .array(z.string())
-    .describe(
-      'Keys of the effects that the node still performs, such as runs of jobs. Empty for an identity with prefixes',
+export const drain = z
+  .object({
+    until: z
+      .enum(['resume', 'restart'])
+      .describe('`resume`: an operator has drained the node. `restart`: it is stopping, or has stopped'),
+    effects: z
+      .array(z.string())
+      .readonly()
+      .describe(
+        'Keys of the effects that the node still performs, such as runs of jobs. Empty for an identity with prefixes',
+      ),
+    isLeading: z.boolean().describe('Whether the node has not handed its leadership over yet'),
+  })
+  .meta({ title: 'Drain', description: 'A node takes no new work' })
+
+const nodeReport = z
+  .object({
+    node: z.int().describe('Node id'),
+    ...report.shape,
+    drain: drain.nullable().describe('`null` unless the node is draining'),
+    heardMs: count
+      .nullable()
+      .describe(
+        'Age of the report in milliseconds; `null` without a report. Most fields are then placeholders',
+      ),
+    state: z
+      .enum([...report.shape.state.options, 'silent'])
+      .describe(
+        '`silent`: the node has left, or has not reported for three seconds. The other fields then describe its last report',
+      ),
+  })
+  .meta({ title: 'NodeReport', description: 'A node as another one sees it' })
+
+export const status = z
+  .object({
+    node: z.int().describe('Id of the node that answers'),
+    group: z.string(),
+    services: z
+      .array(z.string())
+      .readonly()
+      .describe('Parts of the replicated machine, such as `locks` and `store`'),
+    timeMs: count.describe('Time of this answer, in milliseconds since 1970'),
+    clusterTimeMs: count.describe(
+      'Cluster time of this answer. It determines when leases end, and differs from `timeMs` after clocks were set',
     ),
-  isLeading: z.boolean().describe('Whether the node has not handed its leadership over yet'),
-})
-
-const nodeReport = z.object({
-  node: z.int().describe('Node id'),
-  ...report.shape,
-  drain: drain.nullable().describe('null unless the node is draining'),
-  heardMs: count
-    .nullable()
-    .describe('Age of the report in milliseconds; null without a report. Most fields are then placeholders'),
-  state: z
-    .enum([...report.shape.state.options, 'silent'])
-    .describe(
-      '`silent`: the node has left, or has not reported for three seconds. The other fields then describe its last report',
+    standing,
+    problems: z.array(problem).readonly().describe('Everything that needs attention, the worst first'),
+    quorum: z.boolean().describe('Whether this node is part of a majority'),
+    voters: z.object({
+      nodeids,
+      policy: z.enum(['majority', 'votequorum']),
+      next: nodeids.nullable().describe('The new voters while the voters change; otherwise `null`'),
+    }),
+    leader: z.int().nullable().describe('Id of the node that leads; `null` if there is none'),
+    leaseMs: count.describe(
+      "Default lifetime of a lease, such as a lock session. It follows Corosync's timeouts",
     ),
-})
+    ring: z
+      .object({ id: z.string(), nodeids })
+      .nullable()
+      .describe("Corosync's ring; `null` while Corosync is down here"),
+    first: index.describe('Oldest entry that /log still has'),
+    nodes: z
+      .array(nodeReport)
+      .readonly()
+      .describe('The voters, and all other nodes that this one lists or reaches, by node id'),
+  })
+  .meta({ title: 'Status', description: 'The group as one node sees it' })
 
-export const status = z.object({
-  node: z.int().describe('Id of the node that answers'),
-  group: z.string(),
-  services: z.array(z.string()).describe('Parts of the replicated machine, such as `locks` and `store`'),
-  timeMs: count.describe('Time of this answer, in milliseconds since 1970'),
-  clusterTimeMs: count.describe(
-    'Cluster time of this answer. It determines when leases end, and differs from `timeMs` after clocks were set',
-  ),
-  standing: standing.describe('Sums the problems up in one line'),
-  problems: z.array(problem).describe('Everything that needs attention, the worst first'),
-  quorum: z.boolean().describe('Whether this node is part of a majority'),
-  voters: z.object({
-    nodeids,
-    policy: z.enum(['majority', 'votequorum']),
-    next: nodeids.nullable().describe('The new voters while the voters change; otherwise null'),
-  }),
-  leader: z.int().nullable().describe('Id of the node that leads; null if there is none'),
-  leaseMs: count.describe(
-    "Default lifetime of a lease, such as a lock session. It follows Corosync's timeouts",
-  ),
-  ring: z
-    .object({ id: z.string(), nodeids })
-    .nullable()
-    .describe("Corosync's ring; null while Corosync is down here"),
-  first: index.describe('Oldest entry that /log still has'),
-  nodes: z
-    .array(nodeReport)
-    .describe('The voters, and all other nodes that this one lists or reaches, by node id'),
-})
+export const sample = z
+  .object({
+    timeMs: count.describe('End of the second that this sample covers, in milliseconds since 1970'),
+    commitsPerSecond: count,
+    p50: count.nullable().describe('Median latency in milliseconds; `null` if no command was submitted here'),
+    p99: count.nullable(),
+  })
+  .meta({ title: 'Sample', description: 'The load of a node in one second' })
 
-export const sample = z.object({
-  timeMs: count.describe('End of the second that this sample covers, in milliseconds since 1970'),
-  commitsPerSecond: count,
-  p50: count.nullable().describe('Median latency in milliseconds; null if no command was submitted here'),
-  p99: count.nullable(),
-})
-
-export const groupEvent = z.object({
-  id: index.describe('Grows with each event of this node, and starts over when it restarts'),
-  timeMs: count.describe('In milliseconds since 1970'),
-  kind: z.string().describe('Such as ring, round, transfer, voters, problem or run'),
-  level: z.enum(['info', 'warn']),
-  message: z.string(),
-  facts: z.record(z.string(), z.unknown()).describe('The values in the message, for programs'),
-})
+export const groupEvent = z
+  .object({
+    id: index.describe('Grows with each event of this node, and starts over when it restarts'),
+    timeMs: count.describe('In milliseconds since 1970'),
+    kind: z.string().describe('Such as `ring`, `round`, `transfer`, `voters`, `problem` or `run`'),
+    level: z.enum(['info', 'warn']),
+    message: z.string(),
+    facts: z
+      .record(z.string(), z.unknown())
+      .describe('The values in the message, for programs. They depend on the kind'),
+  })
+  .meta({
+    title: 'GroupEvent',
+    description: 'Something that has happened in the group, as one node has seen it',
+  })
 
 /** An event that only one node can see, and that it sends to the others. */
 export const sharedEvent = groupEvent.omit({ id: true, timeMs: true })
-
-true satisfies Describes<typeof groupEvent, GroupEvent>
-true satisfies Describes<typeof status, Status>
-true satisfies Describes<typeof sample, Sample>

@@ -5,7 +5,7 @@ import { type ChangeVotersOptions, QuorateError } from '@quorate/core'
 import { z } from 'zod'
 import { allow } from '../access/rules.ts'
 import { RequestError } from '../http/failures.ts'
-import { type Describes, failures, type Routes, strict } from '../http/schemas.ts'
+import { failures, type Routes, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { updateRemoved } from './removed.ts'
 
@@ -14,14 +14,17 @@ const listedMax = 256
 
 const given = z.array(z.int().min(1).max(0xffff_ffff)).max(listedMax).optional()
 
-const answer = z.object({
-  from: z.array(z.int()).describe('The voters before the change'),
-  to: z.array(z.int()).describe('The voters after the change'),
-  waitingFor: z.array(z.int()).describe('Nodes that must catch up before the change can begin'),
-  isDone: z.boolean().describe('False after a dry run, and while nodes catch up'),
-})
-
-true satisfies Describes<typeof answer, VotersAnswer>
+const answer = z
+  .object({
+    from: z.array(z.int()).readonly().describe('The voters before the change'),
+    to: z.array(z.int()).readonly().describe('The voters after the change'),
+    waitingFor: z.array(z.int()).readonly().describe('Nodes that must catch up before the change can begin'),
+    isDone: z.boolean().describe('False after a dry run, and while nodes catch up'),
+  })
+  .meta({
+    title: 'VotersAnswer',
+    description: 'The response of POST /voters. All lists are ascending node ids',
+  })
 
 export function votersRoute(app: Routes, node: ServiceNode): void {
   app.post(

@@ -2,11 +2,9 @@
 
 import { createHmac } from 'node:crypto'
 import type { Status } from '@quorate/client'
-import type { NodeListChanges } from '@quorate/privileged'
 import {
   allow,
   changeVoters,
-  type Describes,
   failures,
   findAuthority,
   RequestError,
@@ -52,7 +50,7 @@ const admitted = z.object({
   changes: changes.describe('Changes that the node list of the invitation may lack'),
 })
 
-const removal = z.object({ voters: z.array(z.int()).describe('The voters after the removal') })
+const removal = z.object({ voters: z.array(z.int()).readonly().describe('The voters after the removal') })
 
 const tokenInfo = z.object({
   id: z.string().describe('Names the token, also in the audit'),
@@ -63,24 +61,12 @@ const tokenInfo = z.object({
 })
 
 /** An entry of `GET /cluster/tokens`. */
-export interface TokenInfo {
-  readonly id: string
-  readonly inviter: number
-  readonly expiresAtMs: number
-  readonly isUsed: boolean
-  readonly node: number | null
-}
+export type TokenInfo = z.infer<typeof tokenInfo>
 
-export type Invited = { readonly sealed: string }
-export type Admitted = { readonly node: number; readonly changes: NodeListChanges }
-export type Waiting = { readonly waitingFor: string }
-export type Removal = { readonly voters: readonly number[] }
-
-true satisfies Describes<typeof tokenInfo, TokenInfo>
-true satisfies Describes<typeof invited, Invited>
-true satisfies Describes<typeof admitted, Admitted>
-true satisfies Describes<typeof waiting, Waiting>
-true satisfies Describes<typeof removal, Removal>
+export type Invited = z.infer<typeof invited>
+export type Admitted = z.infer<typeof admitted>
+export type Waiting = z.infer<typeof waiting>
+export type Removal = z.infer<typeof removal>
 
 const hash = z.string().regex(/^[0-9a-f]{64}$/)
 
