@@ -1,7 +1,7 @@
 // Rejections of commands, and the checks of names and values that all commands share.
 
 import { Rejection } from '@quorate/core'
-import { separator } from './state.ts'
+import { findNameProblem, nameLengthMax } from './names.ts'
 
 /** Clients match on these codes. A rejected command has changed nothing. */
 export const rejections = [
@@ -44,21 +44,8 @@ export function reject(code: RejectionCode, message: string, data?: unknown): ne
   throw new Rejection(code, message, data)
 }
 
-export const nameLengthMax = 512
 export const idLengthMax = 128
 export const valueLengthMax = 4_096
-
-const halfOfPair = /\p{Cs}/u
-
-/** Returns the rule that a name breaks; `null` if it is valid. */
-export function findNameProblem(name: string, lengthMax: number): string | null {
-  if (typeof name !== 'string' || name === '' || name.length > lengthMax || name.includes(separator))
-    return `must be 1 to ${lengthMax} characters without a NUL`
-  // JSON can express half of a surrogate pair, but UTF-8 cannot. So no shell could ask for such a name.
-  if (halfOfPair.test(name)) return 'must not contain half of a surrogate pair'
-  // Responses contain JSON objects with names as keys, and many programs lose the key `__proto__`.
-  return name === '__proto__' ? 'must not be __proto__' : null
-}
 
 /**
  * Checks a name. The operations check names, too, but code within a node submits commands directly.

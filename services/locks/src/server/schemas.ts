@@ -2,20 +2,8 @@
 
 import { strict } from '@quorate/server'
 import { z } from 'zod'
-import { findNameProblem, idLengthMax, nameLengthMax, valueLengthMax } from '../machine/rejections.ts'
-
-/** Returns the schema of a name with at most this many characters. */
-export const name = (lengthMax: number): z.ZodString =>
-  z
-    .string()
-    .superRefine((given, context) => {
-      const problem = findNameProblem(given, lengthMax)
-      if (problem !== null) context.addIssue(problem)
-    })
-    .meta({ minLength: 1, maxLength: lengthMax })
-
-/** The name of a lock or an election, wherever it occurs. */
-export const lockName: z.ZodString = name(nameLengthMax)
+import { lockName, name, nameLengthMax } from '../machine/names.ts'
+import { idLengthMax, valueLengthMax } from '../machine/rejections.ts'
 
 export const prefix = z
   .string()

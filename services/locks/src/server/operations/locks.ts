@@ -2,9 +2,10 @@
 
 import { pageFields, pageOf, strict } from '@quorate/server'
 import { z } from 'zod'
+import { lockName } from '../../machine/names.ts'
 import { tokenKey } from '../../machine/state.ts'
 import { define, topic } from '../define.ts'
-import { lockInfo, lockName, prefix } from '../schemas.ts'
+import { lockInfo, prefix } from '../schemas.ts'
 import { listLock, showLock } from '../state-info.ts'
 
 export const lockOperations = {

@@ -2,8 +2,9 @@
 
 import { pageFields, pageOf, strict } from '@quorate/server'
 import { z } from 'zod'
+import { lockName } from '../../machine/names.ts'
 import { define } from '../define.ts'
-import { lockName, session } from '../schemas.ts'
+import { session } from '../schemas.ts'
 
 const auditRecord = z.object({
   number: z.number(),

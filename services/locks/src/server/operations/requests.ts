@@ -5,10 +5,11 @@ import { z } from 'zod'
 import type { RequestName } from '../../machine/acquire.ts'
 import { refuseDeadlock } from '../../machine/deadlock.ts'
 import type { locks } from '../../machine/machine.ts'
+import { lockName } from '../../machine/names.ts'
 import { idLengthMax } from '../../machine/rejections.ts'
 import { requestKey } from '../../machine/state.ts'
 import { checkOwner, checkReader, define, topic } from '../define.ts'
-import { holderValue, id, lockName, milliseconds, session, tokens, value, want } from '../schemas.ts'
+import { holderValue, id, milliseconds, session, tokens, value, want } from '../schemas.ts'
 import { showStatus } from '../state-info.ts'
 
 /** The fields of each command about a lock request. */

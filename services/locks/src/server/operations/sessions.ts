@@ -5,9 +5,10 @@ import { shortSessionWarning } from '@quorate/client/shared'
 import { pageFields, pageOf, strict } from '@quorate/server'
 import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
+import { name } from '../../machine/names.ts'
 import { programLengthMax } from '../../machine/sessions.ts'
 import { checkOwner, checkReader, define, sessionName, topic } from '../define.ts'
-import { milliseconds, name, prefix, program, session, tokens, value, want } from '../schemas.ts'
+import { milliseconds, prefix, program, session, tokens, value, want } from '../schemas.ts'
 import { showSession } from '../state-info.ts'
 
 const lease = z.object({
