@@ -98,8 +98,11 @@ export interface ServiceDefinition<
    * watching client. So they should be quick: best is to return a table of the state.
    */
   readonly watches?: Watches & Selections<M>
-  /** Commands, queries and watches that run code on the node: see `operationsOf`. */
-  readonly operations?: Operations & Readonly<Record<string, Operation>>
+  /**
+   * Commands, queries and watches that run code on the node: see `operationsOf`. To give a query and a watch the same
+   * name, put both into an array.
+   */
+  readonly operations?: Operations & Readonly<Record<string, Operation | readonly Operation[]>>
   /** Returns the topics of an event of the machine, for which operations can wait: see `Call.until`. Default: none. */
   readonly topics?: (event: EventOf<M>) => readonly string[]
   /** HTTP statuses of rejections, by their codes. Default: 409. */
@@ -151,13 +154,14 @@ type Calls<All, IsWatch> = {
     : never
 }
 
+type OfKind<Some, K extends Kind> = Extract<Some extends readonly (infer Each)[] ? Each : Some, Operation<K>>
+
 /** For each operation of a kind, the type of a function from the caller's input to the result. */
 type OperationCalls<All, K extends Kind> = {
-  readonly [Name in keyof All as All[Name] extends Operation<K> ? Name : never]: All[Name] extends Operation<
-    K,
-    infer Input,
-    infer Result
-  >
+  readonly [Name in keyof All as [OfKind<All[Name], K>] extends [never] ? never : Name]: OfKind<
+    All[Name],
+    K
+  > extends Operation<K, infer Input, infer Result>
     ? (...input: undefined extends Input ? [input?: Input] : [input: Input]) => Result
     : never
 }
@@ -289,7 +293,8 @@ function listEndpoints(definition: AnyDefinition): Map<string, Endpoint> {
   )
   addAll('queries', queries, (name, each) => selecting(name, ruleOf('queries', name, each), each as Select))
   addAll('watches', watches, (name, each) => watching(name, ruleOf('watches', name, each), each as Select))
-  addAll('operations', operations, checkOperation)
+  for (const [name, some] of Object.entries(operations))
+    for (const each of [some].flat()) addAll('operations', { [name]: each }, checkOperation)
   if (events !== undefined) endpoints.set(`/events${prefix}`, followingEvents(checkRole('events', events)))
   return endpoints
 }
