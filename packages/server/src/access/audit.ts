@@ -3,8 +3,10 @@
 // No limit drops a line of an action that runs. A request that is over the limit is rejected instead.
 
 import type { Identity } from '@quorate/client'
+import { plainJson } from '@quorate/client/base'
 import type { FastifyBaseLogger, FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
 import { MinuteSums } from '../bounds/log-limits.ts'
+import { chooseCodec, decodeBody } from '../derived/inputs.ts'
 import { RequestError } from '../http/failures.ts'
 import { usesOperatorSocket } from './authenticate.ts'
 
@@ -116,10 +118,9 @@ export function auditRoutes(app: FastifyInstance, audit: Audit): void {
       if (!isAudited(request)) return done()
       // Padding can push the name of what is changed out of the logged part of the URL.
       const parsed = request.url.length > urlLengthMax && pick(request, ['params', 'query'])
-      started.set(
-        request,
-        audit.start(describeRequest(request), { ...parsed, body: pick(request.body, fields) }),
-      )
+      // Typed JSON can wrap an object, which would hide its fields.
+      const body = chooseCodec(request) === plainJson ? request.body : plainJson.encode(decodeBody(request))
+      started.set(request, audit.start(describeRequest(request), { ...parsed, body: pick(body, fields) }))
       done()
     })
     route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode }, payload, done) => {

@@ -10,6 +10,15 @@ import { RequestError, ServiceBug } from '../http/failures.ts'
 export const chooseCodec = ({ headers }: FastifyRequest): Codec =>
   headers['content-type']?.startsWith(typedJson.mediaType) ? typedJson : plainJson
 
+/** @throws {RequestError} `bad-request` */
+export function decodeBody(request: FastifyRequest): unknown {
+  try {
+    return chooseCodec(request).decode(request.body)
+  } catch (error) {
+    throw new RequestError(400, 'bad-request', (error as Error).message)
+  }
+}
+
 /**
  * Returns the input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the Date.
  * The same holds for the other types that JSON lacks.
@@ -17,16 +26,10 @@ export const chooseCodec = ({ headers }: FastifyRequest): Codec =>
  * @throws {RequestError} `bad-request`
  */
 export function readInput(request: FastifyRequest, schema: Schema | null): unknown {
-  const codec = chooseCodec(request)
-  let input: unknown
-  try {
-    input = codec.decode(request.body)
-  } catch (error) {
-    throw new RequestError(400, 'bad-request', (error as Error).message)
-  }
+  const input = decodeBody(request)
   if (schema === null && input !== undefined)
     throw new RequestError(400, 'bad-request', `${request.routeOptions.url} takes no input. Send no body`)
-  return codec === plainJson && schema !== null ? restoreTypes(request, schema) : input
+  return chooseCodec(request) === plainJson && schema !== null ? restoreTypes(request, schema) : input
 }
 
 /** @throws {QuorateError} `InvalidInput` @throws {ServiceBug} `schema-failed` */
