@@ -14,7 +14,11 @@ const nodes = urls.map((url) => {
 })
 const putAtOnce = 64
 /** Requests of the page. */
-const paths = ['/status', '/jobs?limit=100', '/schedule']
+const requests = [
+  ['GET', '/status'],
+  ['POST', '/queries/jobs/list'],
+  ['POST', '/queries/jobs/schedule'],
+] as const
 /** Requests in a second, as from ten open pages. Each refreshes its list at most twice in a second. */
 const perSecond = 20
 
@@ -63,8 +67,9 @@ async function unsuccessful(): Promise<string[]> {
 
 let asked = 0
 async function ask(): Promise<void> {
-  const node = nodes[Math.floor(asked / paths.length) % nodes.length] as HttpClient
-  expect(await node.ask('GET', `${paths[asked++ % paths.length]}`), 200)
+  const node = nodes[Math.floor(asked / requests.length) % nodes.length] as HttpClient
+  const [method, path] = requests[asked++ % requests.length] ?? requests[0]
+  expect(await node.ask(method, path), 200)
 }
 
 for (const node of nodes)

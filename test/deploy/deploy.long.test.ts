@@ -324,7 +324,7 @@ async function runAsAttackers(script: string): Promise<void> {
 /** Requests that the service must refuse for lack of a token. */
 const requests = {
   'read-job': 'quorate job show victim',
-  'list-jobs': 'curl $QUORATE_URL/jobs',
+  'list-jobs': 'curl -X POST $QUORATE_URL/queries/jobs/list',
   'replace-job': 'quorate job add victim --replace -- id',
   'delete-job': 'quorate job rm victim',
   'read-key': 'quorate kv get victim',

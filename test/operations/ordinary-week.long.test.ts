@@ -239,7 +239,14 @@ test('a drained node stays drained through a restart, and sends applications to 
   )
   const refusal = await cluster
     .node(3)
-    .exec('curl', ['-s', '-m', '30', 'http://127.0.0.1:8090/attempts?handler=a'])
+    .exec('curl', [
+      '-s',
+      '-m',
+      '30',
+      '--json',
+      '{"handlers":["a"]}',
+      'http://127.0.0.1:8090/watches/jobs/attempts',
+    ])
   match(refusal.stdout, '"code":"draining"')
   is((await run('node', 'resume', '3')).stdout, 'Node 3 is resumed\n')
 })

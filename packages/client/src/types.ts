@@ -168,6 +168,117 @@ export interface StoreOperations {
   }
 }
 
+/** The operations of the service with the namespace `jobs`. */
+export interface JobsOperations {
+  readonly commands: {
+    /** Creates or replaces a job. */
+    put(input: {
+      readonly job: string
+      readonly spec: JobSpec
+      readonly condition?: 'any' | 'present' | 'absent' | number | undefined
+    }): JobChange
+    /** Deletes a job with its history, and stops its runs. */
+    delete(input: {
+      readonly job: string
+      readonly condition?: 'any' | 'present' | 'absent' | number | undefined
+    }): undefined
+    /** Pauses or resumes a job. A paused job starts only by hand. */
+    pause(input: { readonly job: string; readonly paused: boolean }): undefined
+    /** Starts a job now. */
+    run(input: { readonly job: string }): {
+      /** Ids of the new runs: several if the job runs on every node. */
+      readonly runs: readonly number[]
+    }
+    /** Stops a run, if it has not ended yet. */
+    stop(input: { readonly run: number }): undefined
+    /** Renews the lease on a run. An application does this before it starts the run, and then regularly. */
+    renewAttempt(input: {
+      readonly run: number
+      readonly token: number
+      readonly output?: string | undefined
+    }): RunLease
+    /** Reports how a run has ended. */
+    endAttempt(input: {
+      readonly run: number
+      readonly token: number
+      readonly output?: string | undefined
+      readonly ok: boolean
+      readonly message?: string | undefined
+    }): undefined
+  }
+  readonly queries: {
+    /** Lists jobs by name, each with its next time and its last runs. */
+    list(input: {
+      readonly prefix?: string | undefined
+      readonly text?: string | undefined
+      readonly state?: 'running' | 'failed' | 'overdue' | 'paused' | undefined
+      readonly cursor?: string | undefined
+      readonly limit?: number | undefined
+    }): Page<JobInfo>
+    /** Returns a job with its next times and its runs. */
+    get(input: { readonly job: string }): JobDetails
+    /** Lists runs, the newest first. */
+    runs(input: {
+      readonly job?: string | undefined
+      readonly status?: RunStatus | undefined
+      readonly text?: string | undefined
+      readonly cursor?: string | undefined
+      readonly limit?: number | undefined
+    }): Page<RunInfo>
+    /** Returns a run with its attempts. */
+    getRun(input: { readonly run: number }): RunDetails
+    /** Returns the output of a run. Only the end of a long output is kept. */
+    output(input: { readonly run: number; readonly from?: number | undefined }): string
+    /** Returns what ran, what comes next, and what the nodes can run. */
+    schedule(input: {
+      readonly fromMs?: number | undefined
+      readonly untilMs?: number | undefined
+      readonly text?: string | undefined
+      readonly limit?: number | undefined
+    }): Schedule
+    /** Counts the jobs in each state. A job can be in several. */
+    totals(input: undefined): JobTotals
+  }
+  readonly watches: {
+    /** Reports the output of a run as it is written, and then its end. */
+    output(input: { readonly run: number; readonly from?: number | undefined }):
+      | {
+          readonly type: 'output'
+          readonly text: string
+          /** Position after the last character of `text`. */
+          readonly end: number
+        }
+      | { readonly type: 'end'; readonly run: RunInfo }
+    /** Reports the names of the jobs that have changed. After `null`, any job may have changed. */
+    changes(input: undefined): readonly string[] | null
+    /** Assigns runs to an application, and asks it to stop them. */
+    attempts(input: {
+      readonly handlers: readonly string[]
+    }): { readonly type: 'run'; readonly run: HandlerRun } | { readonly type: 'stop'; readonly run: number }
+  }
+}
+
+/** An attempt of a run that has started on a node. */
+export interface AttemptInfo {
+  /** Number of the current or last attempt; 0 before the first. */
+  readonly attempt: number
+  /**
+   * Node of the current or last attempt. Until the first attempt begins, the node that must run it, or `null`
+   * if no particular node must run it.
+   */
+  readonly node: number | null
+  /** Fencing token of the current or last attempt; 0 before the first. */
+  readonly token: number
+  readonly status: RunStatus
+  /** Why it waits, was skipped or has failed; may be empty. */
+  readonly message: string
+  readonly endedMs: number | null
+  readonly exitCode: number | null
+  readonly startedMs: number
+  /** Positions of the attempt's own part in the output of the run. */
+  readonly output: { readonly start: number; readonly end: number }
+}
+
 /** Changes of a part of the state. */
 export interface ChangePage {
   /** Oldest entry that this node still has. */
@@ -190,6 +301,33 @@ export interface CredentialInfo {
   /** Name of the identity that created it. */
   readonly createdBy: string
 }
+
+/** The reason why a run was started. An event of another job comes with a description for people. */
+export type DescribedCause =
+  | { readonly type: 'schedule' }
+  | { readonly type: 'person'; readonly by: string }
+  | {
+      readonly type: 'job'
+      readonly job: string
+      /**
+       * An event of a job after which other jobs can run. `broken`: its first failure, or the first since its last
+       * success. `recovered`: its first success after a failure, or after it was overdue.
+       */
+      readonly on: JobEvent
+      /** Run of that job; `null` for the event `overdue`, which has none. */
+      readonly run: number | null
+      readonly message: string
+      /** Node on which the run started last; `null` if there is none. */
+      readonly node: number | null
+      /** Host name of that node. */
+      readonly host: string | null
+      /** The last lines of the run's output, at most 1,000 characters. Empty for the event `success`. */
+      readonly output: string
+      /** URL at which the web page shows the run, or else the job; `null` if there is no page. */
+      readonly link: string | null
+      /** Several lines that say what has happened, on which host, with `output` and `link`. */
+      readonly text: string
+    }
 
 /** A node takes no new work. */
 export interface Drain {
@@ -243,6 +381,22 @@ export interface GroupEvent {
   readonly facts: Readonly<Record<string, unknown>>
 }
 
+/** A run as its application receives it. */
+export interface HandlerRun {
+  readonly run: number
+  readonly job: string
+  readonly dueMs: number
+  /** Number of this attempt, starting with 1. */
+  readonly attempt: number
+  readonly cause: DescribedCause
+  readonly handler: string
+  readonly input: unknown
+  /** Fencing token of this attempt. */
+  readonly token: number
+  /** Fencing token of the job's `lock`; `null` if it has none. */
+  readonly lockToken: number | null
+}
+
 /** An authenticated client. */
 export interface Identity {
   readonly name: string
@@ -268,6 +422,172 @@ export interface IdentityInfo {
   /** `null` if the identity may use all names. */
   readonly prefixes: Prefixes | null
   readonly credentials: readonly CredentialInfo[]
+}
+
+/** The result of creating or replacing a job. */
+export interface JobChange {
+  readonly revision: number
+  readonly created: boolean
+  /** False if the job was the same already. */
+  readonly changed: boolean
+}
+
+/** A job with its next times and its last runs. */
+export interface JobDetails extends JobInfo {
+  /** The next times at which it is due. */
+  readonly next: readonly number[]
+  /** The newest runs first. */
+  readonly runs: readonly RunInfo[]
+}
+
+/** Event of the job in `after` that starts this one. Default: success. */
+export type JobEvent = 'success' | 'failure' | 'broken' | 'recovered' | 'overdue'
+
+/** A job in a list. */
+export interface JobInfo {
+  readonly name: string
+  readonly spec: JobSpec
+  /** Grows with each change of the spec. */
+  readonly revision: number
+  /** Name of the client that has changed the job last. */
+  readonly by: string
+  readonly changedMs: number
+  readonly isPaused: boolean
+  /** Whether a run has failed since the last success, on any node. */
+  readonly isBroken: boolean
+  /** Whether the time `overdueAfter` has passed without a successful run. */
+  readonly isOverdue: boolean
+  readonly lastSuccessMs: number | null
+  /** When it is due next; `null` if it is paused or has no such time. */
+  readonly nextMs: number | null
+  /**
+   * The newest run; a skipped one only if all recent runs were skipped. With `nodes: every`, the worst of the
+   * newest runs of the nodes.
+   */
+  readonly last: RunInfo | null
+  /** The last 10 runs at most, the oldest first. With `nodes: every`, the worst of each due time. */
+  readonly recent: readonly { readonly id: number; readonly status: RunStatus }[]
+  /** Number of runs that have not ended. */
+  readonly running: number
+  /** Present nodes that can run it. */
+  readonly nodes: readonly number[]
+}
+
+/** Limits of each process of a command. */
+export interface JobLimits {
+  /** CPU time. The operating system counts whole seconds. */
+  readonly cpu?: string | undefined
+  /** Address space of each process, in MiB. */
+  readonly memoryMb?: number | undefined
+  /** Niceness, from 0 to 19. */
+  readonly nice?: number | undefined
+}
+
+/** A node that can run jobs. */
+export interface JobNodeInfo {
+  readonly nodeid: number
+  /** Labels that jobs can need, such as `command` or `user backup`. */
+  readonly labels: readonly string[]
+  readonly isPresent: boolean
+}
+
+/** An HTTP request. It succeeds with a status from 200 to 299. */
+export interface JobRequest {
+  /** A request has exactly one of `url` and `urlFile`. */
+  readonly url?: string | undefined
+  /** Path of a file on the node that contains a secret URL. The job's `user` must be able to read it. */
+  readonly urlFile?: string | undefined
+  /** Default: POST. */
+  readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | undefined
+  readonly headers?: Readonly<Record<string, string>> | undefined
+  /** Secret headers. Each value is the path of a file on the node, as for `urlFile`. */
+  readonly headerFiles?: Readonly<Record<string, string>> | undefined
+  readonly body?: string | undefined
+}
+
+/** A job. It needs exactly one of `command`, `request` and `handler`. Durations are strings such as `1h 30m`. */
+export interface JobSpec {
+  readonly description?: string | undefined
+  /** Cron expression, such as `0 2 * * *`. */
+  readonly cron?: string | undefined
+  /** Time zone of `cron`, such as `Europe/Berlin`. Default: UTC. */
+  readonly timeZone?: string | undefined
+  /** Time between two starts, at least 1s. */
+  readonly every?: string | undefined
+  /** Runs once, at this time, such as `2027-01-01T02:00:00Z`. */
+  readonly at?: string | undefined
+  /** Runs after this other job, or after any other job (`*`). */
+  readonly after?: string | '*' | undefined
+  readonly on?: JobEvent | undefined
+  /** Command line for `sh -c`. */
+  readonly command?: string | undefined
+  /** User who runs the command, and reads the files with secrets. Default: the node's first permitted user. */
+  readonly user?: string | undefined
+  /** Working directory of the command. Default: the user's home. */
+  readonly directory?: string | undefined
+  readonly env?: Readonly<Record<string, string>> | undefined
+  /**
+   * Secret environment variables. Each value is the path of a file on the node, which `user` must be able to
+   * read.
+   */
+  readonly envFiles?: Readonly<Record<string, string>> | undefined
+  readonly limits?: JobLimits | undefined
+  readonly request?: JobRequest | undefined
+  /** Name of a function in an application that is connected to the service. */
+  readonly handler?: string | undefined
+  /** Argument of the handler. */
+  readonly input?: unknown
+  /** `any`: one node performs the run. `every`: each suitable node gets its own run. Default: any. */
+  readonly nodes?: 'any' | 'every' | undefined
+  /** Tag that a node must have to run the job. */
+  readonly tag?: string | undefined
+  /** Lock that a run holds. */
+  readonly lock?: string | undefined
+  /**
+   * Rule for a run that is due while another run of the job has not ended. With `queue`, one run waits. With
+   * `replace`, the other run is ended first. Default: `skip`, or `allow` for a job with `after`.
+   */
+  readonly overlap?: 'skip' | 'allow' | 'queue' | 'replace' | undefined
+  /**
+   * Rule for times at which the group could not run the job. `once`: one run makes up for all times of an
+   * outage. `all`: each time gets its run, one after the other. `skip`: they get no run. A time is not missed
+   * if its run is at most a minute late, and starts before the next time. Default: once.
+   */
+  readonly missed?: 'once' | 'skip' | 'all' | undefined
+  /** Missed times that are longer ago than this get no run. Minimum: 1m. Default: 1d. */
+  readonly missedFor?: string | undefined
+  /** Number of retries after a failure. Default: 0, or 10 if `on` is not `success`. */
+  readonly retries?: number | undefined
+  /** Time before the first retry. It doubles with each further retry, up to an hour. Default: 10s. */
+  readonly retryAfter?: string | undefined
+  /** Longest time of an attempt. Default: 1d, or 5m for a request. */
+  readonly timeout?: string | undefined
+  /**
+   * Rule for a run whose node dies. `retry`: the run starts again, on another node if possible. `fail`: the run
+   * ends as lost. After five lost nodes, the run ends as lost even with `retry`. Default: retry.
+   */
+  readonly whenLost?: 'retry' | 'fail' | undefined
+  /** Maximum of a random delay before each run, unless a person starts it. Default: 0s. */
+  readonly delay?: string | undefined
+  /** No run starts after this time. */
+  readonly expires?: string | undefined
+  /** The job is overdue if no run has succeeded for this long. Minimum: 1m. */
+  readonly overdueAfter?: string | undefined
+  /** Number of ended runs to keep, for each node if the job runs on every node. Default: 20. */
+  readonly keepRuns?: number | undefined
+  /** How long to keep ended runs. Default: 30d. */
+  readonly keepFor?: string | undefined
+}
+
+/** Numbers of jobs. A job can count for several states. */
+export interface JobTotals {
+  readonly jobs: number
+  /** Jobs with a run that has not ended. */
+  readonly running: number
+  /** Jobs with a failed run since their last success. */
+  readonly failed: number
+  readonly overdue: number
+  readonly paused: number
 }
 
 /**
@@ -525,6 +845,85 @@ export interface RowList {
   readonly isCut: boolean
 }
 
+/** A run with its attempts. */
+export interface RunDetails extends RunInfo {
+  /** The last attempts that have begun, at most 11, the oldest first. */
+  readonly attempts: readonly AttemptInfo[]
+}
+
+/** One run of a job. All times are milliseconds since 1970. */
+export interface RunInfo {
+  readonly id: number
+  readonly job: string
+  readonly dueMs: number
+  /**
+   * One run can stand for all missed or skipped due times from `dueMs` to `untilMs`. `null` if the run stands
+   * only for `dueMs`.
+   */
+  readonly untilMs: number | null
+  /** What has started the run. */
+  readonly cause:
+    | { readonly type: 'schedule' }
+    | { readonly type: 'person'; readonly by: string }
+    | {
+        readonly type: 'job'
+        readonly job: string
+        /**
+         * An event of a job after which other jobs can run. `broken`: its first failure, or the first since its last
+         * success. `recovered`: its first success after a failure, or after it was overdue.
+         */
+        readonly on: JobEvent
+        /** Run of that job; `null` for the event `overdue`, which has none. */
+        readonly run: number | null
+        readonly message: string
+      }
+  readonly status: RunStatus
+  /** Why it waits, was skipped or has failed; may be empty. */
+  readonly message: string
+  /**
+   * Node of the current or last attempt. Until the first attempt begins, the node that must run it, or `null`
+   * if no particular node must run it.
+   */
+  readonly node: number | null
+  /** Number of the current or last attempt; 0 before the first. */
+  readonly attempt: number
+  /** When the next attempt begins, if the run waits for it. */
+  readonly nextAttemptMs: number | null
+  /** Fencing token of the current or last attempt; 0 before the first. */
+  readonly token: number
+  /** When the current or last attempt began. */
+  readonly startedMs: number | null
+  readonly endedMs: number | null
+  readonly exitCode: number | null
+  /** Positions in the output, in characters. Everything before `start` was dropped. */
+  readonly output: { readonly start: number; readonly end: number }
+}
+
+/** The lease of an application on a run. */
+export interface RunLease {
+  /** How long the application may work, counted from when it sent its request. 0: ask again. */
+  readonly leaseMs: number
+  /** Whether the application must stop the handler now. */
+  readonly isStopped: boolean
+}
+
+/**
+ * The state of a run, or how it has ended. `waiting`: for its delay, for the end of another run, for a node or lock
+ * that it needs, or for its next attempt. `lost`: its node, application or lock was lost, and it must not be
+ * attempted again. `stopped`: by a person, or by the next run. `skipped`: not started, for example because another
+ * run of the job had not ended, or the job was paused. `missed`: the group or its nodes could not start it in time.
+ */
+export type RunStatus =
+  | 'waiting'
+  | 'running'
+  | 'succeeded'
+  | 'failed'
+  | 'timed-out'
+  | 'lost'
+  | 'stopped'
+  | 'skipped'
+  | 'missed'
+
 /** The load of a node in one second. */
 export interface Sample {
   /** End of the second that this sample covers, in milliseconds since 1970. */
@@ -533,6 +932,15 @@ export interface Sample {
   /** Median latency in milliseconds; `null` if no command was submitted here. */
   readonly p50: number | null
   readonly p99: number | null
+}
+
+/** The runs and due times within a period. */
+export interface Schedule {
+  /** Runs that were due or in progress since `fromMs`, the newest first. */
+  readonly past: readonly RunInfo[]
+  /** Due times until `untilMs`, the earliest first. */
+  readonly next: readonly { readonly job: string; readonly dueMs: number }[]
+  readonly nodes: readonly JobNodeInfo[]
 }
 
 /** A session with its requests. */

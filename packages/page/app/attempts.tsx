@@ -1,12 +1,14 @@
 // The attempts of a run, each with its own output as it is written.
 
-import type { AttemptInfo, RunDetails } from '@quorate/client'
+import type { AttemptInfo, JobsOperations, RunDetails } from '@quorate/client'
+import type { ResultOf } from '@quorate/client/base'
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { At, Search } from './components.tsx'
 import { number, timeTaken } from './format.ts'
 import { now, useEvents } from './group.ts'
 import { words } from './job-words.ts'
+import { jobs } from './operations.ts'
 import { type Piece, splitOutput } from './terminal-text.ts'
 
 /** Highest number of characters to show. The nodes do not keep more either. */
@@ -22,13 +24,14 @@ interface Output {
 function useOutput(run: number): Output {
   const [output, setOutput] = useState<Output>({ text: '', end: 0 })
   const [isOver, setIsOver] = useState(false)
-  useEvents(isOver ? null : `runs/${run}/output/events`, {
+  useEvents(isOver ? null : jobs.watch('output', { run }), {
     open() {
       setOutput({ text: '', end: 0 })
     },
-    event(name, { text, end }: Output) {
-      if (name === 'output') setOutput((before) => ({ text: (before.text + text).slice(-outputMax), end }))
-      if (name === 'end') setIsOver(true)
+    event(name, item: ResultOf<JobsOperations['watches']['output']>) {
+      if (name !== 'item') return
+      if (item.type === 'end') setIsOver(true)
+      else setOutput(({ text }) => ({ text: (text + item.text).slice(-outputMax), end: item.end }))
     },
   })
   return output

@@ -3,6 +3,7 @@
 import { computed, effect, signal } from '@preact/signals'
 import { type Identity, ServiceError, type Status } from '@quorate/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { stale } from './operations.ts'
 import { type Follower, isTemporary, type RequestOptions, Requests, retryMs } from './requests.ts'
 
 const tokenName = 'quorate-token'
@@ -211,8 +212,7 @@ export function useLastAnswer<T>(...request: Parameters<typeof useAnswer<T>>): A
 export async function read<T>(path: string, signal: AbortSignal): Promise<T> {
   return nodes.ask<T>(path, { signal }).catch((error) => {
     if (!(error.cause instanceof ServiceError)) throw error
-    const stale = path.replace(/^[^#]*/, (url) => `${url}${url.includes('?') ? '&' : '?'}stale=true`)
-    return nodes.ask<T>(stale, { signal }).catch(() => {
+    return nodes.ask<T>(stale(path), { signal }).catch(() => {
       throw error
     })
   })

@@ -17,9 +17,10 @@ import {
   useCommand,
 } from './group.ts'
 import { edited, type Schedule, scheduleOf, type Texts, textOf, type WorkKind, workOf } from './job-draft.ts'
-import { pathOf, shownTimes, Times } from './job-tools.tsx'
+import { shownTimes, Times } from './job-tools.tsx'
 import { events, nextTimes, whenOf } from './job-words.ts'
 import { applyEdit, withLineFeeds } from './line-ends.ts'
+import { jobs } from './operations.ts'
 
 const scheduleTitles: Readonly<Record<Schedule, string>> = {
   every: 'Every …',
@@ -81,7 +82,7 @@ export function NewJob({
   /** Name of the job to copy; may be empty. */
   readonly template: string
 }): JSX.Element {
-  const { data } = useAnswer<JobDetails>(template === '' ? null : pathOf(template))
+  const { data } = useAnswer<JobDetails>(template === '' ? null : jobs.query('get', { job: template }))
   const [name, setName] = useState(template || (prefixesOf('jobs')[0] ?? ''))
   /** The name that was sent last. The answer is about this name. */
   const [sent, setSent] = useState('')
@@ -90,8 +91,8 @@ export function NewJob({
   useEffect(() => field.current?.focus(), [])
   const create = async (spec: JobSpec): Promise<void> => {
     setSent(name)
-    const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: spec } as const
-    if (await run(pathOf(name), options, `Created ${name}.`)) show(linkTo('jobs', name), true)
+    const put = jobs.command('put', { job: name, spec, condition: 'absent' })
+    if (await run(put, {}, `Created ${name}.`)) show(linkTo('jobs', name), true)
   }
   return (
     <Form
@@ -134,8 +135,8 @@ export function NewJob({
 export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDetails }): JSX.Element {
   const { run, error, isRunning } = useCommand()
   const save = async (next: JobSpec, from: number): Promise<void> => {
-    const options = { method: 'PUT', headers: { 'if-match': `"${from}"` }, body: next } as const
-    if (await run(pathOf(name), options, `Saved ${name}.`)) show(linkBeside(name), true)
+    const put = jobs.command('put', { job: name, spec: next, condition: from })
+    if (await run(put, {}, `Saved ${name}.`)) show(linkBeside(name), true)
   }
   return (
     <Form
@@ -427,7 +428,7 @@ function HandlerFields({ draft }: { readonly draft: Draft }): JSX.Element {
 
 /** Returns the names of all users, tags or handlers that the nodes offer. */
 function useLabels(kind: 'user' | 'tag' | 'handler'): readonly string[] {
-  const { data } = useAnswer<Plan>('schedule?limit=1')
+  const { data } = useAnswer<Plan>(jobs.query('schedule', { limit: 1 }))
   const labels = data?.nodes.flatMap((node) => node.labels) ?? []
   return [
     ...new Set(

@@ -10,9 +10,6 @@ const views = { jobs: 'Jobs', timeline: 'Timeline', runs: 'Runs' } as const
 
 export type View = keyof typeof views
 
-/** Returns the path for requests about a job. */
-export const pathOf = (job: string): string => `jobs/${encodeURIComponent(job)}`
-
 /** Returns the list that an address names. Other addresses, such as `#/new-job`, show the list of jobs. */
 export const viewOf = ([name = '']: readonly string[]): View => (name in views ? (name as View) : 'jobs')
 

@@ -8,8 +8,9 @@ import { Confirm, Empty, Moment, Problem, RoleButton, Split } from './components
 import { dayAndTime, full, number, timeTaken } from './format.ts'
 import { isRestricted, mayUse, now, useAnswer, useCommand, useNews } from './group.ts'
 import { EditJob, NewJob } from './job-form.tsx'
-import { JobTools, pathOf, Times, viewOf } from './job-tools.tsx'
+import { JobTools, Times, viewOf } from './job-tools.tsx'
 import { rulesOf, whenOf, whereOf, words } from './job-words.ts'
+import { jobs } from './operations.ts'
 import { PagedRows } from './paged-rows.tsx'
 import { durationOf, Mark, RunList, RunRow, RunView, StartButton } from './runs.tsx'
 import { Timeline } from './timeline.tsx'
@@ -26,7 +27,7 @@ export function Jobs(): JSX.Element {
   const [name, job = '', run = ''] = route.value
   const view = viewOf(route.value)
   const List: FunctionComponent<ViewProps> = views[view]
-  const news = useNews('schedule/events', 1_000)
+  const news = useNews(jobs.watch('changes', undefined), 1_000)
   return (
     <Split
       back={`#/${view}`}
@@ -61,7 +62,7 @@ function JobList({ news }: ViewProps): JSX.Element {
       <PagedRows
         label="Jobs"
         list="jobs"
-        query={{ text, state }}
+        target={(page) => jobs.query('list', { text, state: state || undefined, ...page })}
         news={news}
         columns={['Job', 'When', 'Next', <span title={marksMeaning}>Last runs</span>]}
         empty={
@@ -133,7 +134,7 @@ function Totals({
   filter,
   onChoose,
 }: ViewProps & { readonly filter: Filter; onChoose(filter: Filter): void }): JSX.Element {
-  const { data, error } = useAnswer<JobTotals>('schedule/totals', news)
+  const { data, error } = useAnswer<JobTotals>(jobs.query('totals', undefined), news)
   if (data === undefined || (data.jobs === 0 && filter === '')) return <Problem error={error} />
   return (
     <div class="totals">
@@ -165,7 +166,7 @@ function JobView({
   readonly run: string
   readonly news: number
 }): JSX.Element {
-  const { data: job, error } = useAnswer<JobDetails>(pathOf(name), news)
+  const { data: job, error } = useAnswer<JobDetails>(jobs.query('get', { job: name }), news)
   const isMissing = error?.code === 'not-found'
   if (job === undefined || isMissing)
     return isMissing ? <p class="empty">There is no job “{name}”.</p> : <Problem error={error} />
@@ -200,8 +201,8 @@ function Actions({
   const [isDeleting, setIsDeleting] = useState(false)
   const pause = (): unknown =>
     run(
-      `${pathOf(name)}/paused`,
-      { method: 'PUT', body: { paused: !isPaused } },
+      jobs.command('pause', { job: name, paused: !isPaused }),
+      {},
       `${isPaused ? 'Resumed' : 'Paused'} ${name}.`,
     )
   return (
@@ -232,7 +233,7 @@ function Actions({
         <Confirm
           title={`Delete “${name}”?`}
           action="Delete the job"
-          command={{ path: pathOf(name), method: 'DELETE' }}
+          command={{ path: jobs.command('delete', { job: name }) }}
           done={`Deleted ${name}.`}
           onClose={(isDone) => {
             setIsDeleting(false)
@@ -256,7 +257,10 @@ function Facts({ job }: { readonly job: JobDetails }): JSX.Element {
   const { name, spec, by, changedMs, isPaused, next, nodes, runs } = job
   const rules = rulesOf(spec)
   const { after = '*' } = spec
-  const { error } = useAnswer(after === '*' || !mayUse('jobs', after) ? null : pathOf(after), job)
+  const { error } = useAnswer(
+    after === '*' || !mayUse('jobs', after) ? null : jobs.query('get', { job: after }),
+    job,
+  )
   return (
     <>
       {spec.description !== undefined && <p class="description">{spec.description}</p>}

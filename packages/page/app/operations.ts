@@ -1,7 +1,7 @@
 // Names the operations of our services as targets. A target is a path, and for an operation also its input as JSON after
 // a `#`. It is a string, so that hooks can compare it with the last one.
 
-import type { LocksOperations, ServiceTypes, StoreOperations } from '@quorate/client'
+import type { JobsOperations, LocksOperations, ServiceTypes, StoreOperations } from '@quorate/client'
 import type { InputOf } from '@quorate/client/base'
 
 function targetsOf<Types extends Pick<ServiceTypes, 'commands' | 'queries' | 'watches'>>(namespace: string) {
@@ -12,5 +12,10 @@ function targetsOf<Types extends Pick<ServiceTypes, 'commands' | 'queries' | 'wa
   return { command: target('commands'), query: target('queries'), watch: target('watches') }
 }
 
+export const jobs = targetsOf<JobsOperations>('jobs')
 export const locks = targetsOf<LocksOperations>('locks')
 export const store = targetsOf<StoreOperations>('store')
+
+/** Returns the target that reads from the node's own state, even without a majority. */
+export const stale = (target: string): string =>
+  target.replace(/^[^#]*/, (url) => `${url}${url.includes('?') ? '&' : '?'}stale=true`)

@@ -8,8 +8,9 @@ import { Attempts } from './attempts.tsx'
 import { At, Empty, Moment, Problem, RoleButton, SureButton } from './components.tsx'
 import { number, timeTaken } from './format.ts'
 import { now, useAnswer, useCommand } from './group.ts'
-import { JobTools, pathOf, Select } from './job-tools.tsx'
+import { JobTools, Select } from './job-tools.tsx'
 import { events, words } from './job-words.ts'
+import { jobs } from './operations.ts'
 import { PagedRows } from './paged-rows.tsx'
 
 /** Duration of the present or last attempt; `null` before the first attempt and between two attempts. */
@@ -53,7 +54,9 @@ export function RunList({ news }: { readonly news: number }): JSX.Element {
       <PagedRows
         label="Runs, the newest first"
         list="runs"
-        query={{ text, status }}
+        target={(page) =>
+          jobs.query('runs', { text: text || undefined, status: status || undefined, ...page })
+        }
         // A search through all outputs costs the node too much to repeat it with each change.
         news={text === '' ? news : 0}
         columns={['', 'Job', 'Due', 'Took', 'Node', '']}
@@ -90,7 +93,7 @@ export function StartButton({
     if (id !== undefined) show(linkBeside(job, id))
     return `Started ${job}.`
   }
-  const start = (): unknown => run(`${pathOf(job)}/runs`, { method: 'POST' }, started)
+  const start = (): unknown => run(jobs.command('run', { job }), {}, started)
   return (
     <>
       <RoleButton needs="client" {...button} disabled={isRunning} onClick={start} />
@@ -100,11 +103,11 @@ export function StartButton({
 }
 
 export function RunView({ id, news }: { readonly id: number; readonly news: number }): JSX.Element {
-  const { data: run, error } = useAnswer<RunDetails>(`runs/${id}`, news)
+  const { data: run, error } = useAnswer<RunDetails>(jobs.query('getRun', { run: id }), news)
   const command = useCommand()
   if (error?.code === 'not-found') return <p class="empty">This run is no longer kept.</p>
   if (run === undefined) return <Problem error={error} />
-  const stop = (): unknown => command.run(`runs/${id}/stop`, { method: 'POST' }, `Stopped run ${id}.`)
+  const stop = (): unknown => command.run(jobs.command('stop', { run: id }), {}, `Stopped run ${id}.`)
   return (
     <>
       <header class="run">

@@ -5,6 +5,7 @@ import type { JSX } from 'preact'
 import { Problem } from './components.tsx'
 import { number } from './format.ts'
 import { isRestricted, prefixesOf, status, useAnswer, usePulse } from './group.ts'
+import { jobs, stale } from './operations.ts'
 
 interface Figure {
   readonly label: string
@@ -30,7 +31,7 @@ export function ServiceTiles(): JSX.Element | null {
   // Like the rest of the overview, the tiles show what the node in use knows, even without a majority.
   // An identity with prefixes gets no sizes of tables, because these count the names of others, too.
   const shapes = useAnswer<MachineShapes>(isRestricted.value ? null : 'machine?stale=true', news)
-  const totals = useAnswer<JobTotals>(hasJobs ? 'schedule/totals?stale=true' : null, news)
+  const totals = useAnswer<JobTotals>(hasJobs ? stale(jobs.query('totals', undefined)) : null, news)
   const shown = services.filter((service) => (service === 'jobs' ? hasJobs : !isRestricted.value))
   if (shown.length === 0) return null
   return (

@@ -8,6 +8,7 @@ import { Empty, Problem } from './components.tsx'
 import { clock, dayAndTime, timeTaken } from './format.ts'
 import { now, useLastAnswer } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
+import { jobs } from './operations.ts'
 import { Rows } from './rows.tsx'
 import { durationOf } from './runs.tsx'
 import { ticksOf } from './ticks.ts'
@@ -49,13 +50,8 @@ export function Timeline({ news }: { readonly news: number }): JSX.Element {
   const stepMs = spanMs / 120
   const untilMs = Math.ceil(now.value / stepMs) * stepMs + (futurePart - back / 4) * spanMs
   const fromMs = untilMs - spanMs
-  const query = new URLSearchParams({
-    fromMs: `${Math.floor(fromMs)}`,
-    untilMs: `${Math.ceil(untilMs)}`,
-    limit: `${shownMax}`,
-    ...(text !== '' && { text }),
-  })
-  const { data, error } = useLastAnswer<Schedule>(`schedule?${query}`, news)
+  const input = { fromMs: Math.floor(fromMs), untilMs: Math.ceil(untilMs), limit: shownMax, text }
+  const { data, error } = useLastAnswer<Schedule>(jobs.query('schedule', input), news)
   const lanes = useMemo(() => lanesOf(data), [data])
   const ticks = ticksOf(fromMs, untilMs)
   const at = (ms: number): string => `${(100 * (Math.max(fromMs, Math.min(ms, untilMs)) - fromMs)) / spanMs}%`

@@ -22,4 +22,5 @@ export type {
 } from './runner/applications.ts'
 export { type JobKind, jobKinds } from './runner/permissions.ts'
 export { type RunnerOptions, runJobs } from './runner/runner.ts'
-export { type JobsNode, jobRoutes } from './server/routes.ts'
+export type { JobsNode } from './server/define.ts'
+export { jobService } from './server/service.ts'

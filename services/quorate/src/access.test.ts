@@ -1,6 +1,7 @@
 // `quorate token` and `quorate page`, with three nodes in this process that need tokens.
 
 import { join } from 'node:path'
+import { typedJson } from '@quorate/client/base'
 import { DevGroup, type DevOptions, openOperatorSocket } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
@@ -59,25 +60,27 @@ test("the audit shows an operator's changes and runs of a job without its variab
   )
   const log: object = { ...levels, child: () => log }
   await using nodes = await DevGroup.open(service, { log: log as DevOptions['log'] })
-  const ask = async (name: 'operator' | 'client', method: 'PUT' | 'POST', url: string, payload?: object) => {
-    const headers = { authorization: `Bearer ${await nodes.createToken(`the-${name}`, { role: name })}` }
-    is(
-      (await nodes.node(1).app.inject({ method, url, headers, ...(payload && { payload }) })).statusCode,
-      201,
-    )
+  const ask = async (name: 'operator' | 'client', command: string, input: object) => {
+    const authorization = `Bearer ${await nodes.createToken(`the-${name}`, { role: name })}`
+    const headers = { authorization, 'content-type': typedJson.mediaType }
+    const request = {
+      method: 'POST',
+      url: `/commands/jobs/${command}`,
+      headers,
+      payload: JSON.stringify(input),
+    } as const
+    is((await nodes.node(1).app.inject(request)).statusCode, 200)
   }
-  await ask('operator', 'PUT', '/jobs/a', {
-    command: `: ${'x'.repeat(3_000)}`,
-    overlap: 'allow',
-    env: { PASSWORD: 'secret' },
-  })
-  for (const name of ['operator', 'client'] as const) await ask(name, 'POST', '/jobs/a/runs')
+  const spec = { command: `: ${'x'.repeat(3_000)}`, overlap: 'allow', env: { PASSWORD: 'secret' } }
+  // This form of an object must not hide its fields.
+  await ask('operator', 'put', { job: 'a', spec: { $object: Object.entries(spec) } })
+  for (const name of ['operator', 'client'] as const) await ask(name, 'run', { job: 'a' })
   const audits = lines.map((line) => JSON.parse(line).audit).filter((each) => each && !each.status)
   equal(
-    audits.map(({ identity, url, body }) => [identity, url, body && Object.keys(body), body?.command.length]),
+    audits.map(({ identity, url, body }) => [identity, url, Object.keys(body), body['spec.command']?.length]),
     [
-      ['the-operator', '/jobs/a', ['command'], 3_004],
-      ['the-operator', '/jobs/a/runs', undefined, undefined],
+      ['the-operator', '/commands/jobs/put', ['job', 'spec.command'], 3_004],
+      ['the-operator', '/commands/jobs/run', ['job'], undefined],
     ],
   )
 })

@@ -122,7 +122,7 @@ test('the list shows the state of each job, and the totals filter it', async (co
 test('a new job is in the list at once, before the node reports a change', async (context) => {
   await put(context, 'older', { command: 'true' })
   const page = await context.show('overview')
-  await page.route('**/schedule/events', () => undefined)
+  await page.route('**/watches/jobs/changes', () => undefined)
   await page.goto(`${context.group.url(1)}/#/new-job`)
   await page.getByRole('option', { name: 'older' }).waitFor()
   await page.getByText('Handler').click()

@@ -58,52 +58,54 @@ test('the report of a deadlock leaves out foreign locks', async () => {
   )
 })
 
+const putJob = (person: Person, job: string, spec: object) =>
+  ask(person, 'POST', '/commands/jobs/put', { job, spec })
+
 test('the report of a cycle of jobs leaves out foreign jobs', async () => {
-  await ask('root', 'PUT', '/jobs/secret', { handler: 'h', after: 'app/first' })
-  await ask('root', 'PUT', '/jobs/app/last', { handler: 'h', after: 'secret' })
-  const { body, text } = await ask('ann', 'PUT', '/jobs/app/first', { handler: 'app/h', after: 'app/last' })
+  await putJob('root', 'secret', { handler: 'h', after: 'app/first' })
+  await putJob('root', 'app/last', { handler: 'h', after: 'secret' })
+  const { body, text } = await putJob('ann', 'app/first', { handler: 'app/h', after: 'app/last' })
   is(body.error.code, 'cycle')
   not.match(text, 'secret')
 })
 
 test('a job may follow all others only if its author sees them all', async () => {
   const alert = { handler: 'app/h', after: '*', on: 'broken' }
-  is((await ask('ann', 'PUT', '/jobs/app/alert', alert)).status, 403)
-  is((await ask('root', 'PUT', '/jobs/app/alert', alert)).status, 201)
+  is((await putJob('ann', 'app/alert', alert)).status, 403)
+  is((await putJob('root', 'app/alert', alert)).status, 200)
 })
 
 test('an attempt goes only to an identity that may see its job, and then belongs to it', async () => {
-  const stream = await send('ann', 'GET', '/attempts?handler=app/work')
+  const stream = await send('ann', 'POST', '/watches/jobs/attempts', { handlers: ['app/work'] })
   const start = async (job: string): Promise<number> => {
-    await ask('root', 'PUT', `/jobs/${job}`, { handler: 'app/work' })
-    return (await ask('root', 'POST', `/jobs/${job}/runs`)).body.runs[0]
+    await putJob('root', job, { handler: 'app/work' })
+    return (await ask('root', 'POST', '/commands/jobs/run', { job })).body.result.runs[0]
   }
   const foreign = await start('foreign')
-  const show = async (run: number): Promise<RunInfo> => (await ask('root', 'GET', `/runs/${run}`)).body
+  const show = async (run: number): Promise<RunInfo> =>
+    (await ask('root', 'POST', '/queries/jobs/getRun', { run })).body.result
   await waitUntil(async () => (await show(foreign)).attempt > 1)
   await start('app/own')
   let text = ''
   for await (const part of (stream.body as ReadableStream).pipeThrough(new TextDecoderStream())) {
     text += part
-    if (/event: run\n.*\n\n/.test(text)) break
+    if (/event: item\n.*\n\n/.test(text)) break
   }
-  const { job, run, token }: HandlerRun = JSON.parse(/event: run\ndata: (.*)/.exec(text)?.[1] ?? '')
+  const { job, run, token }: HandlerRun = JSON.parse(/event: item\ndata: (.*)/.exec(text)?.[1] ?? '').run
   is(job, 'app/own')
   const statuses = []
   for (const person of ['twin', 'root', 'ann'] as const) {
-    statuses.push((await ask(person, 'POST', `/attempts/${run}/lease`, { token })).status)
-    statuses.push((await ask(person, 'POST', `/attempts/${run}/outcome`, { token, ok: true })).status)
+    statuses.push((await ask(person, 'POST', '/commands/jobs/renewAttempt', { run, token })).status)
+    statuses.push((await ask(person, 'POST', '/commands/jobs/endAttempt', { run, token, ok: true })).status)
   }
-  equal(statuses, [410, 410, 410, 410, 200, 204])
+  equal(statuses, [410, 410, 410, 410, 200, 200])
 })
 
 test('one identity cannot take all handlers of a node', async () => {
   const offer = (person: Person, name: string, count: number): Promise<Response> =>
-    send(
-      person,
-      'GET',
-      `/attempts?${Array.from({ length: count }, (_, at) => `handler=app/${name}${at}`).join('&')}`,
-    )
+    send(person, 'POST', '/watches/jobs/attempts', {
+      handlers: Array.from({ length: count }, (_, at) => `app/${name}${at}`),
+    })
   const answers = [await offer('twin', 'a', 50), await offer('twin', 'b', 1), await offer('root', 'b', 51)]
   await Promise.all(answers.map(({ body }) => body?.cancel()))
   equal(
@@ -114,9 +116,9 @@ test('one identity cannot take all handlers of a node', async () => {
 
 test('keys, jobs and runs count to the share of their client', async () => {
   await ask('twin', 'PUT', '/keys/app/counted', 'x')
-  await ask('twin', 'PUT', '/jobs/app/counted', { handler: 'app/none' })
-  await ask('root', 'PUT', '/jobs/app/free', { handler: 'app/none' })
-  await ask('twin', 'POST', '/jobs/app/free/runs')
+  await putJob('twin', 'app/counted', { handler: 'app/none' })
+  await putJob('root', 'app/free', { handler: 'app/none' })
+  await ask('twin', 'POST', '/commands/jobs/run', { job: 'app/free' })
   const { store, jobs } = await group.node(1).replica.read((state) => state)
   const { jobs: count, openRuns } = jobs.accounts.get('twin') ?? {}
   equal([store.accounts.has('twin'), count, openRuns, jobs.accounts.has('root')], [true, 1, 1, false])

@@ -1,7 +1,7 @@
 // `quorate serve`: a node with all services, which share one replica.
 
 import { type CombinedMachine, combine } from '@quorate/core'
-import { jobRoutes, jobs } from '@quorate/jobs'
+import { jobService, jobs } from '@quorate/jobs'
 import { lockHolder, lockService, locks } from '@quorate/locks'
 import { type Routes, type Service, type ServiceNode, serveCommand } from '@quorate/server'
 import type { Command } from '@quorate/server/command-line'
@@ -27,7 +27,7 @@ export async function routes(
   await app.register(lockService.routes, lockNode)
   await app.register(storeService.routes, node.part('store'))
   const holdLock = lockHolder(lockNode)
-  await app.register(jobRoutes({ ...runnerOptions(options), holdLock }), node.part('jobs'))
+  await app.register(jobService({ ...runnerOptions(options), holdLock }).routes, node.part('jobs'))
   serveCluster(app, node, options.port ?? defaultPort)
 }
 

@@ -1,42 +1,26 @@
 // The client of the job service. It uses the service only through HTTP.
 
-import type { ChangeOptions } from '../base/conditions.ts'
-import { headersOf, orNull } from '../base/conditions.ts'
-import { encodeName, encodeQuery } from '../base/encode.ts'
-import { resultOf } from '../base/errors.ts'
-import { follow } from '../base/event-stream.ts'
-import { askOnce } from '../base/exactly-once.ts'
-import type { ClientOptions } from '../base/nodes.ts'
-import { Nodes, type Request } from '../base/nodes.ts'
+import { type InputOf, ServiceCalls } from '../base/calls.ts'
+import { type ChangeOptions, orNull } from '../base/conditions.ts'
+import { encodeJson } from '../base/encode.ts'
+import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import type {
   JobChange,
   JobDetails,
   JobInfo,
-  JobPage,
+  JobSpec,
+  JobsOperations,
   RunDetails,
   RunInfo,
-  RunPage,
-  RunStatus,
   Schedule,
-} from './answers.ts'
-import type { JobSpec } from './job-spec.ts'
-import { type Handler, performWork } from './work.ts'
+} from '../types.ts'
+import { type Handler, type JobCalls, performWork } from './work.ts'
 
-export interface RunFilter {
-  readonly job?: string | undefined
-  readonly status?: RunStatus | undefined
-  /** Text that the output or the message must contain. */
-  readonly text?: string | undefined
-}
+/** `text` is a string that the output or the message must contain. */
+export type RunFilter = Omit<InputOf<JobsOperations['queries']['runs']>, 'cursor' | 'limit'>
 
-export interface ScheduleOptions {
-  /** Default: an hour ago. */
-  readonly fromMs?: number | undefined
-  /** Default: an hour from now. */
-  readonly untilMs?: number | undefined
-  /** Highest number of past runs, and of next due times. Default: 500. */
-  readonly limit?: number | undefined
-}
+/** By default, the period is from an hour ago to an hour from now, with at most 500 past runs and 500 due times. */
+export type ScheduleOptions = Omit<InputOf<JobsOperations['queries']['schedule']>, 'text'>
 
 /**
  * `output`: the next part of the output. `end`: the run has ended.
@@ -60,27 +44,23 @@ export type RunEvent =
  * ```
  */
 export class JobClient implements AsyncDisposable {
-  readonly #nodes: Nodes
+  readonly #calls: JobCalls
   readonly #options: ClientOptions
 
   /** @throws {TypeError} an entry of `urls` is not a URL */
   constructor(options: ClientOptions) {
-    this.#nodes = new Nodes(options.urls, options)
+    this.#calls = openCalls(options)
     this.#options = options
   }
 
   /** Yields the jobs whose names begin with `prefix`, ordered by name. */
-  async *list(prefix = ''): AsyncGenerator<JobInfo> {
-    for (let after: string | null | undefined; after !== null; ) {
-      const page: JobPage = await this.#get('/jobs', { prefix, after, limit: 1_000 })
-      yield* page.jobs
-      after = page.after
-    }
+  list(prefix = ''): AsyncGenerator<JobInfo> {
+    return this.#calls.list('list', { prefix, limit: 1_000 })
   }
 
   /** Returns a job with its next times and its last runs, or `null` if it does not exist. */
   get(job: string): Promise<JobDetails | null> {
-    return orNull(() => this.#get(pathOf(job)))
+    return orNull(() => this.#calls.query('get', { job }))
   }
 
   /**
@@ -89,8 +69,9 @@ export class JobClient implements AsyncDisposable {
    * @throws {ServiceError} `revision-mismatch`: the condition does not hold; `identity-needed`: the job has a command
    *   or request, and the client has not proven who it is
    */
-  put(job: string, spec: JobSpec, options: ChangeOptions = {}): Promise<JobChange> {
-    return this.#change('PUT', pathOf(job), spec, options)
+  async put(job: string, spec: JobSpec, { condition }: ChangeOptions = {}): Promise<JobChange> {
+    // A spec is stored as JSON. So a Date in its `input` becomes a string, and NaN is rejected.
+    return await this.#calls.submit('put', { job, spec: JSON.parse(encodeJson(spec) ?? 'null'), condition })
   }
 
   /**
@@ -98,22 +79,18 @@ export class JobClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `revision-mismatch`: the condition does not hold
    */
-  async delete(job: string, options: ChangeOptions = {}): Promise<boolean> {
-    const deleted = await orNull(async () => {
-      await this.#change('DELETE', pathOf(job), undefined, options)
-      return true
-    })
-    return deleted ?? false
+  async delete(job: string, { condition }: ChangeOptions = {}): Promise<boolean> {
+    return (await orNull(() => this.#calls.submit('delete', { job, condition }))) !== null
   }
 
   /** Pauses a job. Until `resume`, it starts only by hand. @throws {ServiceError} `not-found` */
   async pause(job: string): Promise<void> {
-    await this.#change('PUT', `${pathOf(job)}/paused`, { paused: true })
+    await this.#calls.submit('pause', { job, paused: true })
   }
 
   /** Ends a pause. @throws {ServiceError} `not-found` */
   async resume(job: string): Promise<void> {
-    await this.#change('PUT', `${pathOf(job)}/paused`, { paused: false })
+    await this.#calls.submit('pause', { job, paused: false })
   }
 
   /**
@@ -122,31 +99,27 @@ export class JobClient implements AsyncDisposable {
    * @throws {ServiceError} `not-found`; `not-startable`: the message says why
    */
   async run(job: string): Promise<readonly number[]> {
-    return (await this.#change<{ runs: number[] }>('POST', `${pathOf(job)}/runs`)).runs
+    return (await this.#calls.submit('run', { job })).runs
   }
 
   /** Ends a run. Has no effect if it has ended already. @throws {ServiceError} `not-found` */
   async stop(run: number): Promise<void> {
-    await this.#change('POST', `/runs/${run}/stop`)
+    await this.#calls.submit('stop', { run })
   }
 
   /** Yields runs, the newest first. */
-  async *runs(filter: RunFilter = {}): AsyncGenerator<RunInfo> {
-    for (let before: number | null | undefined; before !== null; ) {
-      const page: RunPage = await this.#get('/runs', { ...filter, before })
-      yield* page.runs
-      before = page.before
-    }
+  runs(filter: RunFilter = {}): AsyncGenerator<RunInfo> {
+    return this.#calls.list('runs', filter)
   }
 
   /** Returns a run with its attempts, or `null` if it does not exist or is no longer kept. */
   getRun(run: number): Promise<RunDetails | null> {
-    return orNull(() => this.#get(`/runs/${run}`))
+    return orNull(() => this.#calls.query('getRun', { run }))
   }
 
   /** Returns the output so far. Only the end of a long output is kept. @throws {ServiceError} `not-found` */
   output(run: number): Promise<string> {
-    return this.#get(`/runs/${run}/output`)
+    return this.#calls.query('output', { run })
   }
 
   /**
@@ -158,23 +131,22 @@ export class JobClient implements AsyncDisposable {
    */
   async *follow(run: number, signal: AbortSignal = new AbortController().signal): AsyncGenerator<RunEvent> {
     let from = 0
-    const request = (): Request => ({ method: 'GET', path: `/runs/${run}/output/events?from=${from}` })
-    for await (const { event, data } of follow(this.#nodes, request, signal)) {
-      if (event === 'output') {
-        const { text, end } = data as { text: string; end: number }
-        const missed = end - text.length - from
-        from = end
-        yield { type: 'output', text, missed }
+    for await (const { value } of this.#calls.stream('output', () => ({ run, from }), signal)) {
+      if (value === null) continue
+      if (value.type === 'end') {
+        yield value
+        return
       }
-      if (event !== 'end') continue
-      yield { type: 'end', run: data as unknown as RunInfo }
-      return
+      const { text, end } = value
+      const missed = end - text.length - from
+      from = end
+      yield { type: 'output', text, missed }
     }
   }
 
   /** Returns what ran, what comes next, and what each node can run. */
   schedule(options: ScheduleOptions = {}): Promise<Schedule> {
-    return this.#get('/schedule', { ...options })
+    return this.#calls.query('schedule', options)
   }
 
   /**
@@ -184,8 +156,7 @@ export class JobClient implements AsyncDisposable {
    * @throws the signal's reason, when the signal fires
    */
   async *changes(signal: AbortSignal): AsyncGenerator<readonly string[]> {
-    for await (const { event, data } of follow(this.#nodes, '/schedule/events', signal))
-      yield event === 'change' ? (data['jobs'] as string[]) : []
+    for await (const { value } of this.#calls.stream('changes', () => undefined, signal)) yield value ?? []
   }
 
   /**
@@ -200,32 +171,18 @@ export class JobClient implements AsyncDisposable {
    */
   work(handlers: Readonly<Record<string, Handler>>, signal: AbortSignal): Promise<void> {
     // Separate connections, because `performWork` may have to switch to a node that permits handlers.
-    const nodes = new Nodes(this.#options.urls, this.#options)
-    return performWork(nodes, handlers, signal).finally(() => nodes.close())
+    const calls = openCalls(this.#options)
+    return performWork(calls, handlers, signal).finally(() => calls.nodes.close())
   }
 
   async close(): Promise<void> {
-    this.#nodes.close()
+    this.#calls.nodes.close()
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
-
-  async #get<T>(path: string, query: Readonly<Record<string, unknown>> = {}): Promise<T> {
-    const search = encodeQuery(query)
-    return resultOf(await this.#nodes.ask(() => ({ method: 'GET', path: `${path}?${search}` })))
-  }
-
-  async #change<T>(
-    method: 'PUT' | 'POST' | 'DELETE',
-    path: string,
-    body?: object,
-    { condition = 'any' }: ChangeOptions = {},
-  ): Promise<T> {
-    const request = { method, path, headers: headersOf(condition), body }
-    return resultOf(await askOnce(this.#nodes, request))
-  }
 }
 
-const pathOf = (job: string): string => `/jobs/${encodeName('job', job)}`
+const openCalls = (options: ClientOptions): JobCalls =>
+  new ServiceCalls(new Nodes(options.urls, options), 'jobs')

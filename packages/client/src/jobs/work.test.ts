@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
+import { ServiceCalls } from '../base/calls.ts'
 import { Nodes } from '../base/nodes.ts'
 import { performWork, type Work } from './work.ts'
 
@@ -19,17 +20,20 @@ interface Run {
   readonly answerMs?: number
 }
 
+const formatLease = (leaseMs: number, isStopped = false): string =>
+  JSON.stringify({ result: { leaseMs, isStopped } })
+
 /** Lets an application perform one run, whose handler is `greet`, until `stop` ends the application. */
 async function perform({ greet, answer, stop, answerMs = 2_000 }: Run): Promise<void> {
   let events: ServerResponse
   const server = createServer((request, response) => {
-    if (request.method !== 'GET') return void answer(request, response, events)
+    if (request.url !== '/watches/jobs/attempts') return void answer(request, response, events)
     events = response.writeHead(200, { 'content-type': 'text/event-stream' })
-    events.write('event: run\ndata: {"run":1,"token":5,"handler":"greet"}\n\n')
+    events.write('event: item\ndata: {"type":"run","run":{"run":1,"token":5,"handler":"greet"}}\n\n')
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const nodes = new Nodes([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], { answerMs })
-  await performWork(nodes, { greet }, stop.signal)
+  await performWork(new ServiceCalls(nodes, 'jobs'), { greet }, stop.signal)
   nodes.close()
   server.closeAllConnections()
   server.close()
@@ -51,8 +55,8 @@ test('output is sent only once, even if the handler ends while its lease is bein
         renewal.dispatchEvent(new Event('begin'))
         await sleep(200)
       }
-      response.end('{"leaseMs":2000,"isStopped":false}')
-      if (request.url?.endsWith('outcome')) stop.abort()
+      response.end(formatLease(2000))
+      if (request.url?.endsWith('endAttempt')) stop.abort()
     },
   })
   equal(outputs, ['', 'Hello\n', ''])
@@ -71,7 +75,7 @@ test('the signal of a handler that was blocked beyond its lease has fired, befor
       performance.now = now
       stop.abort()
     },
-    answer: (_, response) => response.end('{"leaseMs":200000,"isStopped":false}'),
+    answer: (_, response) => response.end(formatLease(200000)),
   })
   equal(seen, [false, true])
 })
@@ -88,7 +92,7 @@ test('an application waits for its first lease as long as the node answers', asy
       // The group stands still for a minute.
       const passedMs = Math.min(++requests, 12) * 5_000
       performance.now = () => now.call(performance) + passedMs
-      response.end(JSON.stringify({ leaseMs: requests <= 12 ? 0 : 60_000, isStopped: false }))
+      response.end(formatLease(requests <= 12 ? 0 : 60_000))
       if (requests === 1) stop.abort()
     },
   })
@@ -112,8 +116,8 @@ test('only the end of a long output is sent, and a request without an answer is 
       const { output } = JSON.parse(await text(request))
       sizes.push(output.length)
       if (sizes.length > 1 && isSilent) request.socket.destroy()
-      else response.end('{"leaseMs":5000,"isStopped":false}')
-      if (request.url?.endsWith('outcome')) stop.abort()
+      else response.end(formatLease(5000))
+      if (request.url?.endsWith('endAttempt')) stop.abort()
     },
   })
   ok(sizes.length < 20, `${sizes.length} requests`)
@@ -134,14 +138,14 @@ test('after a stop, the whole output is sent, and an outcome without an answer i
       stop.abort()
     },
     async answer(request, response, events) {
-      stopRun = () => events.write('event: stop\ndata: {"run":1}\n\n')
+      stopRun = () => events.write('event: item\ndata: {"type":"stop","run":1}\n\n')
       const body = JSON.parse(await text(request))
-      if (request.url?.endsWith('outcome') && ++outcomes === 1) {
+      if (request.url?.endsWith('endAttempt') && ++outcomes === 1) {
         request.socket.destroy()
         return
       }
       output += body.output
-      response.end(`{"leaseMs":5000,"isStopped":${output !== ''}}`)
+      response.end(formatLease(5000, output !== ''))
     },
   })
   equal([output.length, outcomes], [written.length + 1, 2])
@@ -160,7 +164,7 @@ test('a run begins even if its node answers only the second request for a lease'
       stop.abort()
     },
     answer(_, response) {
-      if (++requests > 1) response.end('{"leaseMs":5000,"isStopped":false}')
+      if (++requests > 1) response.end(formatLease(5000))
     },
   })
   clearTimeout(timer)
@@ -180,7 +184,7 @@ test('if a lease has ended before the answer of the node arrives, the handler wa
     async answer(_, response) {
       const isLate = ++requests === 1
       if (isLate) await sleep(200)
-      response.end(`{"leaseMs":${isLate ? 100 : 5_000},"isStopped":false}`)
+      response.end(formatLease(isLate ? 100 : 5_000))
     },
   })
   ok(requestsBefore > 1, `${requestsBefore} requests`)
@@ -200,11 +204,11 @@ test('no outcome is sent for a handler that was aborted because its node was sil
     answer({ url }, response) {
       paths.push(url)
       // The node answers only the first request in time.
-      if (paths.length === 1) response.end('{"leaseMs":1000,"isStopped":false}')
+      if (paths.length === 1) response.end(formatLease(1000))
     },
   })
   equal(
-    paths.filter((path) => !path?.endsWith('lease')),
+    paths.filter((path) => !path?.endsWith('renewAttempt')),
     [],
   )
 })

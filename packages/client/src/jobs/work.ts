@@ -5,14 +5,15 @@
 // application or the node is cut off.
 
 import { Lease, RenewableLease } from '@quorate/lease'
-import { encodeQuery } from '../base/encode.ts'
-import { failureOf } from '../base/errors.ts'
-import { follow } from '../base/event-stream.ts'
+import type { ServiceCalls } from '../base/calls.ts'
+import { errorOf, hasResult } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
-import { type Nodes, pause } from '../base/nodes.ts'
+import { pause } from '../base/nodes.ts'
 import { NoAnswer } from '../base/transport.ts'
-import type { HandlerRun, RunLease } from './answers.ts'
+import type { HandlerRun, JobsOperations, RunLease } from '../types.ts'
 import { Output } from './output.ts'
+
+export type JobCalls = ServiceCalls<JobsOperations>
 
 /** The run that a handler receives. */
 export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
@@ -48,21 +49,21 @@ const retryMs = 200
 
 /** Performs runs until the signal fires, and then waits until the last one has ended. */
 export async function performWork(
-  nodes: Nodes,
+  calls: JobCalls,
   handlers: Readonly<Record<string, Handler>>,
   signal: AbortSignal,
 ): Promise<void> {
-  const query = encodeQuery({ handler: Object.keys(handlers) })
+  const input = { handlers: Object.keys(handlers) }
   const patience = { untilMs: Number.POSITIVE_INFINITY }
   const performers = new Set<Performer>()
   try {
-    for await (const { event, data, node } of follow(nodes, `/attempts?${query}`, signal, patience)) {
-      if (event === 'stop')
+    for await (const { value, node } of calls.stream('attempts', () => input, signal, patience)) {
+      if (value?.type === 'stop')
         for (const performer of performers)
-          if (performer.run.run === data['run']) performer.abort(new Error('The run was stopped'))
-      if (event !== 'run') continue
-      const run = data as unknown as HandlerRun
-      const performer = new Performer(nodes, node, run)
+          if (performer.run.run === value.run) performer.abort(new Error('The run was stopped'))
+      if (value?.type !== 'run') continue
+      const { run } = value
+      const performer = new Performer(calls, node, run)
       performers.add(performer)
       void performer.perform(handlers[run.handler] as Handler).finally(() => performers.delete(performer))
     }
@@ -73,13 +74,15 @@ export async function performWork(
   }
 }
 
+type Outcome = { readonly ok: boolean; readonly message?: string }
+
 const nodeLost = (): Error => new Error('The node that sent this run does not answer')
 
 /** Performs one run. */
 class Performer {
   readonly run: HandlerRun
   readonly ended: Promise<void>
-  readonly #nodes: Nodes
+  readonly #calls: JobCalls
   readonly #node: Node
   /** The lease that the node grants. Once it has ended, the node no longer waits for the outcome. `null` at first. */
   #lease: RenewableLease | null = null
@@ -97,9 +100,9 @@ class Performer {
   #last: Promise<unknown> = Promise.resolve()
 
   /** @param node node that sent the run. Only this node can renew the lease */
-  constructor(nodes: Nodes, node: Node, run: HandlerRun) {
+  constructor(calls: JobCalls, node: Node, run: HandlerRun) {
     this.run = run
-    this.#nodes = nodes
+    this.#calls = calls
     this.#node = node
     this.ended = new Promise((resolve) => this.#finished.signal.addEventListener('abort', () => resolve()))
   }
@@ -127,7 +130,7 @@ class Performer {
     if (!lease.signal.aborted) await this.#report(outcome, lease)
   }
 
-  async #call(handler: Handler, signal: AbortSignal): Promise<object> {
+  async #call(handler: Handler, signal: AbortSignal): Promise<Outcome> {
     const log = (line: string): void => this.#output.add(`${line}\n`)
     try {
       await handler({ ...this.run, signal, log })
@@ -147,7 +150,7 @@ class Performer {
 
   async #renew(): Promise<void> {
     const sentAtMs = performance.now()
-    const answer = await this.#send('lease', {})
+    const answer = await this.#send()
     if (answer instanceof NoAnswer) {
       // If the node was shut down, the connection is refused. The run can then begin elsewhere before the lease ends.
       if (answer.isRefused) (this.#lease ?? this.#wanted).end(nodeLost())
@@ -155,9 +158,8 @@ class Performer {
       return
     }
     this.#heardAtMs = performance.now()
-    const failure = failureOf(answer)
-    if (failure !== null) return this.abort(new Error(failure.message))
-    const { leaseMs, isStopped } = answer.body as RunLease
+    if (!hasResult(answer)) return this.abort(errorOf(answer))
+    const { leaseMs, isStopped } = this.#calls.read<RunLease>(answer)
     if (isStopped) this.abort(new Error('The run was stopped'))
     const expiresAtMs = sentAtMs + leaseMs
     // The lease has already ended if the answer is late, for example because this process was suspended.
@@ -168,28 +170,26 @@ class Performer {
   }
 
   /** Reports the outcome. Repeats this until the node answers or the lease ends, even if the run was stopped. */
-  async #report(outcome: object, { signal: lost }: Lease): Promise<void> {
+  async #report(outcome: Outcome, { signal: lost }: Lease): Promise<void> {
     await this.#last
     // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest first.
     while ((this.#unconfirmed !== '' || this.#output.length > outputMax) && !lost.aborted) await this.#renew()
-    let answer = await this.#send('outcome', outcome)
-    while (answer instanceof NoAnswer && !lost.aborted) answer = await this.#send('outcome', outcome)
+    let answer = await this.#send(outcome)
+    while (answer instanceof NoAnswer && !lost.aborted) answer = await this.#send(outcome)
   }
 
-  #send(path: 'lease' | 'outcome', body: object) {
-    const answer = this.#last.then(() => this.#attempt(path, body))
+  /** Reports the outcome, or renews the lease if there is none. */
+  #send(outcome?: Outcome) {
+    const answer = this.#last.then(() => this.#attempt(outcome))
     this.#last = answer
     return answer
   }
 
-  async #attempt(path: 'lease' | 'outcome', body: object) {
+  async #attempt(outcome: Outcome | undefined) {
     this.#unconfirmed ||= this.#output.take(outputMax)
-    const answer = await this.#nodes.attempt(this.#node, {
-      method: 'POST',
-      path: `/attempts/${this.run.run}/${path}`,
-      body: { token: this.run.token, output: this.#unconfirmed, ...body },
-      stays: true,
-    })
+    const input = { run: this.run.run, token: this.run.token, output: this.#unconfirmed, ...outcome }
+    const request = this.#calls.request('commands', outcome ? 'endAttempt' : 'renewAttempt', input)
+    const answer = await this.#calls.nodes.attempt(this.#node, { ...request, stays: true })
     if (answer instanceof NoAnswer) await pause(retryMs)
     else this.#unconfirmed = ''
     return answer

@@ -7,13 +7,14 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { RunInfo } from '@quorate/client'
 import { JobClient, type RunEvent } from '@quorate/client'
+import { typedJson } from '@quorate/client/base'
 import { eventText, listen } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import type { JobsReplica } from '../machine/machine.ts'
 import { type Job, type Run, runKey } from '../machine/state.ts'
 import { infoOf } from '../server/job-info.ts'
-import { OutputFeed } from '../server/output-feed.ts'
+import { followRun } from '../server/operations/runs.ts'
 import { type Context, headers, openJobs } from '../server/service.test-support.ts'
 
 const test = suite<Context>('job client')
@@ -37,6 +38,24 @@ async function codeOf(request: Promise<unknown>): Promise<string> {
     () => 'none',
     ({ code }) => code,
   )
+}
+
+/** Returns the result of a query in plain JSON. */
+async function query(group: Context['group'], name: string, payload: object) {
+  const url = `/queries/jobs/${name}`
+  return (await group.node(2).app.inject({ method: 'POST', url, headers, payload })).json().result
+}
+
+/** Opens the feed of the watch `output`, which then runs only when the test calls it. */
+function openFeed(replica: JobsReplica, run: Run) {
+  const ends: (() => void)[] = []
+  const call = { node: { replica }, wake() {}, defer: (end: () => void) => ends.push(end) }
+  const next = followRun(run, 0, call as never)
+  return {
+    next,
+    nextStatus: () => next()?.map((value) => value.type === 'end' && value.run.status),
+    [Symbol.dispose]: () => ends[0]?.(),
+  }
 }
 
 test('a job is created, replaced, paused and deleted', async ({ client }) => {
@@ -66,7 +85,7 @@ test('a contradictory job is refused, and the error says why', async ({ client }
     .put('bad', { every: '1h', at: '2030-01-01T00:00:00Z', command: 'x' })
     .catch((e) => e)
   is(error.code, 'bad-request')
-  is(error.message, "a job can have only one of 'cron', 'every', 'at' and 'after' (got every, at)")
+  match(error.message, "a job can have only one of 'cron', 'every', 'at' and 'after' (got every, at)")
 })
 
 test('an input that is nested too deeply, and a command with a NUL, are refused', async ({ client }) => {
@@ -80,6 +99,48 @@ test('an input that is nested too deeply, and a command with a NUL, are refused'
     { command: 'x', env: { A: '\0' } },
   ])
     is(await codeOf(client.put('bad', spec)), 'bad-request')
+})
+
+test('a spec is stored as JSON, or rejected', async ({ client, group }) => {
+  await client.put('json', { handler: 'x', input: { at: new Date(0), no: undefined }, cron: undefined })
+  const spec = { handler: 'x', input: { at: '1970-01-01T00:00:00.000Z' } }
+  equal([(await client.get('json'))?.spec, (await client.put('json', spec)).changed], [spec, false])
+  is(await codeOf(client.put('json', { handler: 'x', input: [Number.NaN] })), 'bad-request')
+  const put = (input: unknown) =>
+    group.node(1).app.inject({
+      method: 'POST',
+      url: '/commands/jobs/put',
+      headers: { ...headers, 'content-type': typedJson.mediaType },
+      payload: JSON.stringify(typedJson.encode({ job: 'json', spec: { ...spec, input, cron: undefined } })),
+    })
+  is((await put({ ...spec.input, no: undefined })).json().result.changed, false)
+  for (const part of [
+    Number.NaN,
+    1n,
+    new Date(0),
+    new Map(),
+    new Uint8Array(1),
+    JSON.parse('{"__proto__":1}'),
+  ])
+    is((await put([part])).statusCode, 400, String(part))
+  await client.delete('json')
+})
+
+test('each kind of name has the same rules wherever it occurs', async ({ client, group }) => {
+  for (const lock of ['', 'a\0b', '__proto__', '\ud800', 'x'.repeat(513)])
+    is(await codeOf(client.put('named', { handler: 'x', lock })), 'bad-request', lock)
+  for (const name of ['', '..', '__proto__', 'a b', 'x'.repeat(101)]) {
+    const codes = [
+      client.put(name, { handler: 'x' }),
+      client.put('named', { handler: name }),
+      client.put('named', { handler: 'x', after: name }),
+      client.work({ [name]: () => {} }, new AbortController().signal),
+      group.node(1).replica.submit.put({ name, spec: yearly, condition: 'any', by: 'ann' }),
+    ].map(codeOf)
+    equal(await Promise.all(codes), [...Array(4).fill('bad-request'), 'invalid'], name)
+  }
+  await client.put('named', { handler: 'x', lock: 'x'.repeat(512) })
+  await client.delete('named')
 })
 
 test('the next time of a job is known as soon as the job is stored', async ({ client, group }) => {
@@ -134,19 +195,19 @@ test('jobs are listed by name, and found by text and state', async ({ client, gr
   for (const name of ['list/a', 'list/b', 'list/c'])
     await client.put(name, { command: `echo ${name.toUpperCase()}` })
   await client.pause('list/b')
-  const names = async (query: string): Promise<string[]> => {
-    const answer = await group.node(2).app.inject({ url: `/jobs?${query}`, headers })
-    return [...answer.json().jobs.map(({ name }: { name: string }) => name), answer.json().after]
+  const names = async (input: object): Promise<string[]> => {
+    const { items, cursor } = await query(group, 'list', input)
+    return [...items.map(({ name }: { name: string }) => name), cursor]
   }
   equal(
     (await all(client.list('list/'))).map(({ name }) => name),
     ['list/a', 'list/b', 'list/c'],
   )
-  equal(await names('prefix=list/&limit=2'), ['list/a', 'list/b', 'list/b'])
-  equal(await names('prefix=list/&limit=2&after=list/b'), ['list/c', null])
-  equal(await names('text=echo%20list/c'), ['list/c', null])
-  equal(await names('state=paused'), ['list/b', null])
-  equal(await names('prefix=list/&state=failed'), [null])
+  equal(await names({ prefix: 'list/', limit: 2 }), ['list/a', 'list/b', 'list/b'])
+  equal(await names({ prefix: 'list/', limit: 2, cursor: 'list/b' }), ['list/c', null])
+  equal(await names({ text: 'echo list/c' }), ['list/c', null])
+  equal(await names({ state: 'paused' }), ['list/b', null])
+  equal(await names({ prefix: 'list/', state: 'failed' }), [null])
 })
 
 test('a run is started by hand, followed live, and found by its output', async ({ client }) => {
@@ -278,9 +339,14 @@ test('if a handler logs more than is kept, the output of its run says how much w
 
 test('a node at its limit of handlers refuses new ones, and accepts known ones', async ({ group }) => {
   const open = async (prefix: string): Promise<[status: number, end: () => void]> => {
-    const handlers = Array.from({ length: 100 }, (_, number) => `handler=${prefix}${number}`).join('&')
+    const handlers = Array.from({ length: 100 }, (_, number) => `${prefix}${number}`)
     const stop = new AbortController()
-    const { status } = await fetch(`${group.url(1)}/attempts?${handlers}`, { signal: stop.signal })
+    const { status } = await fetch(`${group.url(1)}/watches/jobs/attempts`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ handlers }),
+      signal: stop.signal,
+    })
     return [status, () => stop.abort()]
   }
   const [first, end] = await open('a')
@@ -309,9 +375,10 @@ test('runs are listed by pages, the newest first, and a waiting one can be stopp
     (await all(client.runs({ job: 'many' }))).map(({ id }) => id),
     ids,
   )
-  const url = `/runs?job=many&limit=1&before=${ids[0]}`
-  const { runs, before } = (await group.node(1).app.inject({ url, headers })).json()
-  equal([runs[0].id, before], [ids[1], ids[1]])
+  for (const filter of [{ job: 'many' }, {}]) {
+    const { cursor } = await query(group, 'runs', { ...filter, limit: 1 })
+    is((await query(group, 'runs', { ...filter, limit: 1, cursor })).items[0].id, ids[1])
+  }
   is(await codeOf(client.stop(1_000_000)), 'not-found')
   await client.stop(ids[0] as number)
 })
@@ -320,7 +387,8 @@ test('a client that follows a run learns how much of a long output it has missed
   const server = createServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' })
     response.write(
-      eventText('output', { text: 'abc', end: 3 }) + eventText('output', { text: 'xyz', end: 10 }),
+      eventText('item', { type: 'output', text: 'abc', end: 3 }) +
+        eventText('item', { type: 'output', text: 'xyz', end: 10 }),
     )
   })
   await using reader = new JobClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })
@@ -334,8 +402,8 @@ test('a client also learns that the whole output of a run was dropped', () => {
   const run = { id: 1, endedMs: null, output: { start: 7, end: 7 } } as Run
   const state = { runs: new Map([[runKey(1), run]]), outputs: { prefix: () => [] } }
   const replica = { state, subscribe: () => () => {} } as unknown as JobsReplica
-  const feed = new OutputFeed(replica, run, 0, () => {})
-  equal([feed.next(), feed.next()], [eventText('output', { text: '', end: 7 }), ''])
+  using feed = openFeed(replica, run)
+  equal([feed.next(), feed.next()], [[{ type: 'output', text: '', end: 7 }], []])
 })
 
 test('deleting a job sends the event `end` to clients that follow its run', async ({ client }) => {
@@ -356,7 +424,8 @@ test('the event `end` is also sent for a run that was just deleted', async ({ cl
   await client.delete('brief')
   while ((await client.getRun(run.id)) !== null) await sleep(5)
   await replica.read(() => null)
-  match(new OutputFeed(replica, run, 0, () => {}).next(), /^event: end\n.*"status":"stopped"/)
+  using feed = openFeed(replica, run)
+  equal(feed.nextStatus(), ['stopped'])
 })
 
 test('the event `end` has the result of a run even if its record was deleted meanwhile', async ({
@@ -367,12 +436,11 @@ test('the event `end` has the result of a run even if its record was deleted mea
   const { replica } = group.node(1)
   const find = (id: number) => replica.read(({ runs }) => runs.get(runKey(id)))
   const [id = 0] = await client.run('one-kept')
-  const feed = new OutputFeed(replica, (await find(id)) as Run, 0, () => {})
+  using feed = openFeed(replica, (await find(id)) as Run)
   while ((await find(id))?.endedMs === null) await sleep(5)
   await client.run('one-kept')
   while ((await find(id)) !== undefined) await sleep(5)
-  match(feed.next(), /^event: end\n.*"status":"succeeded"/)
-  feed.close()
+  equal(feed.nextStatus(), ['succeeded'])
 })
 
 test('a skipped run appears only in schedules that include its due time', async ({ client }) => {

@@ -1,11 +1,11 @@
 // Jobs that run after other jobs (`after`, `on`), such as alerts.
 
-import type { JobCause, JobEvent, JobSpec } from '@quorate/client'
+import type { JobEvent, JobSpec } from '@quorate/client'
 import type { Context } from '@quorate/core'
 import { lastLinesOf } from './output.ts'
 import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
-import { changeJob, type Draft, type Job, runKey } from './state.ts'
+import { changeJob, type Draft, type Job, type JobCause, runKey } from './state.ts'
 
 /** Any job, as the value of `after`. */
 const any = '*'

@@ -1,9 +1,9 @@
-// A job as its author writes it: in a file, in the shell, on the page or over HTTP. The type `JobSpec` of
-// `@quorate/client` explains the fields.
+// A job as its author writes it: in a file, in the shell, on the page or over HTTP.
 
 import type { JobSpec } from '@quorate/client'
 import { durationForm, parseDuration } from '@quorate/client/base'
 import { cronProblem } from '@quorate/core/cron'
+import { lockName } from '@quorate/locks/names'
 import { z } from 'zod'
 
 /** A hundred years. Times that are this far ahead are still exact numbers and valid dates. */
@@ -71,9 +71,15 @@ const hasHugeNumber = (value: unknown): boolean =>
     ? !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)
     : typeof value === 'object' && value !== null && Object.values(value).some(hasHugeNumber)
 
+/** Returns whether JSON would lose a part of a value. Typed JSON can carry a bigint, or a Map, for example. */
+function isLostInJson(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return typeof value === 'bigint'
+  const isPlain = Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]'
+  return !isPlain || Object.hasOwn(value, '__proto__') || Object.values(value).some(isLostInJson)
+}
+
 /**
- * A value that was received as JSON. `z.json()` would check this again, which takes about 50 ms for a large value. A list
- * of jobs would then block the replica for seconds.
+ * A JSON value. `z.json()` takes about 50 ms for a large value. A list of jobs would then block the replica for seconds.
  */
 const json = z
   .unknown()
@@ -81,6 +87,7 @@ const json = z
     error: `must have at most ${levelsMax - 1} nested levels`,
     abort: true,
   })
+  .refine((value) => !isLostInJson(value), 'must be plain JSON, without the key __proto__')
   .refine((value) => !hasHugeNumber(value), 'must have only numbers below 2^53: write larger ones as strings')
 
 const variableName = z
@@ -95,84 +102,182 @@ export const httpUrl = z.url({ protocol: /^https?$/ }).max(2_000)
 
 const request = z
   .strictObject({
-    url: httpUrl.optional(),
-    urlFile: secretFile.optional(),
-    method: z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']).optional(),
+    url: httpUrl.optional().describe('A request has exactly one of `url` and `urlFile`'),
+    urlFile: secretFile
+      .optional()
+      .describe(
+        "Path of a file on the node that contains a secret URL. The job's `user` must be able to read it",
+      ),
+    method: z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']).optional().describe('Default: POST'),
     headers: z.record(z.string().max(200), z.string().max(4_000)).optional(),
-    headerFiles: z.record(z.string().max(200), secretFile).optional(),
+    headerFiles: z
+      .record(z.string().max(200), secretFile)
+      .optional()
+      .describe('Secret headers. Each value is the path of a file on the node, as for `urlFile`'),
     body: z.string().max(30_000).optional(),
   })
   .refine(
     ({ url, urlFile }) => (url === undefined) !== (urlFile === undefined),
     "must have exactly one of 'url' and 'urlFile'",
   )
+  .meta({ title: 'JobRequest', description: 'An HTTP request. It succeeds with a status from 200 to 299' })
 
 /** Returns whether a job needs a user of its node: to run its command, or to read the secrets of its request. */
 export const needsUser = ({ command, request }: Pick<JobSpec, 'command' | 'request'>): boolean =>
   command !== undefined || request?.urlFile !== undefined || request?.headerFiles !== undefined
 
-const limits = z.strictObject({
-  cpu: aboveZero.refine((given) => parseDuration(given) % 1_000 === 0, 'must be whole seconds').optional(),
-  memoryMb: z
-    .int()
-    .min(1)
-    .max(2 ** 30)
-    .optional(),
-  nice: z.int().min(0).max(19).optional(),
-})
+const limits = z
+  .strictObject({
+    cpu: aboveZero
+      .refine((given) => parseDuration(given) % 1_000 === 0, 'must be whole seconds')
+      .optional()
+      .describe('CPU time. The operating system counts whole seconds'),
+    memoryMb: z
+      .int()
+      .min(1)
+      .max(2 ** 30)
+      .optional()
+      .describe('Address space of each process, in MiB'),
+    nice: z.int().min(0).max(19).optional().describe('Niceness, from 0 to 19'),
+  })
+  .meta({ title: 'JobLimits', description: 'Limits of each process of a command' })
 
-export const jobEvent = z.enum(['success', 'failure', 'broken', 'recovered', 'overdue'])
+export const jobEvent = z
+  .enum(['success', 'failure', 'broken', 'recovered', 'overdue'])
+  .meta({
+    title: 'JobEvent',
+    description:
+      'An event of a job after which other jobs can run. `broken`: its first failure, or the first since its last success. ' +
+      '`recovered`: its first success after a failure, or after it was overdue',
+  })
 
 /** The fields of a job, without a check for contradictions between them. */
 export const jobFields = z.strictObject({
   description: z.string().max(1_000).optional(),
 
   // The schedule. Without any of these fields, the job runs only by hand.
-  cron: z.string().max(200).optional(),
-  timeZone: z.string().max(100).optional(),
-  every: atLeast(1_000, '1s').optional(),
-  at: instant.optional(),
-  after: z.union([jobName, z.literal('*')]).optional(),
-  on: jobEvent.optional(),
+  cron: z.string().max(200).optional().describe('Cron expression, such as `0 2 * * *`'),
+  timeZone: z
+    .string()
+    .max(100)
+    .optional()
+    .describe('Time zone of `cron`, such as `Europe/Berlin`. Default: UTC'),
+  every: atLeast(1_000, '1s').optional().describe('Time between two starts, at least 1s'),
+  at: instant.optional().describe('Runs once, at this time, such as `2027-01-01T02:00:00Z`'),
+  after: z
+    .union([jobName, z.literal('*')])
+    .optional()
+    .describe('Runs after this other job, or after any other job (`*`)'),
+  on: jobEvent.optional().describe('Event of the job in `after` that starts this one. Default: success'),
 
   // The work.
-  command: commandText.max(30_000).regex(/\S/, 'must not be empty').optional(),
-  user: word.optional(),
-  directory: commandText.max(4_000).optional(),
+  command: commandText
+    .max(30_000)
+    .regex(/\S/, 'must not be empty')
+    .optional()
+    .describe('Command line for `sh -c`'),
+  user: word
+    .optional()
+    .describe(
+      'User who runs the command, and reads the files with secrets. ' +
+        "Default: the node's first permitted user",
+    ),
+  directory: commandText
+    .max(4_000)
+    .optional()
+    .describe("Working directory of the command. Default: the user's home"),
   env: z.record(variableName, commandText.max(10_000)).optional(),
-  envFiles: z.record(variableName, secretFile).optional(),
+  envFiles: z
+    .record(variableName, secretFile)
+    .optional()
+    .describe(
+      'Secret environment variables. ' +
+        'Each value is the path of a file on the node, which `user` must be able to read',
+    ),
   limits: limits.optional(),
   request: request.optional(),
-  handler: jobName.optional(),
-  input: json.optional(),
+  handler: jobName
+    .optional()
+    .describe('Name of a function in an application that is connected to the service'),
+  input: json.optional().describe('Argument of the handler'),
 
   // The nodes.
-  nodes: z.enum(['any', 'every']).optional(),
-  tag: word.optional(),
-  lock: z.string().min(1).max(200).optional(),
+  nodes: z
+    .enum(['any', 'every'])
+    .optional()
+    .describe('`any`: one node performs the run. `every`: each suitable node gets its own run. Default: any'),
+  tag: word.optional().describe('Tag that a node must have to run the job'),
+  lock: lockName.optional().describe('Lock that a run holds'),
 
   // Rules for runs that cannot begin or end as planned.
-  overlap: z.enum(['skip', 'allow', 'queue', 'replace']).optional(),
-  missed: z.enum(['once', 'skip', 'all']).optional(),
-  missedFor: atLeast(60_000, '1m').optional(),
-  retries: z.int().min(0).max(100).optional(),
-  retryAfter: duration.optional(),
+  overlap: z
+    .enum(['skip', 'allow', 'queue', 'replace'])
+    .optional()
+    .describe(
+      'Rule for a run that is due while another run of the job has not ended. With `queue`, one run waits. ' +
+        'With `replace`, the other run is ended first. Default: `skip`, or `allow` for a job with `after`',
+    ),
+  missed: z
+    .enum(['once', 'skip', 'all'])
+    .optional()
+    .describe(
+      'Rule for times at which the group could not run the job. ' +
+        '`once`: one run makes up for all times of an outage. ' +
+        '`all`: each time gets its run, one after the other. `skip`: they get no run. ' +
+        'A time is not missed if its run is at most a minute late, and starts before the next time. ' +
+        'Default: once',
+    ),
+  missedFor: atLeast(60_000, '1m')
+    .optional()
+    .describe('Missed times that are longer ago than this get no run. Minimum: 1m. Default: 1d'),
+  retries: z
+    .int()
+    .min(0)
+    .max(100)
+    .optional()
+    .describe('Number of retries after a failure. Default: 0, or 10 if `on` is not `success`'),
+  retryAfter: duration
+    .optional()
+    .describe('Time before the first retry. It doubles with each further retry, up to an hour. Default: 10s'),
   timeout: aboveZero
     .refine((given) => parseDuration(given) <= timeoutMsMax, 'must be at most 24d')
-    .optional(),
-  whenLost: z.enum(['retry', 'fail']).optional(),
-  delay: duration.optional(),
-  expires: instant.optional(),
-  overdueAfter: atLeast(60_000, '1m').optional(),
+    .optional()
+    .describe('Longest time of an attempt. Default: 1d, or 5m for a request'),
+  whenLost: z
+    .enum(['retry', 'fail'])
+    .optional()
+    .describe(
+      'Rule for a run whose node dies. `retry`: the run starts again, on another node if possible. ' +
+        '`fail`: the run ends as lost. After five lost nodes, the run ends as lost even with `retry`. ' +
+        'Default: retry',
+    ),
+  delay: duration
+    .optional()
+    .describe('Maximum of a random delay before each run, unless a person starts it. Default: 0s'),
+  expires: instant.optional().describe('No run starts after this time'),
+  overdueAfter: atLeast(60_000, '1m')
+    .optional()
+    .describe('The job is overdue if no run has succeeded for this long. Minimum: 1m'),
 
   // The history.
-  keepRuns: z.int().min(1).max(1_000).optional(),
-  keepFor: aboveZero.optional(),
+  keepRuns: z
+    .int()
+    .min(1)
+    .max(1_000)
+    .optional()
+    .describe('Number of ended runs to keep, for each node if the job runs on every node. Default: 20'),
+  keepFor: aboveZero.optional().describe('How long to keep ended runs. Default: 30d'),
 })
 
-export const jobSpec = jobFields.superRefine((spec, context) => {
-  for (const message of problemsOf(spec)) context.addIssue(message)
-})
+export const jobSpec = jobFields
+  .superRefine((spec, context) => {
+    for (const message of problemsOf(spec)) context.addIssue(message)
+  })
+  .meta({
+    title: 'JobSpec',
+    description:
+      'A job. It needs exactly one of `command`, `request` and `handler`. Durations are strings such as `1h 30m`',
+  })
 
 /** Jobs by name, as a file has them. */
 export const jobSpecs = z.record(jobName, jobSpec)

@@ -5,7 +5,7 @@ import type { Context } from '@quorate/core'
 import { restartWaiting, stop } from './attempts.ts'
 import { checkAfter, type StartAfter, scheduleDependents, watchOverdue } from './dependents.ts'
 import { forget, recordNotBegun } from './history.ts'
-import { isDeeper, levelsMax } from './job-spec.ts'
+import { isDeeper, jobName, levelsMax } from './job-spec.ts'
 import { checkLabels, labelsOf } from './nodes.ts'
 import { policyOf, whenDue } from './policy.ts'
 import { reject } from './rejections.ts'
@@ -32,7 +32,7 @@ export const dueTimer = (name: string): string => `due ${name}`
 /** Creates or changes a job. Its runs continue, and their next attempts follow the new spec. */
 export function put(state: Draft, input: PutInput, ctx: Context) {
   const { name, spec: given, condition, by } = input
-  if (!/^[\w.@/-]{1,100}$/.test(name)) reject('invalid', `'${name}' cannot be the name of a job`)
+  if (!jobName.safeParse(name).success) reject('invalid', `'${name}' cannot be the name of a job`)
   const before = findJob(state, name, condition)
   if (isDeeper(given, levelsMax)) reject('invalid', `A job can have at most ${levelsMax} nested levels`)
   // The log can hold values that JSON cannot express. Clients could not read a job that contains them.

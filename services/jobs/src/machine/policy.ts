@@ -3,10 +3,10 @@
 // Everybody whom Corosync admits can write commands into the log, and they may bypass the schema of a spec. So
 // `policyOf` checks everything on which the machine relies.
 
-import type { Cause, JobSpec } from '@quorate/client'
+import type { JobSpec } from '@quorate/client'
 import { durationForm, parseDuration } from '@quorate/client/base'
 import { reject } from './rejections.ts'
-import { type Ending, isQueued, type Job, type Run } from './state.ts'
+import { type Cause, type Ending, isQueued, type Job, type Run } from './state.ts'
 
 const [secondMs, minuteMs, hourMs, dayMs] = [1_000, 60_000, 3_600_000, 86_400_000]
 

@@ -1,6 +1,6 @@
 // The replicated state of the jobs. Fields that end with `Ms` are times in milliseconds since 1970.
 
-import type { AttemptInfo, Cause, JobSpec, RunStatus } from '@quorate/client'
+import type { AttemptInfo, DescribedCause, JobSpec, RunStatus } from '@quorate/client'
 import { type DraftState, type ReadonlyState, Table } from '@quorate/core'
 import { type Config, defaultConfig } from './config.ts'
 
@@ -70,6 +70,12 @@ export interface Job {
   readonly isBroken: boolean
   readonly isOverdue: boolean
 }
+
+/** An event of another job. It has copies of what alerts report, because the run may be deleted before they arrive. */
+export type JobCause = Omit<Extract<DescribedCause, { type: 'job' }>, 'link' | 'text'>
+
+/** The reason why a run was started. */
+export type Cause = Exclude<DescribedCause, { type: 'job' }> | JobCause
 
 export interface Run {
   readonly id: number

@@ -3,9 +3,9 @@
 import type { JobDetails, JobInfo, JobSpec } from '@quorate/client'
 import { nodesFor } from '../machine/nodes.ts'
 import type { Job } from '../machine/state.ts'
+import type { JobsNode } from './define.ts'
 import { findLastRuns } from './last-runs.ts'
 import { timesOf } from './next-times.ts'
-import type { JobsNode } from './routes.ts'
 import { type JobState, jobInfo } from './schemas.ts'
 
 /**

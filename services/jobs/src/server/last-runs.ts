@@ -25,7 +25,8 @@ export function findLastRuns(state: ReadonlyJobsState, job: Job): Pick<JobInfo, 
   const limit = recentMax * (job.spec.nodes === 'every' ? Math.max(1, state.nodes.size) : 1)
   const runs = [...state.runs.where('job', job.name, { reverse: true, limit })].map(([, run]) => run)
   const recent = groupByStart(runs).flatMap((group) => findWorst(group) ?? [])
-  return { last: findLast(runs), recent: recent.slice(0, recentMax).reverse() }
+  const shown = recent.slice(0, recentMax).map(({ id, status }) => ({ id, status }))
+  return { last: findLast(runs), recent: shown.reverse() }
 }
 
 /** A node that has skipped the last due time still counts, with its run before. A node that was absent does not. */

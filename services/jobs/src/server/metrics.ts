@@ -4,8 +4,8 @@ import { addGauges, allow, failures, type Routes, Scope } from '@quorate/server'
 import { Counter, Gauge, Registry } from 'prom-client'
 import { z } from 'zod'
 import type { ReadonlyJobsState } from '../machine/state.ts'
+import type { JobsNode } from './define.ts'
 import { followEndedRuns } from './problems.ts'
-import type { JobsNode } from './routes.ts'
 import { runStatus } from './schemas.ts'
 
 /** Adds metrics to a node. Returns a function that ends the counting. */

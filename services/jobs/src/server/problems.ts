@@ -3,7 +3,7 @@
 import type { FoundProblem } from '@quorate/server'
 import { labelsOf, nodesFor } from '../machine/nodes.ts'
 import type { Job, ReadonlyJobsState, Run } from '../machine/state.ts'
-import type { JobsNode } from './routes.ts'
+import type { JobsNode } from './define.ts'
 
 /** Reports the problems of jobs, and records failed runs. Returns a function that ends the records. */
 export function reportProblems(node: JobsNode): () => void {

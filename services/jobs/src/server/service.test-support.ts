@@ -3,7 +3,8 @@
 import { JobClient } from '@quorate/client'
 import { DevGroup, type DevOptions, type Routes } from '@quorate/server'
 import { jobs } from '../machine/machine.ts'
-import { type JobsNode, jobRoutes } from './routes.ts'
+import type { JobsNode } from './define.ts'
+import { jobService } from './service.ts'
 
 export interface Context {
   group: DevGroup<typeof jobs>
@@ -22,7 +23,7 @@ export const headers = { authorization: `Bearer ${token}` }
 /** Opens the nodes. Only the first two run jobs with handlers. */
 export async function openJobs(options: DevOptions = {}): Promise<Context> {
   const routes = (app: Routes, node: JobsNode) =>
-    jobRoutes({ kinds: node.nodeid === 3 ? ['command'] : ['command', 'handler'] })(app, node)
+    jobService({ kinds: node.nodeid === 3 ? ['command'] : ['command', 'handler'] }).routes(app, node)
   const group = await DevGroup.open({ machine: jobs, routes }, { ...patient, ...options })
   await group.createToken('ann', { role: 'operator', token })
   const urls = [3, 1, 2].map((nodeid) => group.url(nodeid))

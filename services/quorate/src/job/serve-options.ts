@@ -2,6 +2,7 @@
 // every user whom Corosync admits can change that state.
 
 import { type JobKind, jobKinds, type RunnerOptions } from '@quorate/jobs'
+import { jobSpec } from '@quorate/jobs/spec'
 import { type Command, InvalidArgumentError, wholeNumber } from '@quorate/server/command-line'
 
 export interface JobOptions {
@@ -22,7 +23,7 @@ export const addJobOptions = (program: Command): Command<[], JobOptions & Record
       `jobs that this node runs: none, or some of ${jobKinds.join(',')}. Default: all, except for commands if they would run as root`,
       kinds,
     )
-    .option('--job-tags <tags>', 'tags of this node, which jobs can require, such as db,ssd', list)
+    .option('--job-tags <tags>', 'tags of this node, which jobs can require, such as db,ssd', tags)
     .option(
       '--job-concurrency <n>',
       'jobs that this node runs at the same time, not counting those that wait for a lock. Default: 200',
@@ -30,6 +31,13 @@ export const addJobOptions = (program: Command): Command<[], JobOptions & Record
     )
 
 const list = (text: string): string[] => text.split(',').map((each) => each.trim())
+
+function tags(text: string): string[] {
+  const found = text === '' ? [] : list(text)
+  const [issue] = found.flatMap((tag) => jobSpec.shape.tag.safeParse(tag).error?.issues ?? [])
+  if (issue === undefined) return found
+  throw new InvalidArgumentError(`Each tag ${issue.message}.`)
+}
 
 function kinds(text: string): JobKind[] {
   const found = text === 'none' ? [] : list(text)

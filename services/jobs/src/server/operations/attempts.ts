@@ -1,113 +1,95 @@
-// Routes for applications, which perform jobs with handlers: see ../../runner/applications.ts.
+// Operations for applications, which perform jobs with handlers: see ../../runner/applications.ts.
 
-import {
-  allow,
-  type EventFeed,
-  events,
-  eventText,
-  failures,
-  type Identity,
-  nothing,
-  RequestError,
-  type Routes,
-  Scope,
-} from '@quorate/server'
-import type { Applications } from '../../runner/applications.ts'
-import type { JobsNode } from '../routes.ts'
-import { handlerOutcome, renewal, runLease, runPath, workQuery } from '../schemas.ts'
+import { RequestError, strict } from '@quorate/server'
+import { z } from 'zod'
+import { jobName } from '../../machine/job-spec.ts'
+import { define } from '../define.ts'
+import { handlerRun, runId } from '../schemas.ts'
 
-export function workRoutes(app: Routes, node: JobsNode, applications: Applications): void {
-  app.get(
-    '/attempts',
-    {
-      schema: {
-        summary:
-          'Server-sent events for an application: the event `run` assigns it a run of a job, and `stop` asks it to end a run',
-        querystring: workQuery,
-        response: { 200: events, ...failures },
-      },
-      ...allow('client', 'scoped'),
-    },
-    (request, reply) => {
-      const {
-        identity,
-        query: { handler },
-      } = request
-      const scope = new Scope(identity, 'jobs')
-      for (const name of handler) scope.check(name)
+const assignment = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('run'), run: handlerRun }),
+  z.object({ type: z.literal('stop'), run: z.number() }),
+])
+
+const attemptFields = {
+  run: runId,
+  token: z.int().min(0).describe('Fencing token of the attempt'),
+  output: z.string().default('').describe('Next part of the output'),
+}
+
+/** Only the node that has assigned an attempt knows it. These commands do not reach the log. */
+const onOwnAttempt = { role: 'client', names: 'scoped', idempotent: true } as const
+
+export const attemptOperations = {
+  attempts: define.watch({
+    summary: 'Assigns runs to an application, and asks it to stop them',
+    role: 'client',
+    names: ({ handlers }) => ({ jobs: handlers }),
+    input: strict({ handlers: z.array(jobName).min(1).max(100) }),
+    result: assignment,
+    open({ handlers }, call) {
+      const { applications } = call.context
       // After this status, clients ask another node.
       if (!applications.arePermitted) throw new RequestError(503, 'no-handlers', noHandlers)
       if (applications.isDraining)
         throw new RequestError(503, 'draining', 'This node is draining. Ask another node')
-      const obstacle = applications.findObstacle(identity, handler)
+      const obstacle = applications.findObstacle(call.identity, handlers)
       if (obstacle !== null) throw new RequestError(503, 'too-many-handlers', `${obstacle}. Ask another node`)
-      return node.streams.send(request, reply, (wake) => openFeed(applications, identity, handler, wake))
+      // `call.collect` could drop an assignment. The node's concurrency bounds this list.
+      const unread: z.input<typeof assignment>[] = []
+      let isSentAway = false
+      const send = (value: z.input<typeof assignment>): void => {
+        unread.push(value)
+        call.wake()
+      }
+      call.defer(
+        applications.connect(call.identity, handlers, {
+          run: (run) => send({ type: 'run', run }),
+          stop: (run) => send({ type: 'stop', run }),
+          reconnect() {
+            isSentAway = true
+            call.wake()
+          },
+        }),
+      )
+      return () => (isSentAway && unread.length === 0 ? null : unread.splice(0))
     },
-  )
+  }),
 
-  app.post(
-    '/attempts/:run/lease',
-    {
-      schema: {
-        summary:
-          'Renews the lease on a run. An application does this before it begins the run, and regularly after that',
-        params: runPath,
-        body: renewal,
-        response: { 200: runLease, ...failures },
-      },
-      ...allow('client', 'scoped'),
-    },
-    async ({ params: { run }, body: { token, output }, identity }) =>
-      (await applications.renew({ run, token, client: identity.name }, output)) ?? refuse(run),
-  )
+  renewAttempt: define.command({
+    ...onOwnAttempt,
+    summary:
+      'Renews the lease on a run. An application does this before it starts the run, and then regularly',
+    input: strict(attemptFields),
+    result: z
+      .object({
+        leaseMs: z
+          .number()
+          .describe('How long the application may work, counted from when it sent its request. 0: ask again'),
+        isStopped: z.boolean().describe('Whether the application must stop the handler now'),
+      })
+      .meta({ title: 'RunLease', description: 'The lease of an application on a run' }),
+    run: async ({ run, token, output }, { context, identity }) =>
+      (await context.applications.renew({ run, token, client: identity.name }, output)) ?? rejectEnded(run),
+  }),
 
-  app.post(
-    '/attempts/:run/outcome',
-    {
-      schema: {
-        summary: 'Reports how a run has ended',
-        params: runPath,
-        body: handlerOutcome,
-        response: { 204: nothing, ...failures },
-      },
-      ...allow('client', 'scoped'),
+  endAttempt: define.command({
+    ...onOwnAttempt,
+    summary: 'Reports how a run has ended',
+    input: strict({
+      ...attemptFields,
+      ok: z.boolean(),
+      message: z.string().max(1_000).optional().describe('Why it has failed'),
+    }),
+    result: z.void(),
+    run({ run, token, ...outcome }, { context, identity }) {
+      if (!context.applications.end({ run, token, client: identity.name }, outcome)) rejectEnded(run)
     },
-    async ({ params: { run }, body: { token, ...outcome }, identity }, reply) => {
-      if (!applications.end({ run, token, client: identity.name }, outcome)) refuse(run)
-      return reply.code(204).send()
-    },
-  )
+  }),
 }
 
 const noHandlers = 'This node runs no jobs with handlers, because of its --job-kinds. Ask another node'
 
-function refuse(run: number): never {
+function rejectEnded(run: number): never {
   throw new RequestError(410, 'run-ended', `Run ${run} has ended or was given up: end its handler`)
-}
-
-function openFeed(
-  applications: Applications,
-  identity: Identity,
-  handlers: readonly string[],
-  wake: () => void,
-): EventFeed {
-  let unread = eventText('ready', {})
-  const send = (name: string, data: object): void => {
-    unread += eventText(name, data)
-    wake()
-  }
-  const disconnect = applications.connect(identity, handlers, {
-    run: (run) => send('run', run),
-    stop: (run) => send('stop', { run }),
-    // After this event, clients connect again, if possible to another node.
-    reconnect: () => send('no-quorum', {}),
-  })
-  return {
-    next() {
-      const text = unread
-      unread = ''
-      return text
-    },
-    close: disconnect,
-  }
 }

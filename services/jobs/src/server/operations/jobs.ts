@@ -1,81 +1,134 @@
-// Jobs: reading, changing, pausing and starting them.
+// Operations that show, change, pause and start jobs.
 
 import type { JobSpec } from '@quorate/client'
 import { Rejection } from '@quorate/core'
 import {
-  allow,
   checkUnrestricted,
-  conditionOf,
-  failures,
   hasShare,
   type Identity,
-  idempotencyHeaders,
-  nothing,
+  pageFields,
+  pageOf,
   RequestError,
-  type Routes,
   Scope,
-  stale,
-  tagOf,
+  strict,
 } from '@quorate/server'
-import { jobSpec } from '../../machine/job-spec.ts'
-import type { Job } from '../../machine/state.ts'
+import { z } from 'zod'
+import { jobName, jobSpec } from '../../machine/job-spec.ts'
+import { define } from '../define.ts'
 import { detailsOf, infoOf, isIn } from '../job-info.ts'
-import type { JobsNode } from '../routes.ts'
-import { changed, jobDetails, jobPage, jobPath, jobsQuery, paused, started } from '../schemas.ts'
+import { jobDetails, jobInfo, jobState, searchText } from '../schemas.ts'
 import { containing } from '../text-search.ts'
 
-export function jobListRoutes(app: Routes, node: JobsNode): void {
-  readJobs(app, node)
-  changeJobs(app, node)
-}
+const condition = z.union([z.enum(['any', 'present', 'absent']), z.int().min(0)]).default('any')
 
-function readJobs(app: Routes, node: JobsNode): void {
-  app.get(
-    '/jobs',
-    {
-      schema: {
-        summary: 'Lists jobs by name, each with its next time and its last runs',
-        querystring: jobsQuery,
-        response: { 200: jobPage, ...failures },
-      },
-      ...allow('reader', 'scoped'),
-    },
-    ({ query, identity }) =>
-      node.look(query.stale, ({ jobs }) => {
-        const { limit, text, state } = query
+const names = ({ job }: { readonly job: string }) => ({ jobs: job })
+
+/** Variables, headers and the URL are left out, because they often contain passwords. The files with secrets are not. */
+const auditedFields = [
+  ...['command', 'user', 'directory', 'handler', 'cron', 'every', 'at', 'after'],
+  ...['envFiles', 'request.method', 'request.urlFile', 'request.headerFiles'],
+]
+
+export const jobOperations = {
+  list: define.query({
+    summary: 'Lists jobs by name, each with its next time and its last runs',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({
+      prefix: z.string().default('').describe('Only jobs whose names start with this string'),
+      text: searchText.describe(
+        'Only jobs whose name, description or command contains this. Case is ignored',
+      ),
+      state: jobState
+        .optional()
+        .describe('Only jobs in this state. `failed` means that a run has failed since the last success'),
+      ...pageFields,
+    }).prefault({}),
+    result: pageOf(jobInfo),
+    run: ({ text, state: wanted, ...page }, call) =>
+      call.page(page, function* (state) {
         const isFound = containing(text)
-        const isWanted = (job: Job): boolean =>
-          isFound(`${job.name}\n${job.spec.description ?? ''}\n${job.spec.command ?? ''}`) &&
-          (state === undefined || isIn(state, job, node))
-        const found: Job[] = []
-        for (const [, job] of new Scope(identity, 'jobs').list(jobs, query))
-          if (isWanted(job) && found.push(job) > limit) break
-        const page = found.slice(0, limit)
-        const last = found.length > limit ? page.at(-1) : undefined
-        return { jobs: page.map((job) => infoOf(node, job)), after: last?.name ?? null }
+        for (const [name, job] of call.scope('jobs').list(state.jobs, page)) {
+          const isWanted =
+            isFound(`${name}\n${job.spec.description ?? ''}\n${job.spec.command ?? ''}`) &&
+            (wanted === undefined || isIn(wanted, job, call.node))
+          yield [name, isWanted ? infoOf(call.node, job) : undefined]
+        }
       }),
-  )
+  }),
 
-  app.get(
-    '/jobs/:job',
-    {
-      schema: {
-        summary: 'Returns a job with its next times and its runs. Its revision is the entity tag',
-        params: jobPath,
-        querystring: stale,
-        response: { 200: jobDetails, ...failures },
-      },
-      ...allow('reader', { jobs: 'job' }),
-    },
-    async ({ params: { job: name }, query }, reply) => {
-      const details = await node.look(query.stale, ({ jobs }) => {
+  get: define.query({
+    summary: 'Returns a job with its next times and its runs',
+    role: 'reader',
+    names,
+    input: strict({ job: jobName }),
+    result: jobDetails,
+    run: ({ job: name }, call) =>
+      call.read(({ jobs }) => {
         const job = jobs.get(name)
-        return job && detailsOf(node, job)
+        if (job === undefined) throw new RequestError(404, 'not-found', `There is no job '${name}'`)
+        return detailsOf(call.node, job)
+      }),
+  }),
+
+  put: define.command({
+    summary: 'Creates or replaces a job',
+    role: 'operator',
+    names,
+    audit: ['job', ...auditedFields.map((field) => `spec.${field}`)],
+    input: strict({ job: jobName, spec: jobSpec, condition }),
+    result: z
+      .object({
+        revision: z.number(),
+        created: z.boolean(),
+        changed: z.boolean().describe('False if the job was the same already'),
       })
-      if (details === undefined) throw new RequestError(404, 'not-found', `There is no job '${name}'`)
-      return reply.header('etag', tagOf(details.revision)).send(details)
+      .meta({ title: 'JobChange', description: 'The result of creating or replacing a job' }),
+    run({ job: name, spec, condition }, { identity, submit }) {
+      checkReach(identity, spec)
+      const input = { name, spec, condition, by: identity.name, hasShare: hasShare(identity) }
+      return submit.put(input).catch((error) => {
+        // The machine's message names all jobs of the cycle, and some of them may be foreign.
+        const isCycle = error instanceof Rejection && error.code === 'cycle' && identity.prefixes !== null
+        throw isCycle ? new Rejection('cycle', `'${name}' would run after itself`) : error
+      })
     },
-  )
+  }),
+
+  delete: define.command({
+    summary: 'Deletes a job with its history, and stops its runs',
+    role: 'operator',
+    names,
+    audit: ['job'],
+    input: strict({ job: jobName, condition }),
+    result: z.void(),
+    run: ({ job, condition }, { identity, submit }) =>
+      submit.remove({ name: job, condition, by: identity.name }),
+  }),
+
+  pause: define.command({
+    summary: 'Pauses or resumes a job. A paused job starts only by hand',
+    role: 'operator',
+    names,
+    audit: ['job', 'paused'],
+    input: strict({ job: jobName, paused: z.boolean() }),
+    result: z.void(),
+    run: ({ job, paused }, { identity, submit }) =>
+      submit.setPaused({ name: job, isPaused: paused, by: identity.name }),
+  }),
+
+  run: define.command({
+    summary: 'Starts a job now',
+    role: 'client',
+    names,
+    audit: ['job'],
+    input: strict({ job: jobName }),
+    result: z.object({
+      runs: z.array(z.number()).describe('Ids of the new runs: several if the job runs on every node'),
+    }),
+    run: ({ job }, { identity, submit }) =>
+      submit.run({ name: job, by: identity.name, hasShare: hasShare(identity) }),
+  }),
 }
 
 const unproven =
@@ -99,101 +152,4 @@ function checkReach(identity: Identity, { handler, after, lock }: JobSpec): void
   if (after === '*' && !jobs.has('')) checkUnrestricted(identity, "A job with after: '*'")
   if (after !== undefined) jobs.check(after)
   if (lock !== undefined) new Scope(identity, 'locks').check(lock)
-}
-
-function changeJobs(app: Routes, node: JobsNode): void {
-  app.put(
-    '/jobs/:job',
-    {
-      schema: {
-        summary: 'Creates or replaces a job',
-        params: jobPath,
-        body: jobSpec,
-        headers: idempotencyHeaders,
-        response: { 200: changed, 201: changed, ...failures },
-      },
-      ...allow('operator', { jobs: 'job' }),
-      // Variables, headers and the URL are left out, because they often contain passwords. The files with secrets are not.
-      audit: [
-        ...['command', 'user', 'directory', 'handler', 'cron', 'every', 'at', 'after'],
-        ...['envFiles', 'request.method', 'request.urlFile', 'request.headerFiles'],
-      ],
-    },
-    async (request, reply) => {
-      const { params, headers, body: spec, identity } = request
-      checkReach(identity, spec)
-      const condition = conditionOf(headers)
-      const answer = await node
-        .submitFor(request)
-        .put({ name: params.job, spec, condition, by: identity.name, hasShare: hasShare(identity) })
-        .catch((error) => {
-          // The machine's message names all jobs of the cycle, and some of them may be foreign.
-          const isCycle = error instanceof Rejection && error.code === 'cycle' && identity.prefixes !== null
-          throw isCycle ? new Rejection('cycle', `'${params.job}' would run after itself`) : error
-        })
-      return reply
-        .code(answer.created ? 201 : 200)
-        .header('etag', tagOf(answer.revision))
-        .send(answer)
-    },
-  )
-
-  app.delete(
-    '/jobs/:job',
-    {
-      schema: {
-        summary: 'Deletes a job with its history, and ends its runs',
-        params: jobPath,
-        headers: idempotencyHeaders,
-        response: { 204: nothing, ...failures },
-      },
-      ...allow('operator', { jobs: 'job' }),
-    },
-    async (request, reply) => {
-      const { params, headers, identity } = request
-      await node
-        .submitFor(request)
-        .remove({ name: params.job, condition: conditionOf(headers), by: identity.name })
-      return reply.code(204).send()
-    },
-  )
-
-  app.put(
-    '/jobs/:job/paused',
-    {
-      schema: {
-        summary: 'Pauses or resumes a job. A paused job starts only by hand',
-        params: jobPath,
-        body: paused,
-        headers: idempotencyHeaders,
-        response: { 204: nothing, ...failures },
-      },
-      ...allow('operator', { jobs: 'job' }),
-      audit: ['paused'],
-    },
-    async (request, reply) => {
-      const { params, body, identity } = request
-      await node.submitFor(request).setPaused({ name: params.job, isPaused: body.paused, by: identity.name })
-      return reply.code(204).send()
-    },
-  )
-
-  app.post(
-    '/jobs/:job/runs',
-    {
-      schema: {
-        summary: 'Starts a job now',
-        params: jobPath,
-        headers: idempotencyHeaders,
-        response: { 201: started, ...failures },
-      },
-      ...allow('client', { jobs: 'job' }),
-      audit: [],
-    },
-    async (request, reply) => {
-      const { params, identity } = request
-      const input = { name: params.job, by: identity.name, hasShare: hasShare(identity) }
-      return reply.code(201).send(await node.submitFor(request).run(input))
-    },
-  )
 }

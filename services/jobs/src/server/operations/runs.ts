@@ -1,115 +1,110 @@
-// Runs: their records, their output, and how to end them.
+// Operations that show runs and their output, and stop them.
 
-import type { RunPage } from '@quorate/client'
 import {
-  allow,
-  events,
-  failures,
+  type Feed,
   type Identity,
-  idempotencyHeaders,
-  nothing,
+  pageFields,
+  pageOf,
   RequestError,
-  type Routes,
   Scope,
-  searchMs,
-  stale,
+  strict,
+  type WatchCall,
 } from '@quorate/server'
 import { z } from 'zod'
 import { listAttempts } from '../../machine/attempts.ts'
+import { jobName } from '../../machine/job-spec.ts'
+import type { jobs } from '../../machine/machine.ts'
 import { outputOf } from '../../machine/output.ts'
-import { type ReadonlyJobsState, type Run, runKey } from '../../machine/state.ts'
-import { OutputFeed } from '../output-feed.ts'
-import type { JobsNode } from '../routes.ts'
-import { outputQuery, runDetails, runPage, runPath, runsQuery } from '../schemas.ts'
+import { isOpen, type ReadonlyJobsState, type Run, runKey } from '../../machine/state.ts'
+import { define } from '../define.ts'
+import { runDetails, runId, runInfo, runStatus, searchText } from '../schemas.ts'
 import { containing } from '../text-search.ts'
 
-export function runRoutes(app: Routes, node: JobsNode): void {
-  app.get(
-    '/runs',
-    {
-      schema: {
-        summary: 'Lists runs, the newest first',
-        querystring: runsQuery,
-        response: { 200: runPage, ...failures },
-      },
-      ...allow('reader', 'scoped'),
-    },
-    async ({ query, identity }) =>
-      node.look(query.stale, (state) => findRuns(node, state, new Scope(identity, 'jobs'), query)),
-  )
+const outputInput = strict({
+  run: runId,
+  from: z.int().min(0).default(0).describe('Only the output from this position on'),
+})
 
-  app.get(
-    '/runs/:run',
-    {
-      schema: {
-        summary: 'Returns a run with its attempts',
-        params: runPath,
-        querystring: stale,
-        response: { 200: runDetails, ...failures },
-      },
-      ...allow('reader', 'scoped'),
-    },
-    ({ params, query, identity }) =>
-      node.look(query.stale, (state) => {
-        const run = runOf(state, params.run, identity)
-        return { ...run, attempts: listAttempts(run) }
+const progress = z.discriminatedUnion('type', [
+  z.object({
+    type: z.literal('output'),
+    text: z.string(),
+    end: z.number().describe('Position after the last character of `text`'),
+  }),
+  z.object({ type: z.literal('end'), run: runInfo }),
+])
+
+export const runOperations = {
+  runs: define.query({
+    summary: 'Lists runs, the newest first',
+    role: 'reader',
+    names: ({ job }) => ({ jobs: job ?? [] }),
+    input: strict({
+      job: jobName.optional(),
+      status: runStatus.optional(),
+      text: searchText.describe('Only runs whose output or message contains this. Case is ignored'),
+      ...pageFields,
+    }).prefault({}),
+    result: pageOf(runInfo),
+    run: ({ job, status, text, cursor, limit }, call) =>
+      call.page({ limit }, function* (state) {
+        const [scope, isFound] = [call.scope('jobs'), containing(text)]
+        const isWanted = (run: Run): boolean =>
+          scope.has(run.job) &&
+          (status === undefined || run.status === status) &&
+          (text === undefined || isFound(run.message) || isFound(outputOf(state, run)))
+        const all =
+          job === undefined
+            ? state.runs.range({ below: cursor, reverse: true })
+            : state.runs.where('job', job, { reverse: true })
+        for (const [key, run] of all)
+          if (cursor === undefined || key < cursor) yield [key, isWanted(run) ? run : undefined]
       }),
-  )
+  }),
 
-  app.get(
-    '/runs/:run/output',
-    {
-      schema: {
-        summary: 'Returns the output of a run. Only the end of a long output is kept',
-        params: runPath,
-        querystring: outputQuery,
-        response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
-      },
-      ...allow('reader', 'scoped'),
+  getRun: define.query({
+    summary: 'Returns a run with its attempts',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({ run: runId }),
+    result: runDetails,
+    async run({ run: id }, call) {
+      const run = await call.read((state) => runOf(state, id, call.identity))
+      return { ...run, attempts: listAttempts(run) }
     },
-    async ({ params, query, identity }, reply) => {
-      const text = await node.read((state) => outputOf(state, runOf(state, params.run, identity), query.from))
-      return reply.type('text/plain; charset=utf-8').send(text)
-    },
-  )
+  }),
 
-  app.get(
-    '/runs/:run/output/events',
-    {
-      schema: {
-        summary: 'Server-sent events: `output` has a new part of the output, `end` has the record of the run',
-        params: runPath,
-        querystring: outputQuery,
-        response: { 200: events, ...failures },
-      },
-      ...allow('reader', 'scoped'),
-    },
-    async (request, reply) => {
-      const run = await node.read((state) => runOf(state, request.params.run, request.identity))
-      const open = (wake: () => void) => new OutputFeed(node.replica, run, request.query.from, wake)
-      return node.streams.send(request, reply, open)
-    },
-  )
+  output: [
+    define.query({
+      summary: 'Returns the output of a run. Only the end of a long output is kept',
+      role: 'reader',
+      names: 'scoped',
+      input: outputInput,
+      result: z.string(),
+      run: ({ run, from }, call) =>
+        call.read((state) => outputOf(state, runOf(state, run, call.identity), from)),
+    }),
+    define.watch({
+      summary: 'Reports the output of a run as it is written, and then its end',
+      role: 'reader',
+      names: 'scoped',
+      input: outputInput,
+      result: progress,
+      open: async ({ run, from }, call) =>
+        followRun(await call.read((state) => runOf(state, run, call.identity)), from, call),
+    }),
+  ],
 
-  app.post(
-    '/runs/:run/stop',
-    {
-      schema: {
-        summary: 'Ends a run, if it has not ended yet',
-        params: runPath,
-        headers: idempotencyHeaders,
-        response: { 204: nothing, ...failures },
-      },
-      ...allow('client', 'scoped'),
-      audit: [],
-    },
-    async (request, reply) => {
-      const { params, identity } = request
-      const { prefixes } = new Scope(identity, 'jobs')
-      await node.submitFor(request).stopRun({ run: params.run, by: identity.name, prefixes })
-      return reply.code(204).send()
-    },
-  )
+  stop: define.command({
+    summary: 'Stops a run, if it has not ended yet',
+    role: 'client',
+    names: 'scoped',
+    audit: ['run'],
+    input: strict({ run: runId }),
+    result: z.void(),
+    run: ({ run }, call) =>
+      call.submit.stopRun({ run, by: call.identity.name, prefixes: call.scope('jobs').prefixes }),
+  }),
 }
 
 /** @throws {RequestError} `not-found`, also for the run of a foreign job */
@@ -120,26 +115,35 @@ function runOf({ runs }: ReadonlyJobsState, id: number, identity: Identity): Run
   return run
 }
 
-async function findRuns(
-  node: JobsNode,
-  state: ReadonlyJobsState,
-  scope: Scope,
-  { job, status, text, before, limit }: z.output<typeof runsQuery>,
-): Promise<RunPage> {
-  if (job !== undefined) scope.check(job)
-  const isFound = containing(text)
-  const runs: Run[] = []
-  const endMs = performance.now() + searchMs
-  const all =
-    job === undefined
-      ? state.runs.range({ below: before === undefined ? undefined : runKey(before), reverse: true })
-      : state.runs.where('job', job, { reverse: true })
-  for await (const [, run] of node.givingWay(all)) {
-    if (before !== undefined && run.id >= before) continue
-    const isOwn = scope.has(run.job)
-    if ((isOwn && runs.length === limit) || performance.now() > endMs) return { runs, before: run.id + 1 }
-    if (!isOwn || (status !== undefined && run.status !== status)) continue
-    if (text === undefined || isFound(run.message) || isFound(outputOf(state, run))) runs.push(run)
+/** @param from position from which the client needs the output */
+export function followRun(
+  first: Run,
+  from: number,
+  call: WatchCall<typeof jobs>,
+): Feed<z.input<typeof progress>> {
+  const { replica } = call.node
+  const find = ({ runs }: ReadonlyJobsState): Run | undefined => runs.get(runKey(first.id))
+  /** Last known record of the run, because the run may be deleted at any time. */
+  let last = first
+  let [position, hasEnded] = [from, false]
+  call.defer(
+    replica.subscribe(find, (run) => {
+      last = run ?? last
+      call.wake()
+    }),
+  )
+  return () => {
+    const run = find(replica.state)
+    const values: z.input<typeof progress>[] = []
+    last = run ?? last
+    if (run !== undefined && position < run.output.end) {
+      // If all of the output was dropped, `text` is empty. The client still learns from `end` how much it has missed.
+      values.push({ type: 'output', text: outputOf(replica.state, run, position), end: run.output.end })
+      position = run.output.end
+    }
+    if (hasEnded || (run !== undefined && isOpen(run))) return values
+    hasEnded = true
+    // An open run is stopped when its job is deleted. Its record is then deleted, too, without a result.
+    return [...values, { type: 'end', run: isOpen(last) ? { ...last, status: 'stopped' } : last }]
   }
-  return { runs, before: null }
 }

@@ -1,13 +1,13 @@
-// Past and future runs of all jobs, and events that report changes.
+// Operations that show the past and future runs of all jobs, and report changes.
 
-import { allow, events, failures, type Routes, Scope, stale } from '@quorate/server'
+import { strict } from '@quorate/server'
+import { z } from 'zod'
 import { isPresent, label } from '../../machine/nodes.ts'
 import type { Run } from '../../machine/state.ts'
-import { ChangeFeeds } from '../change-feeds.ts'
+import { define } from '../define.ts'
 import { isIn } from '../job-info.ts'
 import { nextTimes } from '../next-times.ts'
-import type { JobsNode } from '../routes.ts'
-import { jobState, jobTotals, schedule, scheduleQuery } from '../schemas.ts'
+import { jobState, jobTotals, schedule, searchText } from '../schemas.ts'
 import { containing } from '../text-search.ts'
 
 const hourMs = 3_600_000
@@ -20,25 +20,27 @@ function isWithin(run: Run, fromMs: number, untilMs: number): boolean {
   return run.dueMs <= untilMs && (!neverBegan || (run.untilMs ?? run.dueMs) >= fromMs)
 }
 
-export function scheduleRoutes(app: Routes, node: JobsNode): void {
-  const feeds = new ChangeFeeds(node.replica)
-  app.addHook('preClose', async () => feeds.close())
-
-  app.get(
-    '/schedule',
-    {
-      schema: {
-        summary: 'Returns what ran, what comes next, and what the nodes can run',
-        querystring: scheduleQuery,
-        response: { 200: schedule, ...failures },
-      },
-      ...allow('reader', 'scoped'),
-    },
-    ({ query, identity }) =>
-      node.look(query.stale, (state) => {
+export const scheduleOperations = {
+  schedule: define.query({
+    summary: 'Returns what ran, what comes next, and what the nodes can run',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({
+      fromMs: z.int().min(0).optional().describe('Default: an hour ago'),
+      untilMs: z.int().min(0).optional().describe('Default: an hour from now'),
+      text: searchText.describe('Only jobs whose names contain this. Case is ignored'),
+      limit: z
+        .int()
+        .min(1)
+        .max(1_000)
+        .default(500)
+        .describe('Maximum number of past runs, and of next due times'),
+    }).prefault({}),
+    result: schedule,
+    run: ({ fromMs = Date.now() - hourMs, untilMs = Date.now() + hourMs, limit, text }, call) =>
+      call.read((state) => {
         const { runs, nodes } = state
-        const { fromMs = Date.now() - hourMs, untilMs = Date.now() + hourMs, limit, text } = query
-        const [scope, isFound] = [new Scope(identity, 'jobs'), containing(text)]
+        const [scope, isFound] = [call.scope('jobs'), containing(text)]
         const isSelected = (job: string): boolean => scope.has(job) && isFound(job)
         const handler = label.handler('')
         const isShown = (each: string): boolean =>
@@ -51,7 +53,7 @@ export function scheduleRoutes(app: Routes, node: JobsNode): void {
           }
         return {
           past: past.sort((a, b) => b.id - a.id),
-          next: nextTimes(node.replica, state, { untilMs, limit, isSelected }),
+          next: nextTimes(call.node.replica, state, { untilMs, limit, isSelected }),
           nodes: [...nodes].map(([, each]) => ({
             ...each,
             isPresent: isPresent(each),
@@ -59,40 +61,42 @@ export function scheduleRoutes(app: Routes, node: JobsNode): void {
           })),
         }
       }),
-  )
+  }),
 
-  app.get(
-    '/schedule/totals',
-    {
-      schema: {
-        summary: 'Counts the jobs in each state. A job can be in several',
-        querystring: stale,
-        response: { 200: jobTotals, ...failures },
-      },
-      ...allow('reader', 'scoped'),
-    },
-    async ({ query, identity }) =>
-      node.look(query.stale, async ({ jobs }) => {
+  totals: define.query({
+    summary: 'Counts the jobs in each state. A job can be in several',
+    role: 'reader',
+    names: 'scoped',
+    input: z.void(),
+    result: jobTotals,
+    run: (_, call) =>
+      call.read(async ({ jobs }) => {
         const totals = { jobs: 0, running: 0, failed: 0, overdue: 0, paused: 0 }
-        for await (const [, job] of node.givingWay(new Scope(identity, 'jobs').list(jobs))) {
+        for await (const [, job] of call.node.givingWay(call.scope('jobs').list(jobs))) {
           totals.jobs += 1
-          for (const state of jobState.options) if (isIn(state, job, node)) totals[state] += 1
+          for (const state of jobState.options) if (isIn(state, job, call.node)) totals[state] += 1
         }
         return totals
       }),
-  )
+  }),
 
-  app.get(
-    '/schedule/events',
-    {
-      schema: {
-        summary:
-          'Server-sent events: `change` names the changed jobs. If it names none, any job may have changed',
-        response: { 200: events, ...failures },
-      },
-      ...allow('reader', 'scoped'),
+  changes: define.watch({
+    summary: 'Reports the names of the jobs that have changed. After `null`, any job may have changed',
+    role: 'reader',
+    names: 'scoped',
+    input: z.void(),
+    result: z.array(z.string()).nullable(),
+    open(_, call) {
+      const [unread, scope] = [call.collect<string>(), call.scope('jobs')]
+      call.defer(
+        call.context.changes.subscribe((job) => {
+          if (job === null || scope.has(job)) unread.add(job)
+        }),
+      )
+      return () => {
+        const names = unread.take()
+        return names?.length === 0 ? [] : [names]
+      }
     },
-    (request, reply) =>
-      node.streams.send(request, reply, (wake) => feeds.open(new Scope(request.identity, 'jobs'), wake)),
-  )
+  }),
 }
