@@ -138,7 +138,7 @@ test('the limits of all nodes follow a change in the map of one node', async () 
 })
 
 test('locks survive a restart of all nodes', async () => {
-  await ask(2, 'PUT', `${later}/alive`)
+  await ask(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
   start(1)
   await untilReady(1)
   for (const nodeid of [1, 2, 3]) equal(await end(nodeid, 'SIGTERM'), [0, null])
@@ -172,7 +172,7 @@ test('quorate lock run keeps its lock when the node that it talks to is killed',
 })
 
 test('the last of three nodes names the missing ones, and goes on when its operator forces it', async () => {
-  await ask(2, 'PUT', `${later}/alive`)
+  await ask(2, 'POST', '/commands/locks/keepAlive', { session: 'ann:later' })
   log.length = 0
   await Promise.all([end(2, 'SIGKILL'), cluster.node(2).daemon.kill('SIGKILL')])
   while (!log.some((line) => /Nothing can be committed here: nodes 1, 2 are missing/.test(line)))

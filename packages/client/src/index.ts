@@ -13,7 +13,7 @@ export {
   type StreamOptions,
   type WatchOptions,
 } from './base/calls.ts'
-export type { ChangeOptions, Condition } from './base/conditions.ts'
+export type { ChangeOptions } from './base/conditions.ts'
 export { ServiceError } from './base/errors.ts'
 export type { OnceOptions } from './base/exactly-once.ts'
 export type { ClientOptions, NodesOptions } from './base/nodes.ts'

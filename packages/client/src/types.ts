@@ -175,13 +175,10 @@ export interface JobsOperations {
     put(input: {
       readonly job: string
       readonly spec: JobSpec
-      readonly condition?: 'any' | 'present' | 'absent' | number | undefined
+      readonly condition?: Condition | undefined
     }): JobChange
     /** Deletes a job with its history, and stops its runs. */
-    delete(input: {
-      readonly job: string
-      readonly condition?: 'any' | 'present' | 'absent' | number | undefined
-    }): undefined
+    delete(input: { readonly job: string; readonly condition?: Condition | undefined }): undefined
     /** Pauses or resumes a job. A paused job starts only by hand. */
     pause(input: { readonly job: string; readonly paused: boolean }): undefined
     /** Starts a job now. */
@@ -288,6 +285,12 @@ export interface ChangePage {
   /** The newest first. If they are long, there may be fewer than `limit`. */
   readonly changes: readonly StateChange[]
 }
+
+/**
+ * Condition for a change. `present` and `absent` say whether the thing must exist. A number is the version or
+ * revision that it must have. If the condition is not met, the service rejects the change.
+ */
+export type Condition = 'any' | 'present' | 'absent' | number
 
 /** A token or a client certificate, without its secret. */
 export interface CredentialInfo {

@@ -21,7 +21,7 @@ export { type Feed, type Operation, type OperationBuilder, operationsOf } from '
 export { type PageEntry, pageFields, pageLengthMax, pageOf } from './derived/pages.ts'
 export { Topics } from './derived/topics.ts'
 export type { AccessOptions, ServiceRoutes } from './http/app.ts'
-export { conditionOf, tagOf } from './http/conditions.ts'
+export { condition, conditionOf, tagOf } from './http/conditions.ts'
 export { type EventFeed, type EventStreams, eventText, type StreamOptions } from './http/event-streams.ts'
 export { answerRejections, RequestError } from './http/failures.ts'
 export { idempotencyHeaders } from './http/idempotency.ts'
@@ -29,9 +29,7 @@ export { type HttpLimits, hasShare, Quota, searchMs } from './http/limits.ts'
 export { listen } from './http/listen.ts'
 export type { Polls } from './http/polls.ts'
 export {
-  type Describes,
   events,
-  failure,
   failures,
   hold,
   nothing,

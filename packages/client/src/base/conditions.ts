@@ -1,13 +1,8 @@
 // Conditions for changes, which protect a client from overwriting another client's change.
 
+import type { Condition } from '../types.ts'
 import { refuseField } from './encode.ts'
 import { ServiceError } from './errors.ts'
-
-/**
- * Condition for changing a key or a job. `present` and `absent` say whether it must exist. A number is the version or
- * revision that it must have. If the condition is not met, the service refuses the change.
- */
-export type Condition = 'any' | 'present' | 'absent' | number
 
 export interface ChangeOptions {
   /** Condition for the change: `present`, `absent`, or the version or revision that is expected. Default: `any`. */

@@ -1,7 +1,7 @@
 // The client of the configuration store. It uses the store only through HTTP.
 
 import { type QueryOptions, ServiceCalls } from '../base/calls.ts'
-import type { ChangeOptions, Condition } from '../base/conditions.ts'
+import type { ChangeOptions } from '../base/conditions.ts'
 import { headersOf, orNull } from '../base/conditions.ts'
 import { checkText, encodeName, encodeQuery } from '../base/encode.ts'
 import { resultOf, ServiceError } from '../base/errors.ts'
@@ -9,7 +9,7 @@ import { askOnce } from '../base/exactly-once.ts'
 import type { ClientOptions, Request } from '../base/nodes.ts'
 import { Nodes } from '../base/nodes.ts'
 import { plainJson } from '../base/values.ts'
-import type { KeyChange, KeyContent, KeyRevision, KeyValue, StoreOperations } from '../types.ts'
+import type { Condition, KeyChange, KeyContent, KeyRevision, KeyValue, StoreOperations } from '../types.ts'
 import { type TrackedChanges, type TrackedKeys, trackKeys } from './track.ts'
 import { keysPerPage, watchKeys } from './watch.ts'
 

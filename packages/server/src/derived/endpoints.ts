@@ -9,7 +9,7 @@ import { eventText } from '../http/event-streams.ts'
 import { RequestError, reportBug, ServiceBug } from '../http/failures.ts'
 import { Call, type CallOptions, type Host, type StreamHandle, WatchCall } from './call.ts'
 import { HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
-import { parseInput, schemaFailed } from './inputs.ts'
+import { type Input, parseInput, schemaFailed } from './inputs.ts'
 import type { CommandDefinition, FindNames, Kind, WatchDefinition } from './operation.ts'
 
 /** One request, for the version that the group runs. */
@@ -17,8 +17,7 @@ export interface Exchange extends CallOptions {
   readonly host: Host
   readonly machine: Machine
   readonly name: string
-  /** The input before its schema has parsed it. */
-  readonly input: unknown
+  readonly input: Input
   readonly codec: Codec
 }
 
@@ -50,10 +49,14 @@ export const submitting = (command: string, rule: Rule): Endpoint => ({
   summary: `Submits the command ${command}`,
   async respond(exchange) {
     const submit = Reflect.get(new Call(exchange.host, exchange).submit, command)
-    const result = await (submit as (input: unknown) => Promise<unknown>)(exchange.input).catch((error) => {
-      // The server's own options are valid, and its bodies fit into a message. So only the schema can cause this code.
-      throw error instanceof QuorateError && error.code === 'BadOption' ? schemaFailed(command, error) : error
-    })
+    const result = await (submit as (input: unknown) => Promise<unknown>)(exchange.input.given).catch(
+      (error) => {
+        // The server's own options are valid, and its bodies fit into a message. So only the schema can cause this code.
+        throw error instanceof QuorateError && error.code === 'BadOption'
+          ? schemaFailed(command, error)
+          : error
+      },
+    )
     return encodeResult(result, exchange.codec)
   },
 })
@@ -64,7 +67,7 @@ export const selecting = (name: string, rule: Rule, select: Select): Endpoint =>
   kind: 'queries',
   summary: `Returns the result of the query ${name}`,
   respond(exchange) {
-    const selected = bindSelect(select, rule.input, exchange)
+    const selected = bindSelect(select, exchange)
     return new Call(exchange.host, exchange).read((state) => encodeResult(selected(state), checked(exchange)))
   },
 })
@@ -76,7 +79,7 @@ export const watching = (name: string, rule: Rule, select: Select): Endpoint => 
   summary: `Reports the current state of ${name}, and then each change`,
   isResumable: true,
   respond: (exchange) =>
-    sendHistory(exchange, reportSelected(bindSelect(select, rule.input, exchange), checked(exchange))),
+    sendHistory(exchange, reportSelected(bindSelect(select, exchange), checked(exchange))),
 })
 
 /** Follows the machine's events. */
@@ -118,12 +121,12 @@ const asFailure = ({ name }: Exchange, error: unknown): unknown =>
 const queryFailed = (name: string, cause: unknown): ServiceBug =>
   new ServiceBug(500, 'query-failed', `The function of '${name}' has thrown an error`, cause)
 
-function createRunner({ input, result, run }: AnyCommand): Endpoint['respond'] {
+function createRunner({ result, run }: AnyCommand): Endpoint['respond'] {
   // Thousands of requests may wait for one change. If they return the same frozen object, they share its JSON.
   const shared = new WeakMap<object, { readonly codec: Codec; readonly json: Buffer }>()
   return async (exchange) => {
-    const { name, codec, host } = exchange
-    const value = await run(parseInput(input, name, exchange.input), new Call(host, exchange))
+    const { codec, host } = exchange
+    const value = await run(exchange.input.parse(), new Call(host, exchange))
     const encode = (): string => encodeResult(value, checked(exchange, result))
     if (typeof value !== 'object' || value === null || !Object.isFrozen(value)) return encode()
     const known = shared.get(value)
@@ -135,9 +138,9 @@ function createRunner({ input, result, run }: AnyCommand): Endpoint['respond'] {
 }
 
 /** Returns the function of a query or watch for one call. That function throws a `ServiceBug` or a `Rejection`. */
-function bindSelect(select: Select, schema: Schema | null, exchange: Exchange): (state: unknown) => unknown {
+function bindSelect(select: Select, exchange: Exchange): (state: unknown) => unknown {
   const { name } = exchange
-  const input = schema === null ? undefined : parseInput(schema, name, exchange.input)
+  const input = exchange.input.parse()
   const { caller } = new Call(exchange.host, exchange)
   return (state) => {
     let selected: unknown
@@ -189,8 +192,8 @@ async function sendHistory(exchange: Exchange, report: Report): Promise<FastifyR
   )
 }
 
-async function sendFeed({ input, result, open }: AnyWatch, exchange: Exchange): Promise<FastifyReply> {
-  const { host, name, reply } = exchange
+async function sendFeed({ result, open }: AnyWatch, exchange: Exchange): Promise<FastifyReply> {
+  const { host, reply } = exchange
   const stream: StreamHandle = { wake: () => {}, ends: [] }
   const close = (): void => {
     for (const end of stream.ends.splice(0))
@@ -202,7 +205,7 @@ async function sendFeed({ input, result, open }: AnyWatch, exchange: Exchange): 
       }
   }
   try {
-    const feed = await open(parseInput(input, name, exchange.input), new WatchCall(host, exchange, stream))
+    const feed = await open(exchange.input.parse(), new WatchCall(host, exchange, stream))
     const codec = checked(exchange, result)
     const format = (value: unknown): string => eventText('item', codec.encode(value) ?? null)
     let hasFailed = false

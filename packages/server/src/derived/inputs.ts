@@ -19,17 +19,36 @@ export function decodeBody(request: FastifyRequest): unknown {
   }
 }
 
-/**
- * Returns the input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the Date.
- * The same holds for the other types that JSON lacks.
- *
- * @throws {RequestError} `bad-request`
- */
-export function readInput(request: FastifyRequest, schema: Schema | null): unknown {
-  const input = decodeBody(request)
-  if (schema === null && input !== undefined)
+/** The input of a request. */
+export interface Input {
+  /**
+   * The input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the Date. The
+   * same holds for the other types that JSON lacks.
+   */
+  readonly given: unknown
+  /** Returns the input as its schema parses it. The schema runs only once. @throws as `parseInput` */
+  parse(): unknown
+}
+
+/** @throws {RequestError} `bad-request` */
+export function readInput(request: FastifyRequest, name: string, schema: Schema | null): Input {
+  const given = decodeBody(request)
+  if (schema === null && given !== undefined)
     throw new RequestError(400, 'bad-request', `${request.routeOptions.url} takes no input. Send no body`)
-  return chooseCodec(request) === plainJson && schema !== null ? restoreTypes(request, schema) : input
+  const isPlain = schema !== null && chooseCodec(request) === plainJson
+  const root: Root = isPlain ? restoreTypes(given, name, schema) : { input: given }
+  return {
+    given: root.input,
+    parse() {
+      root.parsed ??= { value: schema === null ? undefined : parseInput(schema, name, root.input) }
+      return root.parsed.value
+    },
+  }
+}
+
+interface Root {
+  readonly input: unknown
+  parsed?: { readonly value: unknown }
 }
 
 /** @throws {QuorateError} `InvalidInput` @throws {ServiceBug} `schema-failed` */
@@ -68,17 +87,17 @@ const forms = new Map([
 /** A schema looks into a Map only once it is one. So each level of nested Maps needs a round. */
 const roundsMax = 10
 
-function restoreTypes(request: FastifyRequest, schema: Schema): unknown {
-  const root = { input: request.body }
+function restoreTypes(input: unknown, name: string, schema: Schema): Root {
+  const root: Root = { input }
   for (let round = 0; round < roundsMax; round++) {
-    const issues = findIssues(schema, request.routeOptions.url, root.input)
+    const issues = tryParse(schema, name, root)
     const repairs = issues.flatMap((issue) => planRepairs(root, ['input'], issue) ?? [])
     for (const repair of repairs) repair()
     if (repairs.length > 0) continue
     for (const issue of issues) refuseOtherForm(issue)
     break
   }
-  return root.input
+  return root
 }
 
 const keysOf = ({ path = [] }: Issue): PropertyKey[] =>
@@ -92,9 +111,10 @@ function refuseOtherForm(issue: Issue): void {
   throw new RequestError(400, 'bad-request', `${field} must be ${form.example}`)
 }
 
-function findIssues(schema: Schema, url: string | undefined, input: unknown): readonly Issue[] {
+/** Sets `root.parsed`, or else returns the issues. */
+function tryParse(schema: Schema, name: string, root: Root): readonly Issue[] {
   try {
-    parseInput(schema, `${url}`, input)
+    root.parsed = { value: parseInput(schema, name, root.input) }
     return []
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'InvalidInput') return error.cause as readonly Issue[]

@@ -17,7 +17,7 @@ import { events, failures, hold, type Routes, stale, strict } from '../http/sche
 import type { ServiceNode } from '../node/service-node.ts'
 import type { Host } from './call.ts'
 import type { Endpoint, Exchange } from './endpoints.ts'
-import { chooseCodec, describeSchema, isVoid, parseInput, readInput } from './inputs.ts'
+import { chooseCodec, describeSchema, type Input, isVoid, readInput } from './inputs.ts'
 
 /** The parts of one version of a service that clients may use. */
 export interface Interface {
@@ -61,8 +61,8 @@ function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url
     const { place, node } = findRunning(host.node, interfaces)
     const endpoint = versions[place] ?? rejectMissing(url, place > newest, node)
     checkRole(request.identity, endpoint.role)
-    const given = readInput(request, endpoint.input)
-    checkNames(request.identity, name, endpoint, given)
+    const given = readInput(request, name, endpoint.input)
+    checkNames(request.identity, endpoint, given)
     const { machine } = interfaces[place] as Interface
     return respond(endpoint, { host: { ...host, node }, machine, name, input: given, reply })
   }
@@ -176,11 +176,11 @@ const describeStream = (schema: Schema): object => ({
  *
  * @throws {RequestError} `forbidden`
  */
-function checkNames(identity: Identity, name: string, { input, names }: Endpoint, given: unknown): void {
+function checkNames(identity: Identity, { names }: Endpoint, input: Input): void {
   if (identity.prefixes === null) return
   if (names === null) checkUnrestricted(identity, 'This request')
   else
-    for (const [kind, found] of Object.entries(names(input && parseInput(input, name, given))))
+    for (const [kind, found] of Object.entries(names(input.parse())))
       for (const each of [found].flat()) new Scope(identity, kind).check(each ?? '')
 }
 

@@ -2,7 +2,18 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Condition } from '@quorate/client'
+import { z } from 'zod'
 import { RequestError } from './failures.ts'
+
+/** A condition in the input of an operation. */
+export const condition: z.ZodType<Condition, Condition> = z
+  .union([z.enum(['any', 'present', 'absent']), z.int().min(0)])
+  .meta({
+    title: 'Condition',
+    description:
+      'Condition for a change. `present` and `absent` say whether the thing must exist. A number is the version or ' +
+      'revision that it must have. If the condition is not met, the service rejects the change',
+  })
 
 /**
  * Reads `If-Match: "7"`, `If-Match: *` or `If-None-Match: *`.

@@ -27,24 +27,6 @@ export type Routes = FastifyInstance<
   ZodTypeProvider
 >
 
-/**
- * Lets the compiler check that a schema and a type of `@quorate/client` have the same fields, at every depth. Write
- * `true satisfies Describes<typeof schema, Type>`.
- */
-export type Describes<Schema extends z.ZodType, Type> = [Fields<z.output<Schema>>, Fields<Type>] extends [
-  Fields<Type>,
-  Fields<z.output<Schema>>,
-]
-  ? true
-  : { schemaHas: z.output<Schema>; butTypeHas: Type }
-
-/** Ignores `readonly`, and makes optional fields count: otherwise one side could lack them. */
-type Fields<Type> = Type extends readonly (infer Item)[]
-  ? Fields<Item>[]
-  : Type extends object
-    ? { [Key in keyof Required<Type>]: Fields<Type[Key]> }
-    : Type
-
 /** An object that refuses unknown parameters. Otherwise a misspelt one would silently do nothing. */
 export const strict = <Shape extends z.core.$ZodLooseShape>(
   shape: Shape,

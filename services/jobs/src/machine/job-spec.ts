@@ -142,14 +142,12 @@ const limits = z
   })
   .meta({ title: 'JobLimits', description: 'Limits of each process of a command' })
 
-export const jobEvent = z
-  .enum(['success', 'failure', 'broken', 'recovered', 'overdue'])
-  .meta({
-    title: 'JobEvent',
-    description:
-      'An event of a job after which other jobs can run. `broken`: its first failure, or the first since its last success. ' +
-      '`recovered`: its first success after a failure, or after it was overdue',
-  })
+export const jobEvent = z.enum(['success', 'failure', 'broken', 'recovered', 'overdue']).meta({
+  title: 'JobEvent',
+  description:
+    'An event of a job after which other jobs can run. `broken`: its first failure, or the first since its last success. ' +
+    '`recovered`: its first success after a failure, or after it was overdue',
+})
 
 /** The fields of a job, without a check for contradictions between them. */
 export const jobFields = z.strictObject({

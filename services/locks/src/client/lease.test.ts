@@ -16,7 +16,9 @@ test('the signals of a session and its lock fire after a pause, even if they wer
   const server = createServer(({ url = '' }, response) => {
     const isGrant = url.includes('/acquire')
     response.end(
-      JSON.stringify({ result: isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 } }),
+      JSON.stringify({
+        result: isGrant ? { status: 'granted', tokens: { x: 1 } } : { session: 'a', ttlMs: 60_000 },
+      }),
     )
   })
   await using client = new LockClient({ urls: [`http://127.0.0.1:${await listen(server, 0)}`] })

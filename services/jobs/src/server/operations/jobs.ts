@@ -4,6 +4,7 @@ import type { JobSpec } from '@quorate/client'
 import { Rejection } from '@quorate/core'
 import {
   checkUnrestricted,
+  condition,
   hasShare,
   type Identity,
   pageFields,
@@ -18,8 +19,6 @@ import { define } from '../define.ts'
 import { detailsOf, infoOf, isIn } from '../job-info.ts'
 import { jobDetails, jobInfo, jobState, searchText } from '../schemas.ts'
 import { containing } from '../text-search.ts'
-
-const condition = z.union([z.enum(['any', 'present', 'absent']), z.int().min(0)]).default('any')
 
 const names = ({ job }: { readonly job: string }) => ({ jobs: job })
 
@@ -76,7 +75,7 @@ export const jobOperations = {
     role: 'operator',
     names,
     audit: ['job', ...auditedFields.map((field) => `spec.${field}`)],
-    input: strict({ job: jobName, spec: jobSpec, condition }),
+    input: strict({ job: jobName, spec: jobSpec, condition: condition.default('any') }),
     result: z
       .object({
         revision: z.number(),
@@ -100,7 +99,7 @@ export const jobOperations = {
     role: 'operator',
     names,
     audit: ['job'],
-    input: strict({ job: jobName, condition }),
+    input: strict({ job: jobName, condition: condition.default('any') }),
     result: z.void(),
     run: ({ job, condition }, { identity, submit }) =>
       submit.remove({ name: job, condition, by: identity.name }),
