@@ -107,7 +107,6 @@ const samples: Readonly<Record<string, string>> = {
   timeZone: 'UTC',
   path: '[]',
   publicKey: `${generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' })}`,
-  cursor: '1.',
   keyBase64: '/w==',
   bodyBase64: '/w==',
 }
@@ -132,6 +131,7 @@ export function sampleOf(schema: Schema, field: string, name: string): unknown {
   if (type === 'boolean') return false
   if (type === 'integer' || type === 'number') return field === 'ttlMs' ? 60_000 : Math.max(1, minimum)
   if (isDuration(schema)) return '1m'
+  if (field === 'cursor') return ['1', '1.a'].find((cursor) => new RegExp(schema.pattern ?? '').test(cursor))
   if (schema.pattern === '^\\/') return `/${name}`
   if (field === 'sha256') return createHash('sha256').update(name).digest('hex')
   return samples[field] ?? formats[format] ?? (field === 'session' ? `ann:${name}` : name)

@@ -36,7 +36,8 @@ export function readInput(request: FastifyRequest, name: string, schema: Schema 
   if (schema === null && given !== undefined)
     throw new RequestError(400, 'bad-request', `${request.routeOptions.url} takes no input. Send no body`)
   const isPlain = schema !== null && chooseCodec(request) === plainJson
-  const root: Root = isPlain ? restoreTypes(given, name, schema) : { input: given }
+  // The decoded copy would hide a number that is too large, such as 1e999, as `null`.
+  const root: Root = isPlain ? restoreTypes(request.body, name, schema) : { input: given }
   return {
     given: root.input,
     parse() {

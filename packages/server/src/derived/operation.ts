@@ -17,7 +17,7 @@ export type FindNames<Input> = (
 ) => Readonly<Record<string, string | readonly string[] | undefined>>
 
 /** The options that all kinds of operations have. */
-export interface OperationOptions<Input extends Schema, Result extends Schema> {
+interface OperationOptions<Input extends Schema, Result extends Schema> {
   /** One sentence for the OpenAPI document. */
   readonly summary: string
   /** Lowest role that may call it. */
@@ -39,7 +39,7 @@ type Returned<T> = T extends Uint8Array | Date
     ? { readonly [Key in keyof T]: Returned<T[Key]> }
     : T
 
-export interface QueryDefinition<M extends Machine, Context, Input extends Schema, Result extends Schema>
+interface QueryDefinition<M extends Machine, Context, Input extends Schema, Result extends Schema>
   extends OperationOptions<Input, Result> {
   /** True if it uses `Call.until`. Clients then say with `holdMs` how long it may wait. Default: false. */
   readonly waits?: boolean

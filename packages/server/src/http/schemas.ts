@@ -57,7 +57,7 @@ export const hold = strict({
     .describe('How long the answer may be delayed while there is no news, in milliseconds'),
 })
 
-export const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.string() }) })
+const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.string() }) })
 
 /** The errors of a route. Each route adds them to its `response`. */
 export const failures = { default: failure } as const

@@ -11,7 +11,7 @@ export const prefix = z
   .default('')
   .describe('Only names that start with this string')
 export const id = name(idLengthMax)
-export const session = id
+export const session = name(idLengthMax)
 export const value = z.string().max(valueLengthMax).nullable()
 export const milliseconds = z.int().min(0)
 

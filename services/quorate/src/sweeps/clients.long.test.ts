@@ -168,7 +168,7 @@ const jobCalls: Calls<JobClient> = {
       limit: number('limit', 1),
     } satisfies All<Parameters<JobClient['schedule']>[0] & {}>),
   async work({ jobs, text, signal }) {
-    const handler = text('handler')
+    const handler = text('handler handlers')
     await Promise.race([jobs.work({ [handler]: () => {} }, signal), stage.untilReceived(handler, signal)])
   },
 }

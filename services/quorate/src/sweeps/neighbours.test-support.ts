@@ -9,7 +9,7 @@ import { type Nodes, patience } from '../program.test-support.ts'
 import { service } from '../serve.ts'
 
 /** Occurs in the names and values of foreign things, and in no request of the sweep. */
-export const secret = 'secret'
+export const secret = 'hushed'
 
 /** Each of these names a key, lock, session, job and handler at once. */
 export const names = { own: 'app/thing', foreign: 'other/thing', unused: 'other/empty' } as const
@@ -102,7 +102,7 @@ export class Neighbours {
       .flatMap((table) => (table instanceof Table ? [...table] : []))
       .map((entry) => JSON.stringify(entry, (_, part) => (typeof part === 'bigint' ? `${part}` : part)))
     return {
-      entries: entries.filter((entry) => /other\/|secret|rival/.test(entry) && !isOwn.test(entry)),
+      entries: entries.filter((entry) => /other\/|hushed|rival/.test(entry) && !isOwn.test(entry)),
       paused: state.locks.paused,
       drains: replica.status.drains,
       identities: service.identities.list(),

@@ -229,7 +229,7 @@ test('a search finds nothing foreign', async () => {
   await sweep(async (route) => {
     for (const { place, kind, fill } of fieldsOf(route.schema))
       if (route.isRead && place[0] !== 'path' && kind === 'text')
-        for (const text of ['', 'app', 'app.', 'secre'])
+        for (const text of ['', 'app', 'app.', secret.slice(0, -1)])
           await ask(route, complete(route, fill(text, names.own), 'operator'), tokens.operator)
   })
 })

@@ -29,10 +29,11 @@ export const showEntry = (replica: StoreReplica, found: StoredKey): KeyValue => 
 })
 
 const cursorOf = (pattern: RegExp): z.ZodOptional<z.ZodString> =>
-  pageFields.cursor.refine(
-    (given) => given === undefined || pattern.test(given),
-    'It must be the cursor of the previous page',
-  )
+  pageFields.cursor
+    .unwrap()
+    .regex(pattern, 'It must be the cursor of the previous page')
+    .optional()
+    .describe(`${pageFields.cursor.description}`)
 
 /** The revision of the list, and the last key of the previous page. */
 export const listCursor = cursorOf(/^[1-9]\d{0,15}\.[\w-]+$/)

@@ -9,7 +9,7 @@ const text = z
   .string()
   .refine((given) => !/\p{Cs}/u.test(given), 'It must not contain half of a surrogate pair')
 
-const keySizeRule = `It must not be empty, and must have at most ${keyBytesMax} bytes`
+const keySizeRule = `A key must have 1 to ${keyBytesMax} bytes`
 const isKeySize = (bytes: number): boolean => bytes > 0 && bytes <= keyBytesMax
 
 /** A key, wherever it occurs. It allows all that etcd's clients can write in UTF-8, even `..`. */
@@ -34,6 +34,7 @@ const nameFields = {
   key: z.string(),
   keyBase64: z
     .base64()
+    .min(1)
     .optional()
     .describe('The exact key in base64. Present if it is not UTF-8: `key` then has replacement characters'),
 }
