@@ -60,7 +60,7 @@ test("the audit shows an operator's changes and runs of a job without its variab
   )
   const log: object = { ...levels, child: () => log }
   await using nodes = await DevGroup.open(service, { log: log as DevOptions['log'] })
-  const ask = async (name: 'operator' | 'client', command: string, input: object) => {
+  const ask = async (name: 'operator' | 'client', command: string, input: object, status = 200) => {
     const authorization = `Bearer ${await nodes.createToken(`the-${name}`, { role: name })}`
     const headers = { authorization, 'content-type': typedJson.mediaType }
     const request = {
@@ -69,11 +69,13 @@ test("the audit shows an operator's changes and runs of a job without its variab
       headers,
       payload: JSON.stringify(input),
     } as const
-    is((await nodes.node(1).app.inject(request)).statusCode, 200)
+    is((await nodes.node(1).app.inject(request)).statusCode, status)
   }
   const spec = { command: `: ${'x'.repeat(3_000)}`, overlap: 'allow', env: { PASSWORD: 'secret' } }
   // This form of an object must not hide its fields.
   await ask('operator', 'put', { job: 'a', spec: { $object: Object.entries(spec) } })
+  // An invalid request is no action.
+  await ask('operator', 'put', { job: 'not valid', spec }, 400)
   for (const name of ['operator', 'client'] as const) await ask(name, 'run', { job: 'a' })
   const audits = lines.map((line) => JSON.parse(line).audit).filter((each) => each && !each.status)
   equal(

@@ -1,5 +1,5 @@
 // The values of a machine as JSON. A value is what a command's input may be: anything that JSON has, and `undefined`,
-// any number, a bigint, Date, Map, Set or Uint8Array.
+// any number, a bigint of up to 10,000 digits, Date, Map, Set or Uint8Array.
 //
 // - Plain JSON is for people and for other languages. It loses the types: a Date becomes a string.
 // - Typed JSON is for `connect`. It writes each value that JSON lacks as an object with one key, such as
@@ -117,6 +117,8 @@ function malformed(tag: string): never {
 }
 
 const isoTime = /^([+-]\d\d)?\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/
+/** The time to parse a bigint grows faster than its length. */
+const integer = /^-?\d{1,10000}$/
 const base64 = /^[A-Za-z\d+/]*={0,2}$/
 
 /**
@@ -132,10 +134,9 @@ export function fromPlainForm(kind: string, form: unknown): unknown {
   if (kind === 'bigint' && Number.isSafeInteger(form)) return BigInt(form as number)
   if (typeof form !== 'string') return undefined
   if (kind === 'number' && /^(NaN|-?Infinity|-0)$/.test(form)) return Number(form)
-  if (kind === 'bigint' && /^-?\d+$/.test(form)) return BigInt(form)
+  if (kind === 'bigint' && integer.test(form)) return BigInt(form)
   if (kind === 'date' && isoTime.test(form)) return parseTime(form)
-  if (kind === 'bytes' && form.length % 4 === 0 && base64.test(form))
-    return Uint8Array.from(atob(form), (character) => character.charCodeAt(0))
+  if (kind === 'bytes' && form.length % 4 === 0 && base64.test(form)) return fromBase64(form)
   return undefined
 }
 
@@ -144,6 +145,13 @@ function parseTime(text: string): Date | undefined {
   const [day = ''] = text.split('T')
   const time = new Date(text)
   return Number.isNaN(time.getTime()) || !new Date(day).toJSON()?.startsWith(day) ? undefined : time
+}
+
+export function fromBase64(form: string): Uint8Array {
+  const text = atob(form)
+  const bytes = new Uint8Array(text.length)
+  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at)
+  return bytes
 }
 
 export function toBase64(bytes: Uint8Array): string {

@@ -1,5 +1,6 @@
 // Keys and values are bytes, and appear as strings if they are UTF-8.
 
+import { fromBase64 } from '../base/values.ts'
 import type { KeyContent } from '../types.ts'
 
 export type KeyName = Pick<KeyContent, 'key' | 'keyBase64'>
@@ -9,5 +10,5 @@ export function decodeValue({
   value,
   encoding,
 }: Pick<KeyContent, 'value' | 'encoding'>): string | Uint8Array {
-  return encoding === undefined ? value : Uint8Array.from(atob(value), (byte) => byte.charCodeAt(0))
+  return encoding === undefined ? value : fromBase64(value)
 }

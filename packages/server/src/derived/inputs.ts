@@ -41,6 +41,7 @@ export function readInput(request: FastifyRequest, name: string, schema: Schema 
   return {
     given: root.input,
     parse() {
+      if (root.failure !== undefined) throw root.failure
       root.parsed ??= { value: schema === null ? undefined : parseInput(schema, name, root.input) }
       return root.parsed.value
     },
@@ -50,6 +51,7 @@ export function readInput(request: FastifyRequest, name: string, schema: Schema 
 interface Root {
   readonly input: unknown
   parsed?: { readonly value: unknown }
+  failure?: QuorateError | undefined
 }
 
 /** @throws {QuorateError} `InvalidInput` @throws {ServiceBug} `schema-failed` */
@@ -93,10 +95,12 @@ function restoreTypes(input: unknown, name: string, schema: Schema): Root {
   for (let round = 0; round < roundsMax; round++) {
     const issues = tryParse(schema, name, root)
     const repairs = issues.flatMap((issue) => planRepairs(root, ['input'], issue) ?? [])
+    if (repairs.length === 0) {
+      for (const issue of issues) refuseOtherForm(issue)
+      break
+    }
     for (const repair of repairs) repair()
-    if (repairs.length > 0) continue
-    for (const issue of issues) refuseOtherForm(issue)
-    break
+    root.failure = undefined
   }
   return root
 }
@@ -112,14 +116,15 @@ function refuseOtherForm(issue: Issue): void {
   throw new RequestError(400, 'bad-request', `${field} must be ${form.example}`)
 }
 
-/** Sets `root.parsed`, or else returns the issues. */
+/** Sets `root.parsed`, or else sets `root.failure` and returns the issues. */
 function tryParse(schema: Schema, name: string, root: Root): readonly Issue[] {
   try {
     root.parsed = { value: parseInput(schema, name, root.input) }
     return []
   } catch (error) {
-    if (error instanceof QuorateError && error.code === 'InvalidInput') return error.cause as readonly Issue[]
-    throw error
+    if (!(error instanceof QuorateError && error.code === 'InvalidInput')) throw error
+    root.failure = error
+    return error.cause as readonly Issue[]
   }
 }
 

@@ -5,7 +5,7 @@
 import type { Identity } from '@quorate/client'
 import { typedJson } from '@quorate/client/base'
 import { type Machine, Rejection, type Schema } from '@quorate/core'
-import type { FastifyReply, FastifyRequest, FastifySchema } from 'fastify'
+import type { FastifyReply, FastifyRequest, FastifySchema, preHandlerHookHandler } from 'fastify'
 import { jsonSchemaTransform } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import { checkUnrestricted, Scope } from '../access/prefixes.ts'
@@ -57,20 +57,30 @@ function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url
   const { kind, input, result, audit, inputBytesMax } = shown
   const role = roles.find((role) => versions.some((each) => each?.role === role)) as Role
   const prefixes = versions.some((each) => each?.names) ? 'scoped' : 'unrestricted'
-  const handler = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
+  const check = (request: FastifyRequest) => {
     const { place, node } = findRunning(host.node, interfaces)
     const endpoint = versions[place] ?? rejectMissing(url, place > newest, node)
     checkRole(request.identity, endpoint.role)
     const given = readInput(request, name, endpoint.input)
     checkNames(request.identity, endpoint, given)
     const { machine } = interfaces[place] as Interface
-    return respond(endpoint, { host: { ...host, node }, machine, name, input: given, reply })
+    return { endpoint, host: { ...host, node }, machine, name, input: given }
+  }
+  const handler = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
+    const { endpoint, ...target } = check(request)
+    return respond(endpoint, { ...target, reply })
+  }
+  // The audit's hook follows this one. It must not log a request as an action that is invalid or forbidden.
+  const preHandler: preHandlerHookHandler = (request, _, done) => {
+    if (request.identity.role === 'operator') check(request).input.parse()
+    done()
   }
   const route = {
     url,
     handler,
     batchable: !isStream(shown),
     ...(audit && { audit }),
+    ...((audit || (kind === 'commands' && role === 'operator')) && { preHandler }),
     ...(inputBytesMax && { bodyLimit: inputBytesMax }),
   }
   const isSafe = kind !== 'commands'

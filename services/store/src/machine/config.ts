@@ -10,6 +10,9 @@ const mebibyte = 1024 * 1024
 /** Highest value of `requestBytesMax`. */
 export const requestBytesLimit = 8 * mebibyte
 
+/** Highest value of `keysPerRequestMax`. */
+export const keysPerRequestLimit = 100_000
+
 /** Longest key, in bytes. With the id of a lease in front, it still fits into the key of a table. */
 export const keyBytesMax = 1_000
 
@@ -33,7 +36,7 @@ export const config = z.object({
   keysPerRequestMax: count(
     10_000,
     'Keys that one request may change or compare, and that one lease may have',
-    100_000,
+    keysPerRequestLimit,
   ),
   keepHistoryMs: z
     .int()

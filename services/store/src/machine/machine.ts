@@ -25,8 +25,8 @@ export const store = defineMachine({
   version: 1,
   initial: initialState,
   rejections,
-  // Each lease has a timer, so the quota limits the number of timers.
-  limits: { timersMax: Number.MAX_SAFE_INTEGER, timersPerEntryMax: 500 },
+  // Each lease has a timer, and the default quota has room for about a million.
+  limits: { timersMax: 10_000_000, timersPerEntryMax: 500 },
   timers: { expire: inHistory(expire), sweep, age },
   onMembership: (state, _, ctx) => noticeNewHistory(state, ctx),
   reducers: {

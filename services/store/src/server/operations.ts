@@ -1,9 +1,10 @@
 // The operations of the store. Single keys have hand-written routes instead: see routes.ts.
 
+import type { KeyContent } from '@quorate/client'
 import { operationsOf, pageFields, pageOf, RequestError, strict } from '@quorate/server'
 import { z } from 'zod'
 import { checkRevision } from '../machine/compaction.ts'
-import { requestBytesLimit } from '../machine/config.ts'
+import { keysPerRequestLimit, requestBytesLimit } from '../machine/config.ts'
 import type { store } from '../machine/machine.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
@@ -15,6 +16,13 @@ import { readContent } from './texts.ts'
 
 const define = operationsOf<typeof store, KeyValueStore>()
 
+/** zod's own `max` would come after it has checked each element, and a body has room for millions. */
+function checkLength(keys: readonly KeyContent[], context: z.RefinementCtx): readonly KeyContent[] {
+  if (Array.isArray(keys) && keys.length > keysPerRequestLimit)
+    context.addIssue(`A request may have at most ${keysPerRequestLimit} keys (got ${keys.length})`)
+  return keys
+}
+
 export const operations = {
   putAll: define.command({
     summary: 'Sets the values of several keys, in one transaction',
@@ -22,7 +30,7 @@ export const operations = {
     names: 'scoped',
     // Base64 takes four characters for three bytes.
     inputBytesMax: requestBytesLimit * 1.5,
-    input: strict({ keys: z.array(keyContent).min(1) }),
+    input: strict({ keys: z.preprocess(checkLength, z.array(keyContent).min(1)) }),
     result: z.object({ version }),
     async run({ keys }, { context, node, identity, submit }) {
       const puts = keys.map((each) => ({ type: 'put', lease: null, ...readContent(each) }) as const)

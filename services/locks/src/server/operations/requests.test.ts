@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Topics } from '@quorate/server'
 import { equal, is, match } from 'uvu/assert'
 import { topic } from '../define.ts'
-import { nodesSuite } from '../service.test-support.ts'
+import { Nodes, nodesSuite } from '../service.test-support.ts'
 
 const test = nodesSuite('requests')
 
@@ -211,6 +211,20 @@ test('a client that disconnects does not end its request', async ({ nodes }) => 
   is(nodes.polling(), 0)
   await nodes.release(a, 'left', { node: 2 })
   is((await nodes.query('request', { session: b, id: 'left' }, { node: 3 })).body.status, 'granted')
+})
+
+test('a node without a majority does not confirm a grant or a token, even for a stale query', async () => {
+  const nodes = await Nodes.open({ limits: { deadlineMs: 100 } })
+  try {
+    await nodes.replica().ready()
+    const { submit } = nodes.replica()
+    await submit.openSession({ id: 's', client: 'ann', ttlMs: 60_000, lockDelayMs: 0 })
+    nodes.network.partition([[1], [2, 3]])
+    for (const [name, input] of [['request', { session: 's', id: 'x' }], ['validate', { lock: 'x', token: 1 }]] as const)
+      is((await nodes.ask('POST', `/queries/locks/${name}?stale=true`, input)).status, 503, name)
+  } finally {
+    await nodes.close()
+  }
 })
 
 test('a client whose node dies keeps its lock, and can continue on another node', async ({ nodes }) => {

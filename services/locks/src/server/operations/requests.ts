@@ -96,8 +96,8 @@ export const requestOperations = {
     result: requestStatus,
     async run(input, call) {
       checkReader(call.identity, input.session)
-      // Another node may have received the request. So wait until this replica is up to date.
-      await call.read(() => undefined)
+      // Another node may have received the request. So wait until this replica is up to date, even with `stale`.
+      await call.node.read(() => undefined)
       return waitWhile(input.until === 'lost' ? 'granted' : 'waiting', input, call)
     },
   }),
