@@ -118,8 +118,8 @@ test('a list has each permitted name once, in order, however the prefixes overla
   is(list({ prefix: 'a' }), 'a/1 a/2')
   is(list({ prefix: 'c/2' }), 'c/2')
   is(list({ prefix: 'b' }), '')
-  is(list({ after: 'a/1' }), 'a/2 c/1 c/2')
-  is(list({ after: 'b' }), 'c/1 c/2')
+  is(list({ cursor: 'a/1' }), 'a/2 c/1 c/2')
+  is(list({ cursor: 'b' }), 'c/1 c/2')
   is(new Scope(ann({}), 'constructor').has(''), false)
 })
 

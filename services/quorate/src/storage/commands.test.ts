@@ -20,7 +20,11 @@ await folder.runGroup('', {}, async (replicas) => {
   await replicas[0]?.submit.later({ word: 'x', afterMs: 3_600_000 })
   await note(replicas, 'a', 6)
 })
-await folder.runGroup('-small', { limits: smallLog }, (replicas) => note(replicas, 'a', 6))
+await folder.runGroup('-small', { limits: smallLog }, async (replicas) => {
+  await note(replicas, 'a', 6)
+  // Snapshots are written in the background, and the tests need one that makes index 1 too old.
+  while ((replicas[0]?.status.stored?.snapshot ?? 0) < 2) await note(replicas, 'b', 1)
+})
 const [full, small] = [folder.storage(1), folder.storage(1, '-small')]
 
 /** Runs a command that must succeed. Returns its output. */

@@ -181,7 +181,7 @@ test('an invalid request is refused, and the error says what is wrong', async ({
   const cases: readonly (readonly [number, RegExp, string, object?])[] = [
     [404, /There is no GET \/nothing/, 'GET /nothing'],
     [405, /does not accept POST, only GET/, 'POST /keys/a'],
-    [400, /at most 1000 bytes/, `GET /keys/${'k'.repeat(1_001)}`],
+    [400, /1 to 1000 bytes/, `GET /keys/${'k'.repeat(1_001)}`],
     [400, /%ff/, 'GET /keys/%ff'],
     [400, /ttlMs/, 'PUT /keys/a?ttlMs=0', { value: 'x' }],
     [400, /stale/, 'GET /keys/a?stale=maybe'],
