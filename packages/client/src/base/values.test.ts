@@ -121,7 +121,8 @@ test('a plain form is refused if it could mean something else', () => {
     5,
   ])
     is(fromPlainForm('date', date), undefined, `${date}`)
-  for (const bigint of ['', '0x10', '1.5', '9'.repeat(10_001), 2 ** 53, 0.5]) is(fromPlainForm('bigint', bigint), undefined)
+  for (const bigint of ['', '0x10', '1.5', '9'.repeat(10_001), 2 ** 53, 0.5])
+    is(fromPlainForm('bigint', bigint), undefined)
   for (const bytes of ['abc', 'a b=', '====']) is(fromPlainForm('bytes', bytes), undefined)
 })
 

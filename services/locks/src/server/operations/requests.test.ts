@@ -220,7 +220,10 @@ test('a node without a majority does not confirm a grant or a token, even for a 
     const { submit } = nodes.replica()
     await submit.openSession({ id: 's', client: 'ann', ttlMs: 60_000, lockDelayMs: 0 })
     nodes.network.partition([[1], [2, 3]])
-    for (const [name, input] of [['request', { session: 's', id: 'x' }], ['validate', { lock: 'x', token: 1 }]] as const)
+    for (const [name, input] of [
+      ['request', { session: 's', id: 'x' }],
+      ['validate', { lock: 'x', token: 1 }],
+    ] as const)
       is((await nodes.ask('POST', `/queries/locks/${name}?stale=true`, input)).status, 503, name)
   } finally {
     await nodes.close()
