@@ -10,7 +10,7 @@ import { revoke, terminate } from './sessions.ts'
 import { type AuditRecord, afterLock, lockPrefix, ordinal, type Request, separator } from './state.ts'
 import { type Draft, forgetDelay, lockOf } from './tables.ts'
 
-interface Signed {
+type Signed = {
   /** Name of the operator, for the audit record. */
   readonly by: string
 }
