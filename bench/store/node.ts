@@ -3,12 +3,15 @@
 import { randomBytes } from 'node:crypto'
 import { limitGarbage } from '@quorate/server'
 import { storeService } from '@quorate/store'
+import { patientLimits } from '../support/bench-cluster.ts'
 import { serveCommands } from '../support/line-program.ts'
 import { openBenchNode } from '../support/open-node.ts'
 
 limitGarbage()
 const node = await openBenchNode(storeService, 'store', process.argv[2] ?? '')
 const { replica } = node
+// On a busy host, the round that admits a blank node can take longer than the default lets a read wait.
+replica.tune({ timeouts: { noQuorumMs: patientLimits.deadlineMs } })
 await replica.ready({ deadlineMs: 600_000 })
 
 const caller = { name: 'bench', hasShare: false }

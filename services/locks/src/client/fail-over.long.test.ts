@@ -148,9 +148,9 @@ test('if a client cannot find out whether it was granted a lock, it gives the lo
   await using other = new LockClient({ urls, ...patience })
   const held = await (await other.openSession({ ttlMs: 60_000 })).acquire('x')
   const proxy = proxyOf(urls[0] ?? '', (asked, response) => {
-    // After `holdMs`, the service answers that the client must still wait for the lock. The client then asks with GET.
+    // After `holdMs`, the service answers that the client must still wait for the lock. The client then asks again.
     asked.url = asked.url?.replace(/holdMs=\d+/, 'holdMs=1')
-    if (asked.method !== 'GET' || !asked.url?.includes('/requests/')) return false
+    if (!asked.url?.startsWith('/queries/locks/request')) return false
     void held.release()
     response.writeHead(503).end()
     return true
@@ -165,10 +165,10 @@ test('if a client cannot find out whether it was granted a lock, it gives the lo
   proxy.close()
 })
 
-/** Refuses the first `max` DELETE requests, and adds their paths to `refused`. Forwards all other requests. */
+/** Refuses the first `max` releases or closes, and adds their paths to `refused`. Forwards all other requests. */
 function refusingProxy(url: string, max: number, refused: string[] = []): Server {
-  return proxyOf(url, ({ method, url: path = '' }, response) => {
-    if (method !== 'DELETE' || refused.length === max) return false
+  return proxyOf(url, ({ url: path = '' }, response) => {
+    if (!/\/(release|closeSession)$/.test(path) || refused.length === max) return false
     refused.push(path)
     response.writeHead(401).end('{"error": {"code": "unauthorized", "message": ""}}')
     return true
@@ -274,7 +274,7 @@ for (const [name, answer] of Object.entries(proxies))
     urls: [url = ''],
   }) => {
     const proxy = proxyOf(url, (asked, response) => {
-      if (!asked.url?.startsWith('/events')) return false
+      if (!asked.url?.startsWith('/watches/')) return false
       answer(response)
       return true
     })
