@@ -358,6 +358,8 @@ function LeaseField({
   readonly seconds: string
   onInput(seconds: string): void
 }): JSX.Element {
+  // The countdown stops while the field has the focus. Each tick would clear the selection that the user types over.
+  const [held, setHeld] = useState<string | null>(null)
   return (
     <label>
       expires after{' '}
@@ -366,8 +368,13 @@ function LeaseField({
         min="1"
         max="86400"
         placeholder="never"
-        value={seconds}
-        onInput={({ currentTarget }) => onInput(currentTarget.value)}
+        value={held ?? seconds}
+        onFocus={() => setHeld(seconds)}
+        onBlur={() => setHeld(null)}
+        onInput={({ currentTarget }) => {
+          setHeld(null)
+          onInput(currentTarget.value)
+        }}
       />{' '}
       s
     </label>

@@ -184,7 +184,11 @@ test('the editor keeps text that the user types while a key is saved or its leas
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText('Saved typed.').waitFor()
   is(await field.textContent(), '123')
-  await page.getByLabel('expires after').fill('4000')
+  // A tick of the countdown must not clear the selection.
+  await page.getByLabel('expires after').selectText()
+  await page.waitForTimeout(1_500)
+  await page.keyboard.type('4000')
+  is(await page.getByLabel('expires after').inputValue(), '4000')
   await page.getByRole('button', { name: 'Renew' }).click()
   await page.getByText('Renewed typed.').waitFor()
   is(await field.textContent(), '123')
