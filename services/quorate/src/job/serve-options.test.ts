@@ -13,7 +13,7 @@ test('a tag that no job can require is rejected', () => {
   const program = addJobOptions(createProgram('serve', ''))
     .exitOverride()
     .configureOutput({ writeErr() {} })
-  for (const tags of ['db,', 'a b', 'x'.repeat(101)])
+  for (const tags of ['', 'db,', 'a b', 'x'.repeat(101)])
     throws(() => program.parse(['--job-tags', tags], { from: 'user' }), /Each tag must have/)
 })
 

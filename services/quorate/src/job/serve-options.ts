@@ -33,7 +33,7 @@ export const addJobOptions = (program: Command): Command<[], JobOptions & Record
 const list = (text: string): string[] => text.split(',').map((each) => each.trim())
 
 function tags(text: string): string[] {
-  const found = text === '' ? [] : list(text)
+  const found = list(text)
   const [issue] = found.flatMap((tag) => jobSpec.shape.tag.safeParse(tag).error?.issues ?? [])
   if (issue === undefined) return found
   throw new InvalidArgumentError(`Each tag ${issue.message}.`)

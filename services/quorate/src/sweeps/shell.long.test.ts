@@ -91,6 +91,10 @@ const companions: Readonly<Record<string, readonly string[]>> = {
   'job add --time-zone <zone>': ['--cron=0 2 * * *'],
 }
 
+/** The id of a join token has a form that no name has. */
+const sampleOf = (argument: Argument, name: string): string =>
+  argument.variadic ? 'true' : argument.name() === 'id' ? '0'.repeat(12) : name
+
 /** Returns a command line with `value` in the field, and with `name` in the arguments that must precede or follow it. */
 function argsOf({ words, command, own, title }: Field, value: string, name: string): string[] {
   const all = command.registeredArguments
@@ -100,7 +104,7 @@ function argsOf({ words, command, own, title }: Field, value: string, name: stri
       (each, at) =>
         each.required || at <= place || (each.name() === 'value' && (place === -1 || words.includes('put'))),
     )
-    .map((each) => (each === own ? value : (each.argChoices?.[0] ?? (each.variadic ? 'true' : name))))
+    .map((each) => (each === own ? value : (each.argChoices?.[0] ?? sampleOf(each, name))))
   const options = command.options.flatMap((each) => {
     if (each === own) return [`${each.long}=${value}`]
     if (each.mandatory && each.required) return [`${each.long}=${name}`]
