@@ -46,7 +46,7 @@ test.after(() => cluster?.close())
 function startImpostor() {
   const child = cluster.node(1).spawn('sh', ['-ec', runImpostor(folder)], { stdio: 'ignore' })
   return {
-    /** What the error must say. */
+    /** Text that the error must contain. */
     identity: `(uid ${impostorUid}, pid ${child.pid})`,
     async [Symbol.asyncDispose]() {
       child.kill('SIGKILL')

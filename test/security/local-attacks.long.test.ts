@@ -151,7 +151,8 @@ test('after `cluster init`, the user quorate cannot make Corosync write outside 
     await injectLine(a, `${root}/etc/profile.d/attack.sh`)
     is(await becomesRoot(a), false, root)
   }
-  for (const file of ['/run/attack', '/dev/attack', '/root/attack', '/var/lib/quorate/attack']) {
+  const home = (await a.run('getent passwd root | cut -d: -f6')).trim()
+  for (const file of ['/run/attack', '/dev/attack', `${home}/attack`, '/var/lib/quorate/attack']) {
     await injectLine(a, file)
     await a.run(`test ! -e ${file}`)
   }

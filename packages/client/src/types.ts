@@ -864,7 +864,7 @@ export interface RunInfo {
    * only for `dueMs`.
    */
   readonly untilMs: number | null
-  /** What has started the run. */
+  /** The reason why the run was started. */
   readonly cause:
     | { readonly type: 'schedule' }
     | { readonly type: 'person'; readonly by: string }

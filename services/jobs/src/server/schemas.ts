@@ -75,7 +75,9 @@ export const runInfo = z
         'One run can stand for all missed or skipped due times from `dueMs` to `untilMs`. ' +
           '`null` if the run stands only for `dueMs`',
       ),
-    cause: z.discriminatedUnion('type', [...plainCauses, jobCause]).describe('What has started the run'),
+    cause: z
+      .discriminatedUnion('type', [...plainCauses, jobCause])
+      .describe('The reason why the run was started'),
     status: runStatus,
     message: z.string().describe('Why it waits, was skipped or has failed; may be empty'),
     node: z
