@@ -83,6 +83,28 @@ export type TransportEvent = View | Delivery | QuorumChange | Drain | Down | Up
  */
 export type TransportListener = (event: TransportEvent) => void
 
+/** A message that another member has sent to this one with {@link Channel.sendTo}. */
+export interface DirectDelivery {
+  readonly type: 'direct'
+  /** The sender, as the transport has authenticated it. */
+  readonly from: Member
+  /** The receiver owns these bytes, as in a {@link Delivery}. */
+  readonly bytes: Uint8Array
+}
+
+/** A direct connection has opened or closed. A membership starts without connections. */
+export interface Connections {
+  readonly type: 'connections'
+  /** The other members to which a connection is open now. */
+  readonly members: readonly Member[]
+}
+
+/** An event of the direct channel. It has no order relative to the group's events. */
+export type DirectEvent = DirectDelivery | Connections
+
+/** Receives the events of the direct channel. It is never called while another listener of the channel runs. */
+export type DirectListener = (event: DirectEvent) => void
+
 /** Another process on this node that does not keep up with its messages. It may belong to any group. */
 export interface Consumer {
   readonly pid: number
@@ -109,6 +131,14 @@ export interface Channel {
    * @throws {Error} the channel was closed
    */
   send(bytes: Uint8Array): boolean
+  /**
+   * Sends a message of at most `messageBytesMax` bytes to one other member, beside the ring. The method is present if
+   * the transport has a direct channel, and `join` got a listener for it. The caller must not change `bytes` afterwards.
+   *
+   * Delivery is best effort: messages may be lost, delayed, duplicated or reordered, but never damaged. The transport
+   * drops the message if it has no connection to `member`. Its queue for each member is bounded.
+   */
+  sendTo?(member: Member, bytes: Uint8Array): void
   /**
    * Returns the other processes of this node that have unread messages in the daemon. Closing the channel rejects the
    * promise. A transport whose daemon does not keep unread messages leaves this method out.
@@ -170,10 +200,11 @@ export interface Transport {
    * once at a time.
    *
    * @param group 1 to 127 bytes of UTF-8 without NUL. Check it with `checkGroupName`
+   * @param direct requests the direct channel, if the transport has one: see {@link Channel.sendTo}
    * @throws {QuorateError} `BadOption`: the name is not valid
    * @throws {Error} the daemon cannot be reached, or died during the join
    */
-  join(group: string, listener: TransportListener): Promise<Channel>
+  join(group: string, listener: TransportListener, direct?: DirectListener): Promise<Channel>
   /**
    * Returns the ids of all configured nodes in ascending order, whether they run or not. The list is empty if the
    * configuration has none. Other nodes may have another configuration for a while. A transport without a configuration

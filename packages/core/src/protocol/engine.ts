@@ -82,6 +82,9 @@ const handlers: { readonly [Type in Input['type']]: (state: State, input: InputO
   view: onView,
   quorum: onQuorum,
   message: (state, { received }) => receive(state, received),
+  connections(state, { members }) {
+    state.connections = members
+  },
   up: onUp,
   down: onDown,
   stored: (state, input) => {

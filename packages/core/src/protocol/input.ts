@@ -22,6 +22,8 @@ export type Input =
   /** Corosync's quorum service says whether `ring` is quorate. */
   | { readonly type: 'quorum'; readonly ring: RingId; readonly quorate: boolean }
   | { readonly type: 'message'; readonly received: Received }
+  /** The direct channel has connections to these members now. */
+  | { readonly type: 'connections'; readonly members: readonly Member[] }
   /** The process has become a member: for the first time, or again after `down`. */
   | { readonly type: 'up'; readonly self: Member }
   /** The membership has ended because the local Corosync daemon died. */

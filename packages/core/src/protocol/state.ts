@@ -302,6 +302,8 @@ export class State {
 
   // The view and the epoch
   view: ViewState | null = null
+  /** Members to which the direct channel has a connection. */
+  connections: readonly Member[] = []
   /** Participants of `epoch` that have left since it began, by incarnation (R4.9). */
   readonly departed: Map<Incarnation, Departed<Process>> = new Map()
   quorum: QuorumNotification | null = null

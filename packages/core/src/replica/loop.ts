@@ -12,7 +12,7 @@ import { digestFormat } from '../model/storage-record.ts'
 import type { AgreedVersions } from '../model/versions.ts'
 import type { CancelTimer, Clock } from '../ports/clock.ts'
 import type { StorageWrite, Stored } from '../ports/storage.ts'
-import type { Delivery, TransportEvent, View } from '../ports/transport.ts'
+import type { Delivery, DirectEvent, TransportEvent, View } from '../ports/transport.ts'
 import { Engine } from '../protocol/engine.ts'
 import type { Input, InputOf } from '../protocol/input.ts'
 import type {
@@ -126,7 +126,9 @@ export class Loop {
   readonly #listener: LoopListener
   readonly #outbox: Outbox
   readonly #inputs: Input[] = []
-  readonly #events: Handlers<TransportEvent> = {
+  readonly #events: Handlers<TransportEvent | DirectEvent> = {
+    direct: () => {},
+    connections: (event) => this.input(event),
     message: (event) => this.#message(event),
     view: (event) => this.#view(event),
     quorum: (event) => this.input(event),
@@ -230,8 +232,8 @@ export class Loop {
     this.#repeatEverySecond()
   }
 
-  event(event: TransportEvent): void {
-    const handle = this.#events[event.type] as (event: TransportEvent) => void
+  event(event: TransportEvent | DirectEvent): void {
+    const handle = this.#events[event.type] as (event: TransportEvent | DirectEvent) => void
     handle(event)
   }
 

@@ -7,7 +7,7 @@ import { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
 import { checkNames } from '../machine/versions.ts'
 import type { Storage } from '../ports/storage.ts'
-import type { Channel, FailureDetection } from '../ports/transport.ts'
+import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../ports/transport.ts'
 import { replay } from './apply.ts'
 import { historyChanged } from './call-errors.ts'
 import { onAbort } from './call-options.ts'
@@ -114,7 +114,8 @@ async function join<M extends Machine>(options: BeforeJoin, nodeid: number): Pro
     failureDetection =
       tracking && (await openUnlessAborted(signal, 'while the timeouts of the transport were read', tracking))
     // The transport sends the first event after `join` is fulfilled, so the runtime exists by then.
-    const joining = transport.join(group, (event) => runtime?.event(event))
+    const listener = (event: TransportEvent | DirectEvent): void => runtime?.event(event)
+    const joining = transport.join(group, listener, listener)
     channel = await openUnlessAborted(signal, 'while the group was joined', joining)
     const { self } = channel
     if (self.nodeid !== nodeid)

@@ -22,7 +22,7 @@ import { allVoters, isQuorum, sameNodes, sameVoters, unite, type VoterSet } from
 import type { Incarnation, Member, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { CancelTimer } from '../ports/clock.ts'
-import type { Channel, FailureDetection, TransportEvent } from '../ports/transport.ts'
+import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../ports/transport.ts'
 import type { HeldVote } from '../ports/vote-lock.ts'
 import type { Notice } from '../protocol/output.ts'
 import { rankOf } from '../protocol/round/takeover.ts'
@@ -247,7 +247,7 @@ export class ReplicaRuntime {
     return this.participation.primary ? leaderIn(replicated.effects, engine.state.self.incarnation) : null
   }
 
-  event(event: TransportEvent): void {
+  event(event: TransportEvent | DirectEvent): void {
     if (this.ended !== null) return
     if (event.type === 'view') this.participation.view(event)
     if (event.type === 'down') this.participation.down(event.error)
@@ -453,13 +453,14 @@ export class ReplicaRuntime {
   #startOver(): void {
     const { channel, loopStorage: opened } = this.options
     // The voters may have changed since the replica was opened (R5.41).
-    const { voters, view, quorum } = this.loop.engine.state
+    const { voters, view, quorum, connections } = this.loop.engine.state
     const engine = { ...this.#engineOptions(), voters }
     this.loop = this.#makeLoop(engine, opened && archiveOnFirstWrite(opened))
     this.participation.reset()
     this.loop.start(channel.self)
     if (view !== null) this.loop.input({ type: 'view', ...view, left: [] })
     if (quorum !== null) this.loop.input({ type: 'quorum', ...quorum })
+    this.loop.input({ type: 'connections', members: connections })
     this.submissions.resubmit()
     this.reads.resubmit()
     this.#groupStateChanged()

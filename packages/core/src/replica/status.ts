@@ -3,7 +3,7 @@ import type { DrainEnd } from '../machine/nodes.ts'
 import { describeBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
 import { unite, type VoterSet } from '../model/group.ts'
-import type { Member, Role } from '../model/identity.ts'
+import { type Member, type Role, sameMember } from '../model/identity.ts'
 import type { Versions } from '../model/versions.ts'
 import type { Consumer } from '../ports/transport.ts'
 import type { Obstacle } from '../protocol/output.ts'
@@ -31,6 +31,11 @@ export interface ReplicaStatus {
   readonly generation: string | null
   /** Processes in the view, sorted by node id. Empty while the local daemon is down. */
   readonly members: readonly Member[]
+  /**
+   * Other members to which the direct channel has no connection. Reads and state transfers then use the ring, which is
+   * slower. A new member is listed until it has connected. Empty if the transport has no direct channel.
+   */
+  readonly unconnected: readonly Member[]
   /** Whether this replica takes part in a primary view: one with a quorum. Only then is its state up to date. */
   readonly primary: boolean
   /** The group's leader (see `whileLeading`). `null` if there is none, or if this replica does not know it. */
@@ -96,11 +101,12 @@ export interface ReplicaStatus {
 
 export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
   const { loop, leader, submissions, ended } = runtime
-  const { self, role, voters, group, commit, written, backlog, installed } = loop.engine.state
+  const { self, role, voters, group, commit, written, backlog, installed, connections } = loop.engine.state
   const standbys = installed?.install.participants.filter((each) => each.role === 'standby') ?? []
   const { members, primary, obstacle, catchingUp } = runtime.participation
   const { index, timeMs, versions, effects } = loop.replicated
   const { compaction: stored } = loop
+  const peers = runtime.options.channel.sendTo === undefined ? [] : members
   return {
     group: runtime.options.group,
     role,
@@ -110,6 +116,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     groupId: group?.random ?? null,
     generation: group && describeBallot(group.generation),
     members,
+    unconnected: peers.filter((peer) => ![self, ...connections].some((each) => sameMember(each, peer))),
     primary,
     leader,
     drainingUntil: runtime.drains.until,
