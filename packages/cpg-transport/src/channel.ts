@@ -1,23 +1,39 @@
 import type { Member } from '@quorate/core'
-import type { Channel, Consumer, TransportEvent, TransportListener } from '@quorate/core/ports'
+import type {
+  Channel,
+  Consumer,
+  DirectEvent,
+  DirectListener,
+  TransportEvent,
+  TransportListener,
+} from '@quorate/core/ports'
 import { CorosyncError, callHandler, Reconnector } from '@quorate/corosync-ffi'
 import { Membership, type MembershipOptions } from './membership.ts'
 
 /** Keeps this process in a group. If the daemon dies, the channel joins again. */
 export class CpgChannel implements Channel {
   readonly messageBytesMax: number
+  readonly sendTo?: (member: Member, bytes: Uint8Array) => void
   readonly #listener: TransportListener
+  readonly #direct: DirectListener | undefined
   readonly #memberships: Reconnector<Membership>
   /** Events that arrived before the user had the channel; `undefined` once they were delivered. */
-  #pending: TransportEvent[] | undefined = []
+  #pending: (TransportEvent | DirectEvent)[] | undefined = []
   #self: Member | undefined
   /** Whether `send` has returned false since the last `drain`. */
   #refused = false
   #closed = false
 
-  private constructor(group: string, options: MembershipOptions, listener: TransportListener) {
+  private constructor(
+    group: string,
+    options: MembershipOptions,
+    listener: TransportListener,
+    direct?: DirectListener,
+  ) {
     this.messageBytesMax = options.messageBytesMax
     this.#listener = listener
+    this.#direct = direct
+    if (direct !== undefined) this.sendTo = (member, bytes) => this.#sendTo(member, bytes)
     this.#memberships = new Reconnector<Membership>({
       connect: (ended) =>
         Membership.open(options, {
@@ -39,8 +55,9 @@ export class CpgChannel implements Channel {
     group: string,
     options: MembershipOptions,
     listener: TransportListener,
+    direct?: DirectListener,
   ): Promise<CpgChannel> {
-    const channel = new CpgChannel(group, options, listener)
+    const channel = new CpgChannel(group, options, listener, direct)
     await channel.#memberships.open()
     setImmediate(() => channel.#release())
     return channel
@@ -52,10 +69,7 @@ export class CpgChannel implements Channel {
 
   send(bytes: Uint8Array): boolean {
     if (this.#memberships.closed) throw new CorosyncError('CLOSED', 'send', 'The channel was closed.')
-    if (bytes.length > this.messageBytesMax)
-      throw new RangeError(
-        `The message has ${bytes.length} bytes; at most ${this.messageBytesMax} are allowed. Split it.`,
-      )
+    this.#checkLength(bytes)
     const accepted = this.#memberships.current?.send(bytes) ?? false
     if (!accepted) this.#refused = true
     return accepted
@@ -70,6 +84,18 @@ export class CpgChannel implements Channel {
     this.#closed = true
   }
 
+  #sendTo(member: Member, bytes: Uint8Array): void {
+    this.#checkLength(bytes)
+    this.#memberships.current?.sendTo(member, bytes)
+  }
+
+  #checkLength({ length }: Uint8Array): void {
+    if (length <= this.messageBytesMax) return
+    throw new RangeError(
+      `The message has ${length} bytes; at most ${this.messageBytesMax} are allowed. Split it.`,
+    )
+  }
+
   #joined(self: Member): void {
     const again = this.#self !== undefined
     this.#self = self
@@ -82,7 +108,7 @@ export class CpgChannel implements Channel {
     for (const event of pending) this.#emit(event)
   }
 
-  #emit(event: TransportEvent): void {
+  #emit(event: TransportEvent | DirectEvent): void {
     if (this.#closed) return
     // `drain` invites the user to send, but a closing channel accepts no messages.
     if (event.type === 'drain' && this.#memberships.closed) return
@@ -91,6 +117,7 @@ export class CpgChannel implements Channel {
       return
     }
     if (event.type === 'drain') this.#refused = false
-    callHandler(this.#listener, event)
+    if (event.type === 'direct' || event.type === 'connections') callHandler(this.#direct, event)
+    else callHandler(this.#listener, event)
   }
 }

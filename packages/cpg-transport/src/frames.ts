@@ -5,7 +5,10 @@
 //   kind 0, whole:     the message
 //   kind 1, fragment:  uint32 message number, uint32 index, uint32 count, then this part of the message
 //   kind 2, pack:      for each message, its length as uint32 and its bytes
+//   kind 3, announcement of the direct channel, which the user does not see: in ASCII, a line with the sender's public
+//                      key, and a line `ADDRESS PORT` for each link
 
+import { isIP } from 'node:net'
 import type { Member } from '@quorate/core'
 
 const version = 1
@@ -39,6 +42,31 @@ interface Pack {
   readonly messages: readonly Uint8Array[]
 }
 
+interface Announced extends Announcement {
+  readonly type: 'announcement'
+}
+
+/** An IP address and a TCP port. */
+export interface Endpoint {
+  readonly host: string
+  readonly port: number
+}
+
+/** Tells the other members how to reach and authenticate the sender on the direct channel. */
+export interface Announcement {
+  readonly publicKey: string
+  /** Empty if the sender cannot listen. */
+  readonly endpoints: readonly Endpoint[]
+}
+
+/** Room for a key and eight IPv6 endpoints, because Corosync has at most eight links. */
+const announcementBytesMax = 512
+
+export function encodeAnnouncement({ publicKey, endpoints }: Announcement): Uint8Array {
+  const lines = [publicKey, ...endpoints.map(({ host, port }) => `${host} ${port}`)]
+  return Uint8Array.of(...magic, 3, ...Buffer.from(lines.join('\n')))
+}
+
 export function encodeFragmentHeader(number: number, index: number, count: number): Uint8Array {
   const header = Buffer.alloc(fragmentHeaderBytes)
   header.set(magic)
@@ -62,7 +90,7 @@ export function encodePack(memory: Buffer, messages: readonly Uint8Array[]): Uin
 }
 
 /** Decodes a CPG message without copying it. Returns `undefined` if another program has sent it. */
-export function decodeFrame(bytes: Uint8Array): Whole | Fragment | Pack | undefined {
+export function decodeFrame(bytes: Uint8Array): Whole | Fragment | Pack | Announced | undefined {
   if (bytes[0] !== magic[0] || bytes[1] !== magic[1] || bytes[2] !== magic[2]) return undefined
   switch (bytes[kindOffset]) {
     case 0:
@@ -71,6 +99,8 @@ export function decodeFrame(bytes: Uint8Array): Whole | Fragment | Pack | undefi
       return decodeFragment(bytes)
     case 2:
       return decodePack(bytes)
+    case 3:
+      return decodeAnnouncement(bytes)
     default:
       return undefined
   }
@@ -100,6 +130,17 @@ function decodePack(bytes: Uint8Array): Pack | undefined {
     messages.push(bytes.subarray(begin, at))
   }
   return { type: 'pack', messages }
+}
+
+function decodeAnnouncement(bytes: Uint8Array): Announced | undefined {
+  if (bytes.length > announcementBytesMax) return undefined
+  const [publicKey = '', ...lines] = String.fromCharCode(...bytes.subarray(kindOffset + 1)).split('\n')
+  const endpoints = lines.map((line) => {
+    const [, host = '', port] = /^(\S+) (\d+)$/.exec(line) ?? []
+    return { host, port: Number(port) }
+  })
+  const isValid = endpoints.every(({ host, port }) => isIP(host) !== 0 && port >= 1 && port <= 65_535)
+  return isValid ? { type: 'announcement', publicKey, endpoints } : undefined
 }
 
 interface Unfinished {

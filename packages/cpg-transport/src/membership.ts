@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { markAsUntransferable } from 'node:worker_threads'
 import type { Member } from '@quorate/core'
-import { type Consumer, type TransportEvent, ViewMerger } from '@quorate/core/ports'
+import { type Consumer, type DirectEvent, type TransportEvent, ViewMerger } from '@quorate/core/ports'
 import { CorosyncError, type HandleOptions, within } from '@quorate/corosync-ffi'
 import { Consumers } from './consumers.ts'
 import {
@@ -12,19 +12,22 @@ import {
   type CpgTotemConfchg,
   groupChange,
 } from './cpg.ts'
-import { decodeFrame, type Fragment, Reassembly } from './frames.ts'
+import { DirectChannel, readLinkAddresses } from './direct/direct-channel.ts'
+import { decodeFrame, encodeAnnouncement, type Fragment, Reassembly } from './frames.ts'
 import { Quorum, type QuorumHandlers } from './quorum.ts'
 import { SendQueue, type SendQueueLimits } from './send-queue.ts'
 
 /** See `CpgTransportOptions`. */
 export interface MembershipOptions extends Omit<SendQueueLimits, 'atomicBytesMax'>, HandleOptions {
   readonly messageBytesMax: number
+  /** `undefined` if the user has not requested the direct channel. */
+  readonly directPort?: number | undefined
 }
 
 interface MembershipListener {
   /** This process has joined as `self`. The first view follows. */
   joined(self: Member): void
-  event(event: TransportEvent): void
+  event(event: TransportEvent | DirectEvent): void
   /** The membership has ended: the daemon has died, or has removed this process. Called at most once. */
   ended(error: Error): void
 }
@@ -52,6 +55,7 @@ export class Membership {
   readonly #listener: MembershipListener
   readonly #views: ViewMerger
   readonly #consumers: Consumers
+  #direct: DirectChannel | undefined
   readonly #retry = new RetryTimer(() => this.#flush())
   #phase: 'joining' | 'member' | 'over' = 'joining'
   /** Settles the promise of `join`. */
@@ -91,6 +95,7 @@ export class Membership {
     const quorum = await Quorum.open(handlers, options).catch((error) => closeAndThrow(error, cpg, consumers))
     if (quorum.type === 'free') warnOfNoQuorum()
     const membership = new Membership({ cpg, quorum, consumers }, options, listener)
+    await membership.#openDirect(options)
     handlers.totemConfchg = (change) => membership.#view(membership.#views.ringChanged(change))
     rings.forEach(handlers.totemConfchg)
     handlers.confchg = (change) => membership.#confchg(change)
@@ -124,6 +129,11 @@ export class Membership {
     return accepted
   }
 
+  /** See `Channel.sendTo`. */
+  sendTo(member: Member, bytes: Uint8Array): void {
+    this.#direct?.sendTo(member, bytes)
+  }
+
   /** See `Channel.consumers`. */
   consumers(): Promise<Consumer[]> {
     return this.#consumers.look()
@@ -136,7 +146,19 @@ export class Membership {
       await sleep(flushPauseMs)
     this.#phase = 'over'
     this.#retry.stop()
+    this.#direct?.close()
     await Promise.all([this.#cpg.close(), this.#quorum.close(), this.#consumers.close()])
+  }
+
+  async #openDirect({ directPort, messageBytesMax }: MembershipOptions): Promise<void> {
+    if (directPort === undefined) return
+    this.#direct = new DirectChannel({
+      self: this.#self,
+      messageBytesMax,
+      listener: (event) => this.#emit(event),
+      announce: (announcement) => this.#multicast([encodeAnnouncement(announcement)]),
+    })
+    await this.#direct.listen(readLinkAddresses(this.#self.nodeid), directPort)
   }
 
   #confchg(change: CpgConfchg): void {
@@ -165,6 +187,7 @@ export class Membership {
     }
     this.#reassembly.reset()
     this.#emit(view)
+    if (view.type === 'view') this.#direct?.viewChanged(view.members)
     this.#queue.viewChanged()
     if (this.#queue.needsFlush) this.#retry.start()
   }
@@ -180,6 +203,8 @@ export class Membership {
       for (const bytes of frame.messages) this.#emit({ type: 'message', from: message.from, bytes })
     }
     if (frame?.type === 'fragment') this.#deliverFragment(message.from, frame)
+    if (frame?.type === 'announcement' && this.#phase === 'member')
+      this.#direct?.announced(message.from, frame)
     if (this.#queue.needsFlush) this.#flushSoon()
   }
 
@@ -252,12 +277,13 @@ export class Membership {
     return false
   }
 
-  #emit(event: TransportEvent | undefined): void {
+  #emit(event: TransportEvent | DirectEvent | undefined): void {
     if (event !== undefined && this.#phase !== 'over') this.#listener.event(event)
   }
 
   #end(error: Error): void {
     if (this.#phase === 'over') return
+    this.#direct?.close()
     this.#phase = 'over'
     this.#retry.stop()
     this.#firstView?.reject(error)

@@ -18,6 +18,11 @@ export interface CpgTransportOptions {
    * Default: 16 KiB.
    */
   readonly packBytesMax?: number | undefined
+  /**
+   * TCP port of the direct channel, on the addresses of Corosync's links. Members may use different ports. Choose a
+   * fixed port if a firewall must allow it. Default: 0, which means any free port.
+   */
+  readonly directPort?: number | undefined
   /** Whether the event loop or another thread waits for events. Default: the event loop, if koffi supports it. */
   readonly waitOn?: 'loop' | 'thread' | undefined
 }
@@ -44,6 +49,7 @@ export function cpgTransport({
   queueBytesMax = 16 * 1024 * 1024,
   queueMessagesMax = 65_536,
   packBytesMax = 16 * 1024,
+  directPort = 0,
   waitOn,
 }: CpgTransportOptions = {}): Transport {
   const bounds = { messageBytesMax, queueBytesMax, queueMessagesMax, packBytesMax }
@@ -52,9 +58,13 @@ export function cpgTransport({
     if (Number.isSafeInteger(bound) && bound >= least) continue
     throw new RangeError(`${name} must be a whole number of at least ${least} (got ${bound})`)
   }
+  if (!Number.isInteger(directPort) || directPort < 0 || directPort > 65_535)
+    throw new RangeError(`directPort must be between 0 and 65535 (got ${directPort})`)
   return {
-    join: async (group, listener) =>
-      warnIfSilent(CpgChannel.join(checkGroupName(group), { ...bounds, waitOn }, listener)),
+    join: async (group, listener, direct) => {
+      const options = { ...bounds, waitOn, directPort: direct && directPort }
+      return warnIfSilent(CpgChannel.join(checkGroupName(group), options, listener, direct))
+    },
     trackFailureDetection: (changed) => warnIfSilent(trackFailureDetection(changed)),
     nodeid: () => warnIfSilent(nodeid()),
     configuredNodes: () => warnIfSilent(configuredNodes()),

@@ -1,0 +1,217 @@
+// The direct channel over loopback, with a simulated group. test/corosync/direct-channel.long.test.ts uses real daemons.
+
+import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { type AddressInfo, connect, Socket } from 'node:net'
+import { PassThrough } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createServer } from 'node:tls'
+import type { Member } from '@quorate/core'
+import { test } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { type Announcement, decodeFrame, type Endpoint, encodeAnnouncement } from '../frames.ts'
+import { Connection } from './connection.ts'
+import { DirectChannel } from './direct-channel.ts'
+import { dial, KeyPair } from './tls.ts'
+
+const messageBytesMax = 1024 * 1024
+const members = [1, 2, 3].map((nodeid) => ({ nodeid, pid: 7 }))
+let opened: { close(): void }[] = []
+
+test.after.each(() => {
+  for (const each of opened) each.close()
+  opened = []
+})
+
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await sleep(5)
+}
+
+function closed(socket: Socket): Promise<void> {
+  socket.on('error', () => {}).resume()
+  return new Promise((resolve) => socket.on('close', () => resolve()))
+}
+
+/** A member whose announcements reach only those to whom the test gives them. */
+class Node {
+  readonly self: Member
+  readonly channel: DirectChannel
+  readonly announcements: Announcement[] = []
+  readonly received: [number, Buffer][] = []
+  connected: number[] = []
+
+  constructor(nodeid: number) {
+    this.self = members[nodeid - 1] as Member
+    this.channel = new DirectChannel({
+      self: this.self,
+      messageBytesMax,
+      announce: (announcement) => this.announcements.push(announcement) > 0,
+      listener: (event) => {
+        if (event.type === 'direct') this.received.push([event.from.nodeid, Buffer.from(event.bytes)])
+        else this.connected = event.members.map((member) => member.nodeid)
+      },
+    })
+    opened.push(this.channel)
+  }
+
+  static async open(nodeid: number, hosts = ['127.0.0.1']): Promise<Node> {
+    const node = new Node(nodeid)
+    await node.channel.listen(Promise.resolve(hosts), 0)
+    node.channel.viewChanged(members)
+    return node
+  }
+
+  get announcement(): Announcement {
+    return this.announcements[0] as Announcement
+  }
+
+  get endpoint(): Endpoint {
+    return this.announcement.endpoints[0] as Endpoint
+  }
+}
+
+async function introduce(a: Node, b: Node): Promise<void> {
+  a.channel.announced(b.self, b.announcement)
+  b.channel.announced(a.self, a.announcement)
+  await until(() => a.connected.includes(b.self.nodeid) && b.connected.includes(a.self.nodeid))
+}
+
+/** Returns whether the handshake of a client succeeds. */
+function authenticates(socket: Socket): Promise<boolean> {
+  opened.push({ close: () => socket.destroy() })
+  return Promise.race([closed(socket), once(socket, 'secureConnect').catch(() => {})]).then(Boolean)
+}
+
+test('messages of any allowed size arrive in both directions, also if one member cannot listen', async () => {
+  for (const hosts of [['127.0.0.1'], []]) {
+    const [a, b] = [await Node.open(1, hosts), await Node.open(2)]
+    await introduce(a, b)
+    const messages = [0, 1, 16_380, messageBytesMax, 0, 30].map((length) => randomBytes(length))
+    for (const [from, to] of [
+      [a, b],
+      [b, a],
+    ] as const) {
+      for (const bytes of messages) from.channel.sendTo(to.self, bytes)
+      await until(() => to.received.length === messages.length)
+      ok(to.received.every(([id, bytes], i) => id === from.self.nodeid && messages[i]?.equals(bytes)))
+    }
+  }
+})
+
+test('a connection closes when the peer leaves the view, and late announcements are ignored', async () => {
+  const [a, b] = [await Node.open(1), await Node.open(2)]
+  await introduce(a, b)
+  a.channel.viewChanged(members)
+  equal(a.connected, [2])
+  b.channel.viewChanged([b.self])
+  equal(b.connected, [])
+  await until(() => a.connected.length === 0)
+  const keys = new KeyPair()
+  b.channel.announced(a.self, { publicKey: keys.publicKey, endpoints: [a.endpoint] })
+  const psk = keys.derivePsk(b.announcement.publicKey, '1:7', '2:7') as Buffer
+  is(await authenticates(dial(b.endpoint, '1:7', psk)), false)
+})
+
+test('a client needs the private key of the member that it names', async () => {
+  const server = await Node.open(3)
+  const [first, second] = [new KeyPair(), new KeyPair()]
+  const announce = (member: number, { publicKey }: KeyPair): void =>
+    server.channel.announced(members[member] as Member, { publicKey, endpoints: [server.endpoint] })
+  const tryAs = (identity: string, keys: KeyPair, client = identity): Promise<boolean> =>
+    authenticates(
+      dial(server.endpoint, identity, keys.derivePsk(server.announcement.publicKey, client, '3:7') as Buffer),
+    )
+  announce(0, first)
+  announce(1, second)
+  equal(
+    [await tryAs('1:7', second), await tryAs('1:7', second, '2:7'), await tryAs('9:7', first)],
+    [false, false, false],
+  )
+  equal(server.connected, [])
+  is(await tryAs('1:7', first), true)
+})
+
+test("a member that announces another one's key and port does not get that member's connection", async () => {
+  const [client, server] = [new KeyPair(), await Node.open(3)]
+  server.channel.announced(members[0] as Member, {
+    publicKey: client.publicKey,
+    endpoints: [server.endpoint],
+  })
+  const pskForImpostor = client.derivePsk(server.announcement.publicKey, '1:7', '2:7') as Buffer
+  is(await authenticates(dial(server.endpoint, '1:7', pskForImpostor)), false)
+})
+
+test('a server that presents a certificate instead of the PSK is rejected', async () => {
+  const request = 'req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout -'
+  const pem = execFileSync('openssl', request.split(' '), { stdio: 'pipe' })
+  const server = createServer({ key: pem, cert: pem })
+  opened.push(server)
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  is(await authenticates(dial({ host: '127.0.0.1', port }, '1:7', randomBytes(32))), false)
+})
+
+test('a flood of silent connections is bounded, and displaces no handshake of another host', async () => {
+  const [a, b] = [await Node.open(1), await Node.open(2)]
+  const bystander = connect(b.endpoint)
+  await once(bystander, 'connect')
+  const order: Socket[] = []
+  const flood = Array.from({ length: 100 }, () => connect({ ...b.endpoint, localAddress: '127.0.0.2' }))
+  for (const socket of [bystander, ...flood]) void closed(socket).then(() => order.push(socket))
+  await until(() => order.length >= 37)
+  // The bystander is the oldest connection, so the timeout would close it first.
+  ok(order[0] !== bystander)
+  await introduce(a, b)
+})
+
+test('invalid keys and announcements are ignored', async () => {
+  const node = await Node.open(1)
+  const lowOrder = Buffer.alloc(32).toString('base64url')
+  for (const publicKey of ['', '?', lowOrder]) is(new KeyPair().derivePsk(publicKey, '1:7', '2:7'), undefined)
+  const decode = (...endpoints: Endpoint[]) =>
+    decodeFrame(encodeAnnouncement({ ...node.announcement, endpoints }))
+  const endpoints = Array(8).fill({ host: 'fd00:1111:2222:3333:4444:5555:6666:7777', port: 65_535 })
+  equal(decode(...endpoints), { ...node.announcement, type: 'announcement', endpoints })
+  for (const endpoint of [
+    { host: 'example.org', port: 1 },
+    { host: '::1', port: 0 },
+    { host: '::1', port: 65_536 },
+  ])
+    is(decode(endpoint), undefined)
+  is(decode(...endpoints, ...endpoints), undefined)
+})
+
+test('an announcement is repeated while a member has no connection', async () => {
+  const node = await Node.open(1)
+  await until(() => node.announcements.length === 2)
+})
+
+/** A socket whose peer reads nothing. */
+function stuckSocket(): Socket {
+  return Object.assign(new PassThrough({ transform() {} }), { setNoDelay() {} }) as unknown as Socket
+}
+
+test('the send queue is bounded in bytes and in messages', () => {
+  for (const [length, count] of [
+    [messageBytesMax, 4],
+    [1, 16_384],
+  ] as const) {
+    const connection = new Connection(stuckSocket(), messageBytesMax, () => {})
+    const bytes = new Uint8Array(length)
+    for (let i = 0; i < 2 * count; i++) connection.send(bytes)
+    is(connection.socket.writableLength, count * (4 + length))
+  }
+})
+
+test('frames may be split anywhere, and one that is too long closes the connection', () => {
+  const received: string[] = []
+  const { socket } = new Connection(new Socket(), 2, (bytes) => received.push(`${bytes}`))
+  for (const byte of Buffer.from('020000006162ffffffff000000000100000063', 'hex'))
+    socket.emit('data', Buffer.of(byte))
+  equal([received, socket.destroyed], [['ab', '', 'c'], false])
+  socket.emit('data', Buffer.from('03000000616263', 'hex'))
+  equal([received.length, socket.destroyed], [3, true])
+})
+
+test.run()
