@@ -10,7 +10,7 @@ import {
   isQuorum,
   nodesMax,
 } from './corosync-files.ts'
-import { completeImpairment, Impairer, type Impairment } from './impairment.ts'
+import { completeImpairment, Impairer, type Impairment, type Traffic } from './impairment.ts'
 import { Network } from './network.ts'
 import { ClusterNode, type RingStatus } from './node.ts'
 import { waitFor } from './wait.ts'
@@ -29,6 +29,11 @@ export interface ImpairOptions extends Impairment {
   readonly from?: readonly number[]
   /** Only packets to these nodes are impaired; all by default. */
   readonly to?: readonly number[]
+  /**
+   * `'direct'` impairs only the direct channel of replicas, and leaves the ring alone. It is recognized as TCP between
+   * ephemeral ports or port 5405. Its impairment adds to that of `'all'`, the default.
+   */
+  readonly traffic?: Traffic
 }
 
 export interface WaitOptions {
@@ -112,19 +117,21 @@ export class CorosyncCluster {
   }
 
   /**
-   * Delays or drops packets that nodes send to their peers. Replaces earlier impairments of these nodes. If all nodes
-   * are impaired, a round trip takes `2 * delayMs` longer.
+   * Delays or drops packets that nodes send to their peers. Replaces earlier impairments of the same nodes and
+   * `traffic`. If all nodes are impaired, a round trip takes `2 * delayMs` longer.
    *
    * @throws {RangeError} a time is not from 0 to 60,000 ms, or the ratio is not from 0 to 1
    */
-  async impair({ from = this.#ids, to = this.#ids, ...impairment }: ImpairOptions): Promise<void> {
-    const complete = completeImpairment(impairment)
-    await Promise.all(from.map((id) => this.#impairer.impair(this.node(id).id, to, complete)))
+  async impair({ from = this.#ids, to = this.#ids, traffic = 'all', ...rest }: ImpairOptions): Promise<void> {
+    const impairment = completeImpairment(rest)
+    await Promise.all(
+      from.map((id) => this.#impairer.impair({ from: this.node(id).id, to, traffic, impairment })),
+    )
   }
 
-  /** Ends the impairment of the nodes `from` (all by default). */
-  async unimpair(from: readonly number[] = this.#ids): Promise<void> {
-    await Promise.all(from.map((id) => this.#impairer.clear(this.node(id).id)))
+  /** Ends the impairment of the nodes `from` (all by default) that was made with this `traffic`. */
+  unimpair(from: readonly number[] = this.#ids, traffic: Traffic = 'all'): Promise<void> {
+    return this.impair({ from, to: [], traffic })
   }
 
   /**

@@ -14,6 +14,20 @@ export function targetOf(packet: Buffer): number | undefined {
 }
 
 /**
+ * The direct channel is recognized by its ports. Both ends use that of `quorate serve`, or an ephemeral port of Linux.
+ */
+export const directPorts = [
+  { min: 5405, max: 5405 },
+  { min: 32_768, max: 60_999 },
+] as const
+
+export function isDirect(packet: Buffer): boolean {
+  if (!isWholeIpv4(packet) || packet[ipAt + 9] !== tcp.protocol) return false
+  const ports = [0, 2].map((offset) => packet.readUInt16BE(payloadAt(packet) + offset))
+  return ports.every((port) => directPorts.some(({ min, max }) => port >= min && port <= max))
+}
+
+/**
  * Computes the checksum of the inner TCP or UDP packet. The kernel leaves this to the network card, but virtual devices
  * do not do it. Receivers drop packets with a wrong checksum.
  */
@@ -21,7 +35,7 @@ export function completeChecksum(packet: Buffer): void {
   if (!isWholeIpv4(packet)) return
   const transport = [tcp, udp].find(({ protocol }) => protocol === packet[ipAt + 9])
   if (transport === undefined) return
-  const start = ipAt + 4 * ((packet[ipAt] ?? 0) & 0x0f)
+  const start = payloadAt(packet)
   const end = ipAt + packet.readUInt16BE(ipAt + 2)
   const at = start + transport.checksumAt
   if (end > packet.length || at + 2 > end) return
@@ -30,6 +44,10 @@ export function completeChecksum(packet: Buffer): void {
   const total = addresses + transport.protocol + (end - start) + sum(packet, start, end)
   // The result is never 0, which means "no checksum" in UDP.
   packet.writeUInt16BE(0xffff - (total % 0xffff), at)
+}
+
+function payloadAt(packet: Buffer): number {
+  return ipAt + 4 * ((packet[ipAt] ?? 0) & 0x0f)
 }
 
 /** Returns false for fragments: the kernel computed their checksum before it split the packet. */

@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { addressOf, hardwareAddressOf, switchId } from './corosync-files.ts'
+import { directPorts } from './frame.ts'
 import { nodeArguments } from './namespace.ts'
 import type { Network } from './network.ts'
 import type { RelayOrder } from './relay.ts'
@@ -32,12 +33,17 @@ export function completeImpairment(impairment: Impairment): Required<Impairment>
   return { delayMs, jitterMs, lossRatio }
 }
 
+/** All packets, or only those of the replicas' direct channel. */
+export type Traffic = 'all' | 'direct'
+
 const device = 'vx0'
+/** Routing tables. A packet without a route in the table of the direct channel uses the main table. */
+const tables = { all: 'main', direct: '100' } as const
 
 export class Impairer {
   readonly #network: Network
   /** By node: the nodes to which its packets go through the relay. */
-  readonly #detours = new Map<number, readonly number[]>()
+  readonly #detours = { all: new Map<number, number[]>(), direct: new Map<number, number[]>() }
   /** Started with the first impairment. */
   #relay: Promise<ChildProcess> | undefined
 
@@ -45,27 +51,21 @@ export class Impairer {
     this.#network = network
   }
 
-  async impair(from: number, to: readonly number[], impairment: Required<Impairment>): Promise<void> {
-    await this.#order({ from, impairment })
-    await this.#detour(
-      from,
-      this.#network.peersOf(from).filter((peer) => to.includes(peer)),
-    )
-  }
-
-  clear(from: number): Promise<void> {
-    return this.#detour(from, [])
-  }
-
-  async #detour(from: number, peers: readonly number[]): Promise<void> {
-    const route = (to: number): string => `${addressOf(to)}/32 dev ${device} src ${addressOf(from)}`
-    const ended = (this.#detours.get(from) ?? []).filter((to) => !peers.includes(to))
-    this.#detours.set(from, peers)
-    const commands = [
-      ...ended.map((to) => `route del ${route(to)}`),
-      ...peers.map((to) => `route replace ${route(to)}`),
-    ]
-    if (commands.length > 0) await this.#network.namespaceOf(from).ip(commands)
+  async impair({ to, ...order }: RelayOrder): Promise<void> {
+    const { from, traffic } = order
+    const peers = this.#network.peersOf(from).filter((peer) => to.includes(peer))
+    const before = this.#detours[traffic].get(from) ?? []
+    if (before.length === 0 && peers.length === 0) return
+    this.#detours[traffic].set(from, peers)
+    await this.#order({ ...order, to: peers })
+    const route = (peer: number): string =>
+      `${addressOf(peer)}/32 dev ${device} src ${addressOf(from)} table ${tables[traffic]}`
+    await this.#network
+      .namespaceOf(from)
+      .ip([
+        ...before.filter((peer) => !peers.includes(peer)).map((peer) => `route del ${route(peer)}`),
+        ...peers.map((peer) => `route replace ${route(peer)}`),
+      ])
   }
 
   async #order(order: RelayOrder): Promise<void> {
@@ -93,10 +93,14 @@ export class Impairer {
 
   async #addTunnel(id: number): Promise<void> {
     const tunnel = `id 5 local ${addressOf(id)} remote ${addressOf(switchId)} dstport 4789 nolearning`
+    const ports = directPorts.map(({ min, max }) => `${min}-${max}`)
     await this.#network.namespaceOf(id).ip([
       `link add ${device} address ${hardwareAddressOf(id)} mtu 1500 type vxlan ${tunnel}`,
       // Without gso_max_segs 1, the relay would receive many TCP packets as one, and delay or drop them together.
       `link set ${device} up gso_max_segs 1`,
+      ...ports.flatMap((sport) =>
+        ports.map((dport) => `rule add ipproto tcp sport ${sport} dport ${dport} table ${tables.direct}`),
+      ),
     ])
     await this.#network.addDevice(id, device)
   }

@@ -4,12 +4,14 @@
 
 import { createSocket } from 'node:dgram'
 import { addressOf, idOf } from './corosync-files.ts'
-import { completeChecksum, targetOf } from './frame.ts'
-import type { Impairment } from './impairment.ts'
+import { completeChecksum, isDirect, targetOf } from './frame.ts'
+import type { Impairment, Traffic } from './impairment.ts'
 
-/** Message from the parent process. It impairs all later packets of node `from`. */
+/** Message from the parent process. It replaces the previous order with the same `from` and `traffic`. */
 export interface RelayOrder {
   readonly from: number
+  readonly to: readonly number[]
+  readonly traffic: Traffic
   readonly impairment: Required<Impairment>
 }
 
@@ -18,15 +20,20 @@ const port = 4789
 /** Large enough for bursts, so only the impairment loses packets. The kernel may allow less (net.core.rmem_max). */
 const receiveBufferBytes = 8 * 1024 * 1024
 
-const impairments = new Map<number, Required<Impairment>>()
+const orders = { all: new Map<number, RelayOrder>(), direct: new Map<number, RelayOrder>() }
 const socket = createSocket({ type: 'udp4', recvBufferSize: receiveBufferBytes })
 
 function relay(packet: Buffer, from: number): void {
-  const impairment = impairments.get(from)
   const target = targetOf(packet)
-  if (impairment === undefined || target === undefined || Math.random() < impairment.lossRatio) return
+  if (target === undefined) return
+  let delayMs = 0
+  for (const order of [orders.all.get(from), isDirect(packet) ? orders.direct.get(from) : undefined]) {
+    if (order === undefined || !order.to.includes(target)) continue
+    const { impairment } = order
+    if (Math.random() < impairment.lossRatio) return
+    delayMs += impairment.delayMs + (2 * Math.random() - 1) * impairment.jitterMs
+  }
   completeChecksum(packet)
-  const delayMs = impairment.delayMs + (2 * Math.random() - 1) * impairment.jitterMs
   const forward = (): void => socket.send(packet, port, addressOf(target))
   if (delayMs <= 0) forward()
   else if (delayMs < 1) forwardSoon(performance.now() + delayMs, forward)
@@ -53,5 +60,5 @@ function step(): void {
 
 socket.on('message', (packet, { address }) => relay(packet, idOf(address)))
 socket.bind(port, () => process.send?.('listening'))
-process.on('message', ({ from, impairment }: RelayOrder) => impairments.set(from, impairment))
+process.on('message', (order: RelayOrder) => orders[order.traffic].set(order.from, order))
 process.on('disconnect', () => process.exit())
