@@ -1,5 +1,6 @@
 // A program with one channel of the CPG transport.
 
+import type { Member } from '@quorate/core'
 import type { Channel } from '@quorate/core/ports'
 import { type CpgTransportOptions, cpgTransport } from '@quorate/cpg-transport'
 import { report, serve } from '../remote.ts'
@@ -12,8 +13,8 @@ function joined(): Channel {
 }
 
 serve({
-  async join(group: string, options: CpgTransportOptions = {}) {
-    channel = await cpgTransport(options).join(group, report)
+  async join(group: string, options: CpgTransportOptions = {}, direct = false) {
+    channel = await cpgTransport(options).join(group, report, direct ? report : undefined)
     return { self: channel.self, messageBytesMax: channel.messageBytesMax }
   },
   /** Sends messages until one is refused. Returns how many were accepted. */
@@ -21,5 +22,6 @@ serve({
     const refused = messages.findIndex((bytes) => !joined().send(bytes))
     return refused === -1 ? messages.length : refused
   },
+  sendTo: (member: Member, bytes: Uint8Array) => joined().sendTo?.(member, bytes),
   close: () => joined().close(),
 })
