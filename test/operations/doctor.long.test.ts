@@ -140,6 +140,23 @@ test('the clock is compared with a service that answers', async () => {
   }
 })
 
+test('a blocked direct channel is a warning, and the services stay ready', async () => {
+  await cluster.impair({ traffic: 'direct', from: [3], lossRatio: 1 })
+  const options = { note: () => {}, onCrash: () => {} }
+  const services = cluster.nodes.map(
+    (node) => new ServiceProcess(node, { ...options, storage: temporaryFolder('doctor-storage') }),
+  )
+  try {
+    await awaitFinding('direct', /^warning: .*reach node 3, .*5405/)
+    for (const service of services) is(await service.isReady(), true)
+    await shell('ss -Hltn | grep -F 10.0.0.1:5405')
+    await cluster.unimpair([3], 'direct')
+    await awaitFinding('direct', /^ok: /)
+  } finally {
+    await Promise.all(services.map((each) => each.kill('SIGKILL')))
+  }
+})
+
 test('a cut link is named', async () => {
   await cluster.partition([[1, 2], [3]])
   await awaitFinding('links', /^failed: Not connected: link 0 to node 3\. .*5405/)

@@ -65,5 +65,7 @@ export const serve: Command = serveCommand({
   group: 'quorate',
   configPrefix: 'quorate.',
   port: defaultPort,
+  // Corosync uses this number with UDP, and the same hosts must reach both ports.
+  directPort: 5405,
   examples,
 })

@@ -45,6 +45,8 @@ export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Se
   readonly description: string
   /** Port to listen on, unless `--port` names another. */
   readonly port: number
+  /** Port of the direct channel between the nodes, unless `--direct-port` names another. Default: any free port. */
+  readonly directPort?: number
   /** Group of replicas, unless `--group` names another. Default: the name of the program. */
   readonly group?: string
   /** Prefix of the keys in Corosync's map, unless `--config-prefix` names another. Default: `quorate.GROUP.` */
@@ -67,6 +69,7 @@ interface Options extends DevOption {
   readonly group: string
   readonly host?: string | undefined
   readonly port: number
+  readonly directPort: number
   readonly storage?: string | undefined
   readonly policy?: 'majority' | 'votequorum' | undefined
   readonly acceptHistory?: number | undefined
@@ -125,6 +128,12 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       service.port,
     )
     .option(
+      '--direct-port <n>',
+      "TCP port for reads and state transfers between the nodes, on the addresses of Corosync's links; 0 stands for any free one",
+      wholeNumber({ max: 65_535 }),
+      service.directPort ?? 0,
+    )
+    .option(
       '--advertise <url>',
       'where clients and web pages on other hosts reach this node (default: the address that it listens on; if it listens on all, the address of this node in corosync.conf)',
     )
@@ -176,7 +185,15 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       new Option(
         '--dev',
         'run three nodes in this process, without Corosync, at --port and the next two ports. They lose their data when they end',
-      ).conflicts(['advertise', 'storage', 'policy', 'acceptHistory', 'operator', 'configPrefix']),
+      ).conflicts([
+        'directPort',
+        'advertise',
+        'storage',
+        'policy',
+        'acceptHistory',
+        'operator',
+        'configPrefix',
+      ]),
     )
     .action((options) => run(service, options as typeof options & Own))
 }
@@ -205,6 +222,7 @@ async function runOne<M extends Machine>(
   {
     host,
     port,
+    directPort,
     advertise,
     operator: givenSocket,
     storage: path,
@@ -226,7 +244,7 @@ async function runOne<M extends Machine>(
     acceptHistory,
     log,
     signal: interrupted,
-    transport: cpgTransport(),
+    transport: cpgTransport({ directPort }),
     advertise: advertise ?? (host !== undefined && isLoopback(host) ? null : undefined),
     addresses: await readAddresses(map),
     ...(path !== undefined && { storage: await openStorage({ path: resolve(path) }) }),

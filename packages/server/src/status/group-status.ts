@@ -10,7 +10,7 @@ import { Load } from './load.ts'
 import { Problems } from './problems.ts'
 import { intervalMs, Reports } from './reports.ts'
 import type { Report } from './schemas.ts'
-import { findGroupProblems, findNodeProblems, lagMs, sumUp } from './standing.ts'
+import { BlockedNodes, findGroupProblems, findNodeProblems, lagMs, sumUp } from './standing.ts'
 import type { NewEvent, Timeline } from './timeline.ts'
 
 const lagIntervals = lagMs / intervalMs
@@ -43,6 +43,7 @@ export class GroupStatus {
   /** The present status as an event, which streams share. The key stands for the prefixes of an identity. */
   readonly #texts = new Map<string, string>()
   readonly #timeline: Timeline
+  readonly #blocked = new BlockedNodes()
   #drains = new Map<number, DrainEnd>()
   #ends: readonly (() => void)[] = []
 
@@ -63,6 +64,7 @@ export class GroupStatus {
     )
     this.#timeline = timeline
     this.problems = new Problems(timeline)
+    this.problems.add(() => this.#blocked.problems, { scope: 'node' })
     this.#listNodes = listNodes
     this.#replica = replica
     this.#machine = machine
@@ -178,7 +180,9 @@ export class GroupStatus {
     this.problems.check(this.#replica.status)
     this.#reports.send()
     this.#texts.clear()
-    this.problems.recordChanges(this.show({ prefixes: null }))
+    const status = this.show({ prefixes: null })
+    this.problems.recordChanges(status)
+    this.#blocked.check(this.#replica.status, status.nodes)
     for (const notify of this.#subscribers) notify()
   }
 

@@ -5,7 +5,7 @@ import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { unheard } from './reports.ts'
-import { findGroupProblems, findNodeProblems, sumUp } from './standing.ts'
+import { BlockedNodes, findGroupProblems, findNodeProblems, sumUp } from './standing.ts'
 
 const healthy = {
   self: { nodeid: 1 },
@@ -117,6 +117,20 @@ test('the remedy for a silent voter depends on whether Corosync runs on its node
     code: 'ok',
     message: 'All voters are ready',
   })
+})
+
+test('a missing direct connection is a problem only if it lasts, and the node is not silent', () => {
+  const blocked = new BlockedNodes()
+  const nodes = [nodeOf(1), nodeOf(2), nodeOf(3, { state: 'silent' })]
+  const check = (times: number, nodeids: number[]): string => {
+    for (let i = 0; i < times; i++)
+      blocked.check({ unconnected: nodeids.map((nodeid) => ({ nodeid, pid: 1 })) }, nodes)
+    return blocked.problems.map(({ message }) => message).join()
+  }
+  is(check(15, [2, 3]), '')
+  match(check(1, [2, 3]), /node 2,/)
+  is(check(1, [3]), '')
+  is(check(15, [2]), '')
 })
 
 test.run()

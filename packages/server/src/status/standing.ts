@@ -52,6 +52,34 @@ export function* findNodeProblems(status: ReplicaStatus, appliedBefore: number):
   }
 }
 
+/** A direct connection may be missing for this many checks, one per second. A switch to another link takes less. */
+const unconnectedChecksMax = 15
+
+/** Finds the nodes that work, but have had no direct connection to this one for a while. */
+export class BlockedNodes {
+  /** By node id: the number of consecutive checks without a connection. */
+  #checks = new Map<number, number>()
+
+  /** Silent nodes do not count, because a hung process or a dead host has no connections either. */
+  check({ unconnected }: Pick<ReplicaStatus, 'unconnected'>, nodes: readonly NodeReport[]): void {
+    const missing = nodes.filter(
+      ({ node, state }) => state !== 'silent' && unconnected.some(({ nodeid }) => nodeid === node),
+    )
+    this.#checks = new Map(missing.map(({ node }) => [node, (this.#checks.get(node) ?? 0) + 1]))
+  }
+
+  get problems(): Finding[] {
+    const blocked = [...this.#checks]
+      .filter(([, checks]) => checks > unconnectedChecksMax)
+      .map(([node]) => node)
+    if (blocked.length === 0) return []
+    const message = `The direct channel does not reach node ${blocked.join(' or ')}, so reads and state transfers may be slower`
+    const remedy =
+      'Allow the TCP port of --direct-port (5405 for "quorate serve") between the hosts. If a log says that the port is in use, free it and restart that service'
+    return [{ code: 'direct-blocked', message, remedy }]
+  }
+}
+
 interface Timing {
   /** Index of the last entry that this node had applied `lagMs` ago. */
   readonly appliedBefore: number

@@ -205,7 +205,7 @@ async function untilReady(client: GroupClient, io: Io): Promise<void> {
 function explainStandstill(status: Status | null): string {
   if (status === null) return 'The service does not start. See why with "journalctl --unit=quorate"'
   if (status.ring?.nodeids.length === 1)
-    return 'Corosync reaches no other host. Allow UDP port 5405 between all hosts'
+    return 'Corosync reaches no other host. Allow port 5405, UDP and TCP, between all hosts'
   return status.standing.message
 }
 

@@ -1,9 +1,7 @@
 // Checks the clock of this host: whether NTP sets it, and whether it agrees with the group.
 
-import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
-import { explain } from '../connection.ts'
-import { GroupClient } from '../status.ts'
-import { failed, ok, patienceMs, readReason, runTool, skipped, type Verdict, warning } from './findings.ts'
+import type { Status } from '@quorate/client'
+import { failed, ok, readReason, runTool, skipped, type Verdict, warning } from './findings.ts'
 
 const synchronize = 'Synchronize it with NTP, for example with "apt install chrony"'
 
@@ -14,19 +12,6 @@ export async function checkSynchronized(signal: AbortSignal): Promise<Verdict> {
     return skipped(`timedatectl cannot say whether the clock is synchronized: ${readReason(answer)}`)
   if (answer.output === 'yes') return ok('The clock is synchronized')
   return warning('The clock is not synchronized', synchronize)
-}
-
-export async function checkGroupClock(connection: ClientOptions): Promise<Verdict> {
-  await using client = new GroupClient({ ...connection, deadlineMs: 1, answerMs: patienceMs })
-  try {
-    const askedMs = Date.now()
-    const status = await client.status()
-    return judgeGroupClock(status, askedMs, Date.now())
-  } catch (error) {
-    if (!(error instanceof ServiceError)) throw error
-    if (error.code !== 'unavailable') return skipped(explain(error))
-    return skipped(error.message, 'If the service runs on another host, name it with --url')
-  }
 }
 
 /** From this difference on, a node reports the problem `wrong-clock`. */

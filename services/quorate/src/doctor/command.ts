@@ -6,10 +6,11 @@ import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { hostPaths } from '../cluster/conf.ts'
 import { addConnectionOptions, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'
-import { checkGroupClock, checkSynchronized } from './clocks.ts'
+import { checkSynchronized } from './clocks.ts'
 import { checkCorosync } from './corosync.ts'
 import { checkDisk, checkSharedMemory } from './file-systems.ts'
 import type { Result, Verdict, Verdicts } from './findings.ts'
+import { checkGroup } from './group.ts'
 
 /** The output of `--json`. */
 interface Diagnosis {
@@ -33,14 +34,14 @@ export function doctorCommand(program: Command, io: Io): void {
     .action(async ({ storage, json }, self) => {
       const connection = readNodeOptions(self)
       const verdicts = await unlessAborted(io.signal, async (): Promise<Verdicts> => {
-        const [corosync, clock, groupClock, shm, disk] = await Promise.all([
+        const [corosync, clock, group, shm, disk] = await Promise.all([
           checkCorosync(io.signal),
           checkSynchronized(io.signal),
-          checkGroupClock(connection),
+          checkGroup(connection),
           checkSharedMemory(),
           checkDisk(resolve(storage)),
         ])
-        return { ...corosync, clock, 'group-clock': groupClock, shm, disk }
+        return { ...corosync, clock, ...group, shm, disk }
       })
       const findings = Object.entries(verdicts).map(([check, verdict]) => ({ check, ...verdict }))
       const diagnosis: Diagnosis = { ok: findings.every(({ result }) => result !== 'failed'), findings }

@@ -1,0 +1,32 @@
+// The checks that need the status of a running service.
+
+import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
+import { explain } from '../connection.ts'
+import { GroupClient } from '../status.ts'
+import { judgeGroupClock } from './clocks.ts'
+import { ok, patienceMs, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
+
+export async function checkGroup(connection: ClientOptions): Promise<Verdicts> {
+  await using client = new GroupClient({ ...connection, deadlineMs: 1, answerMs: patienceMs })
+  try {
+    const askedMs = Date.now()
+    const status = await client.status()
+    return { 'group-clock': judgeGroupClock(status, askedMs, Date.now()), direct: judgeDirectChannel(status) }
+  } catch (error) {
+    if (!(error instanceof ServiceError)) throw error
+    const reason =
+      error.code === 'unavailable'
+        ? skipped(error.message, 'If the service runs on another host, name it with --url')
+        : skipped(explain(error))
+    return {
+      'group-clock': reason,
+      direct: skipped('The direct channel is checked only if the service responds'),
+    }
+  }
+}
+
+function judgeDirectChannel({ node, problems }: Status): Verdict {
+  const problem = problems.find((each) => each.code === 'direct-blocked' && each.node === node)
+  if (problem === undefined) return ok(`Node ${node} reports no problem with its direct channel`)
+  return warning(problem.message, problem.remedy)
+}
