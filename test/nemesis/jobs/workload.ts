@@ -13,6 +13,7 @@ import {
 } from '@quorate/testkit'
 import { listCounts } from '@quorate/testkit/nemesis'
 import { reportTo } from '../../support/service-process.ts'
+import { FreshReads } from '../fresh-reads.ts'
 import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
 import { attemptsIn, plannedJobs, type RecordedAttempt, withoutLease } from './jobs.ts'
 import { LongJobs } from './long-jobs.ts'
@@ -202,10 +203,11 @@ export class JobWorkload implements Workload<JobFigures> {
 const skewMs = ({ seed, cluster }: Setting, nodeid: number): number =>
   nodeid === 1 + (seed % cluster.nodes.length) ? hourMs : 0
 
-/** Runs on services of its own, and adds wrong clocks, suspended hosts and single faults. */
+/** Runs on services of its own, and adds wrong clocks, suspended hosts, single faults and reads. */
 class WithWrongClocks extends JobWorkload {
   declare readonly nemesis: Nemesis<NodeService>
   readonly #setting: Setting<SeededFault>
+  readonly #reads: FreshReads
   #turns: NodeJS.Timeout | undefined
 
   constructor(setting: Setting<SeededFault>) {
@@ -218,11 +220,9 @@ class WithWrongClocks extends JobWorkload {
         ...reportTo(journal, node),
       })
     const nemesis = new Nemesis(cluster, { seed, journal, durable: true, longMs: longFaultMs, serviceOn })
-    super(
-      setting,
-      nemesis,
-      nemesis.services.map(({ url }) => url),
-    )
+    const urls = nemesis.services.map(({ url }) => url)
+    super(setting, nemesis, urls)
+    this.#reads = new FreshReads(urls, journal)
     this.aheadMs = aheadMs
     this.#setting = setting
   }
@@ -254,13 +254,16 @@ class WithWrongClocks extends JobWorkload {
     return super.recover()
   }
 
-  override close(): Promise<void> {
+  override async close(): Promise<void> {
     clearInterval(this.#turns)
-    return super.close()
+    await this.#reads.close()
+    await super.close()
   }
 
   override findings(): Findings<JobFigures> {
-    return { ...super.findings(), faults: { 'suspend-host': this.suspensions.length } }
+    const findings = super.findings()
+    const summary = { ...findings.summary, Reads: `${this.#reads.count} checked` }
+    return { ...findings, summary, faults: { 'suspend-host': this.suspensions.length } }
   }
 
   protected override get suspensions(): readonly Suspension[] {

@@ -10,6 +10,7 @@ import {
   type Workload,
 } from '@quorate/testkit'
 import { port, reportTo, ServiceProcess } from '../../support/service-process.ts'
+import { FreshReads } from '../fresh-reads.ts'
 import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
 import { ClientProcess, Troublemaker } from './clients.ts'
 import { LockedCommands } from './locked-commands.ts'
@@ -138,17 +139,25 @@ export class LockWorkload implements Workload<LockFigures> {
   }
 }
 
-/** Runs on services of its own, and adds single faults. */
+/** Runs on services of its own, and adds single faults and reads. */
 class WithBystanders extends LockWorkload {
   declare readonly nemesis: Nemesis<ServiceProcess>
+  readonly #reads: FreshReads
   readonly #setting: Setting<SeededFault>
 
   constructor(setting: Setting<SeededFault>) {
     const { cluster, journal, seed, folder } = setting
+    const socketOf = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
     const serviceOn = (node: ClusterNode): ServiceProcess =>
-      new ServiceProcess(node, { storage: join(folder, `${node.id}`), ...reportTo(journal, node) })
+      new ServiceProcess(node, {
+        storage: join(folder, `${node.id}`),
+        options: ['--operator', socketOf(node)],
+        ...reportTo(journal, node),
+      })
     super(setting, new Nemesis(cluster, { seed, journal, durable: true, serviceOn }))
     this.#setting = setting
+    const urls = cluster.nodes.map((node) => `unix:${socketOf(node)}`)
+    this.#reads = new FreshReads(urls, journal)
   }
 
   override async start(): Promise<void> {
@@ -160,6 +169,16 @@ class WithBystanders extends LockWorkload {
   override async beforeEpisode(episode: number): Promise<void> {
     if (episode % singleFaultEvery === 0) await this.#playSingleFault()
     await super.beforeEpisode(episode)
+  }
+
+  override async close(): Promise<void> {
+    await this.#reads.close()
+    await super.close()
+  }
+
+  override findings(): Findings<LockFigures> {
+    const findings = super.findings()
+    return { ...findings, summary: { ...findings.summary, Reads: `${this.#reads.count} checked` } }
   }
 
   #playSingleFault(): Promise<void> {

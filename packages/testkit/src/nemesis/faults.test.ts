@@ -30,7 +30,7 @@ test('equal seeds give equal episodes, and different seeds different ones', () =
 test('every kind of fault except `kill-all` occurs, and faults hit every node', () => {
   for (const nodes of [3, 5]) {
     const faults = faultsOf(draw(1, nodes))
-    equal(new Set(faults.map(({ kind }) => kind)).size, 10)
+    equal(new Set(faults.map(({ kind }) => kind)).size, 12)
     const hit = new Set(faults.flatMap((fault) => ('node' in fault ? [fault.node] : [])))
     equal(
       [...hit].sort(),
@@ -93,7 +93,7 @@ test('a partition contains each node once, and separates one node (`isolate`) or
   }
 })
 
-const fine = { daemon: 'running', replica: 'running', link: null }
+const fine = { daemon: 'running', replica: 'running', link: null, direct: null }
 const slow: LinkFault = { kind: 'slow', nodes: [1, 2], delayMs: 5, jitterMs: 0, lossRatio: 0 }
 const lossy: LinkFault = { kind: 'lossy', nodes: [1], delayMs: 0, jitterMs: 0, lossRatio: 0.1 }
 const split = (...groups: number[][]): Fault => ({ kind: 'split', groups })
@@ -135,6 +135,8 @@ test('if a node has two link faults, the later one applies', () => {
   equal(nodeCondition(1, [slow, lossy]).link, lossy)
   equal(nodeCondition(1, [lossy, slow]).link, slow)
   equal(nodeCondition(2, [slow, lossy]).link, slow)
+  const cut: LinkFault = { ...lossy, kind: 'cut-direct', lossRatio: 1 }
+  equal(nodeCondition(1, [slow, cut]), { ...fine, link: slow, direct: cut })
 })
 
 test('at most a minority of the replicas may be blank at one time', () => {

@@ -22,9 +22,9 @@ interface PartitionFault {
   readonly groups: readonly (readonly number[])[]
 }
 
-/** Delays or loses packets that these nodes send. */
+/** Delays or loses packets that these nodes send. `…-direct` affects only the direct channel, and not the ring. */
 export interface LinkFault {
-  readonly kind: 'slow' | 'lossy'
+  readonly kind: 'slow' | 'lossy' | 'slow-direct' | 'cut-direct'
   readonly nodes: readonly number[]
   readonly delayMs: number
   readonly jitterMs: number
@@ -45,7 +45,7 @@ export function describeFault(fault: Fault): string {
   if ('groups' in fault) return `${fault.kind} ${fault.groups.map((group) => group.join(',')).join(' | ')}`
   if (!('nodes' in fault)) return fault.kind
   const { kind, nodes, delayMs, jitterMs, lossRatio } = fault
-  const what = kind === 'slow' ? `${delayMs} ± ${jitterMs} ms` : `${(100 * lossRatio).toFixed(1)} % lost`
+  const what = lossRatio === 0 ? `${delayMs} ± ${jitterMs} ms` : `${(100 * lossRatio).toFixed(1)} % lost`
   return `${kind} ${nodes.join(',')} (${what})`
 }
 
@@ -56,14 +56,18 @@ export interface NodeCondition {
   readonly replica: ProcessCondition
   /** The latest fault of the node's links. */
   readonly link: LinkFault | null
+  /** The latest fault of the node's direct channel. */
+  readonly direct: LinkFault | null
 }
 
 /** Returns the condition that all present faults together cause. `faults` is in the order in which they began. */
 export function nodeCondition(node: number, faults: readonly Fault[]): NodeCondition {
+  const links = faults.filter(isLinkFault).filter(({ nodes }) => nodes.includes(node))
   return {
     daemon: processCondition(node, faults, 'daemon'),
     replica: processCondition(node, faults, 'replica'),
-    link: faults.filter(isLinkFault).findLast(({ nodes }) => nodes.includes(node)) ?? null,
+    link: links.findLast(({ kind }) => !isDirect(kind)) ?? null,
+    direct: links.findLast(({ kind }) => isDirect(kind)) ?? null,
   }
 }
 
@@ -90,6 +94,7 @@ function processCondition(
 }
 
 const isLinkFault = (fault: Fault): fault is LinkFault => 'delayMs' in fault
+const isDirect = (kind: FaultKind) => kind === 'slow-direct' || kind === 'cut-direct'
 const isPartition = (fault: Fault): fault is PartitionFault => 'groups' in fault
 
 /** A few faults that overlap or follow one another closely. */
@@ -128,6 +133,9 @@ const kinds: { readonly [Kind in FaultKind]: { readonly weight: number; readonly
   split: { weight: 3, lastsMsMax: 3000 },
   slow: { weight: 2, lastsMsMax: 4000 },
   lossy: { weight: 3, lastsMsMax: 4000 },
+  'slow-direct': { weight: 3, lastsMsMax: 4000 },
+  // Connections survive the shorter cuts, and time out in the longer ones.
+  'cut-direct': { weight: 3, lastsMsMax: 8000 },
 }
 
 const lastsMsMin = 50
@@ -193,7 +201,9 @@ export class Schedule {
    */
   single(longMs: number): Scheduled & { readonly node: number } {
     const random = this.#random
-    const { fault, lastsMs } = this.#draw(this.#bag.filter((kind) => kind !== 'kill-all' && kind !== 'split'))
+    const { fault, lastsMs } = this.#draw(
+      this.#bag.filter((kind) => kind !== 'kill-all' && kind !== 'split' && !isDirect(kind)),
+    )
     const times = { beginMs: random.below(renewalMs), lastsMs: random.oneIn(3) ? lastsMs : longMs }
     if ('node' in fault) return { ...times, fault, node: fault.node }
     if (isPartition(fault)) return { ...times, fault, node: fault.groups[0]?.[0] as number }
@@ -242,7 +252,7 @@ export class Schedule {
 
 function drawFault(random: Random, kind: FaultKind, all: readonly number[]): Fault {
   if (kind === 'isolate' || kind === 'split') return drawPartition(random, kind, all)
-  if (kind === 'slow' || kind === 'lossy') return drawLinks(random, kind, all)
+  if (kind === 'slow' || kind === 'lossy' || isDirect(kind)) return drawLinks(random, kind, all)
   if (kind === 'kill-all') return { kind }
   return { kind, node: random.pick(all) } satisfies ProcessFault
 }
@@ -259,7 +269,8 @@ function drawLinks(random: Random, kind: LinkFault['kind'], all: readonly number
   nodes.sort((a, b) => a - b)
   if (kind === 'lossy')
     return { kind, nodes, delayMs: 0, jitterMs: 0, lossRatio: (1 + random.below(100)) / 1000 }
-  const delayMs = 1 + random.below(25)
+  if (kind === 'cut-direct') return { kind, nodes, delayMs: 0, jitterMs: 0, lossRatio: 1 }
+  const delayMs = 1 + random.below(kind === 'slow' ? 25 : 250)
   return { kind, nodes, delayMs, jitterMs: random.below(delayMs), lossRatio: 0 }
 }
 

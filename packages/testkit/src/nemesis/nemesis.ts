@@ -91,6 +91,14 @@ export class Nemesis<Service extends ControlledProcess> {
           (link) => (link === null ? cluster.unimpair([id]) : cluster.impair({ ...link, from: [id] })),
           onTrouble,
         ),
+        new Steered(
+          (faults) => nodeCondition(id, faults).direct,
+          (link) =>
+            link === null
+              ? cluster.unimpair([id], 'direct')
+              : cluster.impair({ ...link, from: [id], traffic: 'direct' }),
+          onTrouble,
+        ),
       ]),
     ]
   }

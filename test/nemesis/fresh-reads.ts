@@ -1,0 +1,59 @@
+// Checks linearizable reads beside a workload that has none. Each node writes and reads one key of the store.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ServiceError, StoreClient } from '@quorate/client'
+import type { Journal } from '@quorate/testkit'
+
+const key = 'nemesis/fresh-reads'
+const readPauseMs = 100
+const writePauseMs = 500
+
+/** Versions only grow. So a read must return at least the highest version that any call returned before it started. */
+export class FreshReads {
+  /** Number of reads that have returned. */
+  count = 0
+  readonly #journal: Journal
+  readonly #clients: readonly StoreClient[]
+  #version = 0
+  #isClosed = false
+
+  /** @param urls the operator's socket of each node, which no partition cuts */
+  constructor(urls: readonly string[], journal: Journal) {
+    this.#journal = journal
+    this.#clients = urls.map((url) => new StoreClient({ urls: [url] }))
+    for (const [place, client] of this.#clients.entries()) {
+      void this.#repeat(writePauseMs, () => client.put(key, ''))
+      void this.#repeat(readPauseMs, () => this.#read(client, place + 1))
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    for (const client of this.#clients) await client.close()
+  }
+
+  async #read(client: StoreClient, nodeid: number): Promise<number> {
+    const before = this.#version
+    const version = (await client.get(key))?.version ?? 0
+    this.count += 1
+    if (version < before)
+      this.#journal.addViolation(
+        `Node ${nodeid} read version ${version} of '${key}' after version ${before}.`,
+      )
+    return version
+  }
+
+  /** @param call returns a version of the key */
+  async #repeat(pauseMs: number, call: () => Promise<number>): Promise<void> {
+    while (!this.#isClosed) {
+      try {
+        const version = await call()
+        this.#version = Math.max(this.#version, version)
+      } catch (error) {
+        // Faults make calls fail.
+        if (!(error instanceof ServiceError) && !this.#isClosed) this.#journal.addTrouble(error as Error)
+      }
+      await sleep(pauseMs)
+    }
+  }
+}
