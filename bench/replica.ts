@@ -1,10 +1,11 @@
-// Measures replicas on three real nodes: commits, the interruption after a crash, and the transfer of state to a
-// joiner. docs/performance.md explains the figures.
+// Measures replicas on three real nodes: commits, the interruption after a crash, the transfer of state to a joiner,
+// and reads. docs/performance.md explains the figures.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CorosyncCluster } from '@quorate/testkit'
+import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'
 import type { Bench, BenchContext, Efforts, Row } from '../scripts/bench/bench.ts'
 import { temporaryFolder } from '../scripts/temporary-folder.ts'
+import { measureReads } from './replica/reads.ts'
 import type { Measured } from './support/callers.ts'
 import { compilePeer } from './support/compile.ts'
 import { median, quantile, row } from './support/figures.ts'
@@ -49,8 +50,6 @@ const victim = 1
 const beforeCrashMs = 500
 /** Size of the state. The log retains less, so that a joiner receives a snapshot and not the entries. */
 const stateMegabytes = 200
-/** Length of the load during a transfer, including the start of the joiner's process. */
-const duringTransferMs = 3000
 const tokenMs = 1000
 /** Corosync's consensus timeout, by default 1.2 times the token timeout. */
 const consensusMs = 1200
@@ -59,21 +58,22 @@ const snapshotBytesPerMegabyteMin = 900_000
 const afterCrashMs = tokenMs + consensusMs + 1500
 
 export const bench: Bench = {
-  description: 'replicas on three real nodes: commits, failover, state transfer',
+  description: 'replicas on three real nodes: commits, failover, state transfer, reads',
   needsCluster: true,
+  parts: ['commits', 'failovers', 'transfers', 'reads'],
   async run(context) {
     const effort = efforts[context.effort]
     context.progress('Starting three nodes ...')
     await using cluster = await CorosyncCluster.start({ nodes: nodes.length, tokenMs })
     const members = new Members(cluster)
     await members.start()
-    const rows = [
-      ...(await commits(cluster, members, effort, context)),
-      ...(await failovers(cluster, members, effort, context)),
-      ...(await transfers(members, effort, context)),
-    ]
+    const rows: Row[] = []
+    for (const [name, measure] of Object.entries({ commits, failovers, transfers }))
+      if (context.selects(name)) rows.push(...(await measure(cluster, members, effort, context)))
     await members.check()
     await members.end()
+    if (context.selects('reads'))
+      rows.push(...(await measureReads(cluster, { ...effort, afterCrashMs }, context)))
     return { rows, versions: {} }
   },
 }
@@ -161,6 +161,7 @@ async function gapAround(members: Members, afterMs: number, crash: () => Promise
 
 /** Measures how fast an empty replica receives the state, and how much that delays a client of another node. */
 async function transfers(
+  cluster: CorosyncCluster,
   members: Members,
   { transfers, measureMs }: Effort,
   { progress }: BenchContext,
@@ -168,27 +169,44 @@ async function transfers(
   await members.kill(victim)
   progress(`Filling the state with ${stateMegabytes} MB ...`)
   await members.ask(caller, `fill ${stateMegabytes}`)
+  const join = async (): Promise<Joined> => {
+    await members.start([victim])
+    const joined = await members.ask<Joined>(victim, 'joined')
+    if (joined.snapshotBytes >= stateMegabytes * snapshotBytesPerMegabyteMin) return joined
+    throw new Error(
+      `The joiner received only ${joined.snapshotBytes} bytes of snapshot, so it replayed entries instead`,
+    )
+  }
   const measured: { readonly readyAfterMs: number; readonly overIdle: number; readonly gapMs: number }[] = []
   for (let count = 1; count <= transfers; count++) {
     progress(`Sending the state to a joiner, ${count} of ${transfers} ...`)
     const idle = await members.load(caller, 1, measureMs)
-    const [{ p99Us, gapMs }] = await Promise.all([
-      members.load(caller, 1, duringTransferMs),
-      members.start([victim]),
+    const [latenciesMs, { readyAfterMs }] = await Promise.all([
+      members.ask<number[]>(caller, 'loadDuringJoin'),
+      join(),
     ])
-    const { readyAfterMs, snapshotBytes } = await members.ask<Joined>(victim, 'joined')
-    if (snapshotBytes < stateMegabytes * snapshotBytesPerMegabyteMin)
-      throw new Error(
-        `The joiner received only ${snapshotBytes} bytes of snapshot, so it replayed entries instead`,
-      )
-    measured.push({ readyAfterMs, overIdle: p99Us / idle.p99Us, gapMs })
-    if (count < transfers) await members.kill(victim)
+    const overIdle = (1000 * quantile(latenciesMs, 0.99)) / idle.p99Us
+    measured.push({ readyAfterMs, overIdle, gapMs: quantile(latenciesMs, 1) })
+    await members.kill(victim)
   }
+  // This transfer has no concurrent commits, because the ring would carry their bytes, too.
+  const beforeBytes = await readRingBytes(cluster.node(victim))
+  const { snapshotBytes } = await join()
+  const ringBytes = (await readRingBytes(cluster.node(victim))) - beforeBytes
   const rates = measured.map(({ readyAfterMs }) => (stateMegabytes / readyAfterMs) * 1000)
   return [
     row('transfer_mb_per_s', median(rates), 'MB/s', 'higher'),
     row('transfer_min_mb_per_s', Math.min(...rates), 'MB/s', 'higher'),
     row('transfer_p99_over_idle', median(measured.map(({ overIdle }) => overIdle)), '×'),
     row('transfer_gap_ms', median(measured.map(({ gapMs }) => gapMs)), 'ms'),
+    row('transfer_ring_percent', (100 * ringBytes) / snapshotBytes, '%'),
   ]
+}
+
+/** Returns the bytes that a node's Corosync has received from the other nodes since its start. */
+async function readRingBytes(node: ClusterNode): Promise<number> {
+  const { stdout, stderr } = await node.exec('corosync-cmapctl', ['-m', 'stats', 'stats.knet'])
+  const links = [...stdout.matchAll(/rx_data_bytes \(u64\) = (\d+)/g)]
+  if (links.length === 0) throw new Error(`Corosync has no statistics of its links: ${stdout}${stderr}`)
+  return links.reduce((sum, [, bytes]) => sum + Number(bytes), 0)
 }

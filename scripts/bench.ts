@@ -17,9 +17,15 @@ const program = createProgram('npm run bench --', 'Measures Quorate. docs/perfor
       'report',
     ]),
   )
+  .addOption(
+    new Option(
+      '--only <parts...>',
+      'measures only the parts whose names start like this; --list shows them',
+    ).conflicts(['check', 'report']),
+  )
   .option('--minutes <m>', 'how long to measure; only for the bench "memory"', positiveNumber)
   .option('--check', 'exits with 1 if a figure misses its goal in bench/goals.json')
-  .option('--report', 'writes the figures into docs/performance.md; only for the bench "compare"')
+  .option('--report', 'writes the results into the documentation; only for "compare"')
   .option('--json', 'prints one JSON object and nothing else (use npm run --silent)')
   .action(async (name = '', options) => {
     if (options.list) return listBenches()
@@ -30,6 +36,7 @@ const program = createProgram('npm run bench --', 'Measures Quorate. docs/perfor
 interface Options {
   readonly quick?: boolean
   readonly smoke?: boolean
+  readonly only?: readonly string[]
   readonly minutes?: number
   readonly check?: boolean
   readonly report?: boolean
@@ -37,18 +44,26 @@ interface Options {
 }
 
 async function listBenches(): Promise<void> {
-  for (const name of benchNames()) console.log(`${name}: ${(await loadBench(name)).description}`)
+  for (const name of benchNames()) {
+    const { description, parts } = await loadBench(name)
+    console.log(`${name}: ${description}${parts ? `\n  parts: ${parts.join(' ')}` : ''}`)
+  }
 }
 
-async function measure(name: string, { quick, smoke, minutes, check, report, json }: Options): Promise<void> {
+async function measure(name: string, options: Options): Promise<void> {
+  const { quick, smoke, only, minutes, check, report, json } = options
   const bench = await loadBench(name)
   if (minutes !== undefined && !bench.takesMinutes)
     throw new UsageError(`The bench "${name}" measures as long as it needs: omit --minutes.`)
   if (report && !bench.report) throw new UsageError(`The bench "${name}" writes no report: omit --report.`)
+  const unknown = only?.find((start) => !bench.parts?.some((part) => part.startsWith(start)))
+  if (unknown !== undefined)
+    throw new UsageError(`"${name}" has no part "${unknown}". --list shows the parts.`)
+  const selects = (part: string): boolean => only?.some((start) => part.startsWith(start)) ?? true
   if (json) console.log = console.error // Only the JSON object goes to stdout.
   if (bench.needsCluster) requireCluster(name)
   const effort = smoke ? 'smoke' : quick ? 'quick' : 'thorough'
-  const result = await bench.run({ effort, minutes, progress: (line) => console.error(line) })
+  const result = await bench.run({ effort, minutes, selects, progress: (line) => console.error(line) })
   const goals = readGoals(name)
   const [rows, versions] = [withGoals(result.rows, goals), { ...hostVersions(), ...result.versions }]
   if (json) process.stdout.write(`${JSON.stringify({ bench: name, versions, rows })}\n`)

@@ -31,6 +31,8 @@ export interface BenchContext {
   readonly effort: EffortName
   /** How long the user wants to measure, or `undefined` for the bench's own choice. */
   readonly minutes: number | undefined
+  /** Returns false if `--only` leaves out this item of `Bench.parts`. */
+  selects(part: string): boolean
   /** Shows the user a line about the progress. */
   progress(line: string): void
 }
@@ -49,8 +51,10 @@ export interface Bench {
   readonly needsCluster?: boolean
   /** Whether `--minutes` determines how long it measures. */
   readonly takesMinutes?: boolean
+  /** Names from which `--only` can choose. */
+  readonly parts?: readonly string[]
   run(context: BenchContext): Promise<BenchResult>
-  /** Writes the figures into docs/performance.md, for `--report`. */
+  /** Writes the results into docs/performance.md and README.md, for `--report`. */
   report?(rows: readonly JudgedRow[], versions: BenchResult['versions']): Promise<void>
 }
 

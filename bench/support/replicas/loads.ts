@@ -19,6 +19,18 @@ export function load({ submit }: BenchReplica, inFlight: number, milliseconds: n
   return measureCalls(() => submit.write(text), inFlight, milliseconds)
 }
 
+/** Commits one command after the other. Returns the latencies in ms from a replica's join until it has caught up. */
+export async function loadDuringJoin(replica: BenchReplica): Promise<number[]> {
+  const before = replica.status.members.length
+  const latenciesMs: number[] = []
+  do {
+    const sentMs = performance.now()
+    await replica.submit.write(text)
+    if (replica.status.members.length > before) latenciesMs.push(performance.now() - sentMs)
+  } while (replica.status.upToDate.length <= before)
+  return latenciesMs
+}
+
 /** Adds ballast to the state, in commands of a megabyte each. */
 export async function fill(replica: BenchReplica, megabytes: number): Promise<number> {
   let left = megabytes

@@ -3,8 +3,10 @@
 import { openReplica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
+import { measureCalls } from '../callers.ts'
+import { eventually } from '../eventually.ts'
 import { type Commands, serveCommands } from '../line-program.ts'
-import { fill, load, seat } from './loads.ts'
+import { fill, load, loadDuringJoin, seat } from './loads.ts'
 import { machineOf } from './machine.ts'
 import { memoryUse, memoryUseAfterGc } from './memory-use.ts'
 import { type TimedSnapshot, TimedStorage } from './timed-storage.ts'
@@ -19,6 +21,8 @@ export interface MemberSettings {
    * receive a snapshot.
    */
   readonly seats: boolean
+  /** False to run without the direct channel. */
+  readonly direct: boolean
 }
 
 /** How a replica caught up with its group. */
@@ -33,9 +37,10 @@ export interface Joined {
 
 const readyTimeoutMs = 120_000
 
-const { voters, group, storagePath, seats } = JSON.parse(process.argv[2] ?? '') as MemberSettings
+const { voters, group, storagePath, seats, direct } = JSON.parse(process.argv[2] ?? '') as MemberSettings
 const beginMs = performance.now()
 const storage = storagePath === null ? undefined : new TimedStorage(await openStorage({ path: storagePath }))
+const transport = cpgTransport()
 // As in production, the determinism guard is off.
 const replica = await openReplica({
   machine: machineOf(seats),
@@ -43,7 +48,9 @@ const replica = await openReplica({
   voters,
   storage,
   guard: false,
-  transport: cpgTransport(),
+  transport: direct
+    ? transport
+    : { ...transport, join: (group, listener) => transport.join(group, listener) },
   ...(seats && { limits: { retainedEntriesMax: 16 } }),
 })
 const joinedMs = performance.now()
@@ -70,10 +77,17 @@ async function snapshot(): Promise<TimedSnapshot | undefined> {
 
 const commands: Commands = {
   load: (inFlight = 1, milliseconds = 1000) => load(replica, inFlight, milliseconds),
+  loadDuringJoin: () => loadDuringJoin(replica),
+  read: (milliseconds = 1000) => measureCalls(() => replica.read(({ writes }) => writes), 1, milliseconds),
   fill: (megabytes = 1) => fill(replica, megabytes),
   seat: (entries = 1) => seat(replica, entries),
   seats: () => replica.read((state) => state.seats?.size),
   joined: () => joined,
+  untilComplete: () =>
+    eventually('all voters to be up to date and connected', async () => {
+      const { upToDate, unconnected } = replica.status
+      return (upToDate.length === voters.length && unconnected.length === 0) || undefined
+    }),
   writes: () => replica.read(({ writes }) => writes),
   snapshot,
   memoryUse,

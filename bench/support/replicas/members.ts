@@ -15,6 +15,8 @@ export interface MembersOptions {
   readonly storageFolder?: string
   /** Whether the state has a table, whose entries are called seats. Default: false. */
   readonly seats?: boolean
+  /** Whether the replicas have the direct channel. Default: true. */
+  readonly direct?: boolean
 }
 
 export class Members {
@@ -76,8 +78,8 @@ export class Members {
   }
 
   #settings(nodeid: number): MemberSettings {
-    const { group = 'bench', seats = false } = this.#options
-    return { voters: this.#nodeids, group, storagePath: this.storagePath(nodeid), seats }
+    const { group = 'bench', seats = false, direct = true } = this.#options
+    return { voters: this.#nodeids, group, storagePath: this.storagePath(nodeid), seats, direct }
   }
 
   get #nodeids(): number[] {
