@@ -1,48 +1,55 @@
-// Compares Quorate, as its Debian package runs it, with etcd and ZooKeeper. docs/performance.md explains the figures.
+// Compares Quorate, as its Debian package runs it, with etcd, ZooKeeper and Restate. docs/performance.md explains the
+// workloads.
 
 import { join } from 'node:path'
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
 import { measureFailures } from './compare/failures.ts'
-import { h2loadPackage } from './compare/h2load.ts'
-import { type Effort, Results } from './compare/loads.ts'
+import { buildGoClient, goPackages } from './compare/go-client.ts'
 import { measureNineNodes } from './compare/nine-nodes.ts'
 import { report } from './compare/report.ts'
-import { makeRows } from './compare/rows.ts'
+import { restateVersion } from './compare/restate.ts'
+import { Results } from './compare/rows.ts'
+import type { Effort } from './compare/run.ts'
 import { buildShipped } from './compare/shipped.ts'
-import { measureSteady } from './compare/steady.ts'
-import { packageVersion, requirePackages } from './support/compile.ts'
+import { measureLogic, measureStores } from './compare/steady.ts'
+import { mainResults } from './compare/workloads.ts'
+import { run as output, packageVersion, requirePackages } from './support/compile.ts'
 import { diskFolder } from './support/disk-folder.ts'
 import { etcd } from './support/servers/etcd.ts'
 import { zookeeper } from './support/servers/zookeeper.ts'
 
 const sizes = { keys: 50_000, missedMb: 40 }
 const efforts: Efforts<Effort> = {
-  thorough: { ...sizes, trials: 5, slowTrials: 3, warmUpMs: 3000, measureMs: 1600 },
-  quick: { ...sizes, trials: 1, slowTrials: 1, warmUpMs: 2000, measureMs: 1600 },
-  smoke: { keys: 100, missedMb: 1, trials: 1, slowTrials: 1, warmUpMs: 200, measureMs: 200 },
+  thorough: { ...sizes, trials: 5, slowTrials: 3, warmUpMs: 1500, measureMs: 1000 },
+  quick: { ...sizes, trials: 1, slowTrials: 1, warmUpMs: 1500, measureMs: 1000 },
+  smoke: { keys: 1000, missedMb: 1, trials: 1, slowTrials: 1, warmUpMs: 20, measureMs: 50 },
 }
 
 export const bench: Bench = {
   description:
-    'the packaged Quorate, etcd and ZooKeeper compared: writes, reads, memory, fail-over, catching up',
+    'the packaged Quorate against etcd, ZooKeeper and Restate: logic, reads, puts, locks, watches, failures',
   needsCluster: true,
-  async run({ progress, ...context }) {
-    requirePackages([...etcd.packages, ...zookeeper.packages, h2loadPackage])
+  parts: [...Object.keys(mainResults), 'nine_nodes'],
+  async run({ progress, selects, ...context }) {
+    requirePackages([...etcd.packages, ...zookeeper.packages, ...goPackages])
     const folder = diskFolder()
-    progress('Building the program of the package ...')
-    const shipped = await buildShipped(join(folder, 'package'))
-    const run = { shipped, folder, effort: efforts[context.effort], results: new Results(), progress }
-    await measureSteady(run)
-    await measureFailures(run)
-    const ofNineNodes = await measureNineNodes(run)
+    progress('Building the package and the Go client ...')
+    const [shipped, goClient] = [await buildShipped(join(folder, 'package')), await buildGoClient(folder)]
+    const [effort, results] = [efforts[context.effort], new Results()]
+    const run = { shipped, goClient, folder, effort, results, progress, selects }
+    await measureLogic(run)
+    await measureStores(run)
+    const ofFailures = ['fail_over_s', 'catch_up_s'].some(selects) ? await measureFailures(run) : []
+    const ofNineNodes = selects('nine_nodes') ? await measureNineNodes(run) : []
     const versions = {
-      node: shipped.nodeVersion,
-      trials: String(run.effort.trials),
+      node: `${output(...shipped.node, '--version')}`,
+      trials: String(effort.trials),
       corosync: packageVersion('corosync'),
-      etcd: packageVersion('etcd-server'),
+      etcd: `${output('etcd', '--version')?.split(/\s/)[2]}`,
       zookeeper: packageVersion('libzookeeper-java'),
+      restate: restateVersion(),
     }
-    return { rows: [...makeRows(run.results), ...ofNineNodes], versions }
+    return { rows: [...results.rows, ...ofFailures, ...ofNineNodes], versions }
   },
   report,
 }

@@ -12,7 +12,7 @@ import type { Bench, Efforts, Row } from '../scripts/bench/bench.ts'
 import { BenchCluster, patientTokenMs } from './support/bench-cluster.ts'
 import type { Measured } from './support/callers.ts'
 import { connect } from './support/clients/connect.ts'
-import { storePort } from './support/clients/quorate.ts'
+import { servicePort } from './support/clients/quorate.ts'
 import { diskFolder } from './support/disk-folder.ts'
 import { figure, ratio } from './support/figures.ts'
 import { LineProgram, quorateCommand, schedulingClass, sourceCommand } from './support/line-program.ts'
@@ -111,7 +111,7 @@ async function startNodes(cluster: BenchCluster, folder: string, clients: number
   // Without access tokens, the service counts all clients as one. So raise the limit of sessions per client.
   const limit = ['-s', 'quorate.locks.sessionsPerClientMax', 'u32', `${clients}`]
   await Promise.all(cluster.servers.map((node) => node.exec('corosync-cmapctl', limit)))
-  const options = ['serve', '--host', '0.0.0.0', '--insecure', '--port', `${storePort}`, '--storage']
+  const options = ['serve', '--host', '0.0.0.0', '--insecure', '--port', `${servicePort}`, '--storage']
   const nodes = cluster.servers.map((node) => {
     const command = quorateCommand(...options, join(folder, `node-${node.id}`))
     return new LineProgram(node, ['env', 'NODE_ENV=production', ...command])
@@ -122,7 +122,7 @@ async function startNodes(cluster: BenchCluster, folder: string, clients: number
 
 /** Starts the process of the pages and clients. */
 async function startCrowd(cluster: BenchCluster): Promise<LineProgram> {
-  const urls = cluster.servers.map(({ address }) => `http://${address}:${storePort}`)
+  const urls = cluster.servers.map(({ address }) => `http://${address}:${servicePort}`)
   const program = new URL('connections/crowd.ts', import.meta.url)
   const crowd = new LineProgram(cluster.client, sourceCommand(program, ...urls))
   await crowd.answer()

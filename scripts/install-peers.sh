@@ -1,6 +1,7 @@
 #!/bin/sh
-# Installs the programs with which `npm run test:all` tries the store: etcd 3.5.16, Patroni and Kubernetes. Run it as
-# root on Debian 12 for amd64. Kubernetes needs micromamba. Debian 12's own etcd is 3.4, so etcd comes from Debian 13.
+# Installs the programs with which `npm run test:all` tries the store: etcd 3.5.16, Patroni and Kubernetes. It also
+# installs Restate, for `npm run bench -- compare`. Run it as root on Debian 12 for amd64. Kubernetes needs micromamba.
+# Debian 12's own etcd is 3.4, so etcd comes from Debian 13.
 set -eu
 peers=/opt/quorate-peers
 work=$(mktemp -d)
@@ -24,6 +25,10 @@ end
 
 DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends \
   patroni postgresql python3-etcd python3-idna
+
+# One of Restate's dependencies has an install script that sends telemetry.
+npm install --prefix $peers/restate --ignore-scripts --no-audit --no-fund --save-exact \
+  @restatedev/restate-server@1.8.1 @restatedev/restate-sdk@1.17.2
 
 micromamba create --yes --quiet --prefix $peers/kubernetes --channel conda-forge \
   kubernetes-server=1.34.3 kubernetes-client=1.34.3

@@ -2,42 +2,47 @@
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Row } from '../../scripts/bench/bench.ts'
+import { figure, ratio } from '../support/figures.ts'
 import { etcd } from '../support/servers/etcd.ts'
 import type { ServerSystem } from '../support/servers/servers.ts'
 import { zookeeper } from '../support/servers/zookeeper.ts'
 import { Installation } from './installation.ts'
-import type { SystemName } from './loads.ts'
 import type { Run } from './run.ts'
+import type { SystemName } from './workloads.ts'
 
-export async function measureFailures(run: Run): Promise<void> {
-  const { shipped, effort, progress } = run
-  const folder = join(run.folder, 'failures')
+/** Returns the rows that compare catching up with and without the direct channel. */
+export async function measureFailures(run: Run): Promise<Row[]> {
+  const { shipped, effort, results, progress } = run
+  const ringS: number[] = []
   for (let trial = 1; trial <= effort.slowTrials; trial++) {
     progress(`Killing nodes, trial ${trial} of ${effort.slowTrials} ...`)
-    for (const [name, system] of Object.entries({ client: shipped, etcd, zookeeper })) {
-      await killLeader({ ...run, folder }, name as SystemName, system)
-      rmSync(folder, { recursive: true })
-    }
+    ringS.push((await killLeader(run, shipped, { blocksDirect: true })).catch_up_s)
+    for (const [name, system] of Object.entries({ client: shipped, etcd, zookeeper }))
+      for (const [result, seconds] of Object.entries(await killLeader(run, system)))
+        results.add(name as SystemName, result, seconds)
   }
+  return [
+    figure('ring_catch_up_s', ringS, 's'),
+    ratio('client_catch_up_vs_ring', results.get('client', 'catch_up_s'), ringS),
+  ]
 }
 
-async function killLeader(
-  { folder, effort, results }: Run,
-  name: SystemName,
-  system: ServerSystem,
-): Promise<void> {
+async function killLeader({ effort, ...run }: Run, system: ServerSystem, { blocksDirect = false } = {}) {
+  const folder = join(run.folder, 'failures')
+  rmSync(folder, { recursive: true, force: true })
   await using installation = await Installation.start(system, folder)
   const { cluster, client } = installation
   const leader = cluster.node(await client.call<number>('leader'))
   const others = cluster.servers.filter((node) => node !== leader).map(({ id }) => id)
-  const failOverS = await countSeconds(
+  const fail_over_s = await countSeconds(
     installation.kill(leader),
     client.call(`untilRecovered ${others.join(' ')}`),
   )
-  results.add(name, 'fail_over_s', failOverS)
   await client.call(`fill ${others[0]} ${effort.missedMb}`)
+  if (blocksDirect) await cluster.impair({ traffic: 'direct', lossRatio: 1 })
   const upToDate = client.call(`untilUpToDate ${leader.id} ${effort.missedMb}`)
-  results.add(name, 'catch_up_s', await countSeconds(installation.restart(leader), upToDate))
+  return { fail_over_s, catch_up_s: await countSeconds(installation.restart(leader), upToDate) }
 }
 
 /** Returns the time from now until `effect` has finished. */

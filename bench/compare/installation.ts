@@ -10,7 +10,7 @@ import { type LineProgram, readCpuMs } from '../support/line-program.ts'
 import { type ServerSystem, Servers } from '../support/servers/servers.ts'
 import { operatorSocket, type Shipped } from './shipped.ts'
 
-const isShipped = (system: ServerSystem): system is Shipped => system.name === 'quorate'
+const isShipped = (system: ServerSystem): system is Shipped => 'program' in system
 
 export class Installation {
   readonly cluster: BenchCluster
@@ -43,13 +43,16 @@ export class Installation {
       crypto: true,
       configure(conf) {
         for (const [key, value] of Object.entries(totemSettings)) conf.set(`totem.${key}`, value)
+        // No system compacts its history during a run, and one client makes all puts.
+        conf.set('quorate.store.bytesPerClientMax', 2 ** 30)
       },
     })
     try {
       const servers = new Servers(cluster.servers, system, folder, []).start()
       const token = isShipped(system) ? await createToken(cluster.node(1), system) : undefined
       const client = await servers.connect(cluster, token)
-      for (const { id } of cluster.servers) await client.call(`untilRecovered ${id}`)
+      if (system.connect === undefined)
+        for (const { id } of cluster.servers) await client.call(`untilRecovered ${id}`)
       return new Installation(cluster, servers, client, token)
     } catch (error) {
       await cluster[Symbol.asyncDispose]()
@@ -91,7 +94,7 @@ export class Installation {
 const createToken = (node: ClusterNode, { program }: Shipped): Promise<string> =>
   eventually('an access token', async () => {
     const args = ['token', 'create', 'bench', '--role', 'client', '--url', `unix:${operatorSocket}`]
-    const { code, stdout, stderr } = await node.exec(program, args)
+    const { code, stdout, stderr } = await node.exec(program[0], [...program.slice(1), ...args])
     if (code !== 0) throw new Error(stderr)
     return stdout.trim()
   })

@@ -1,10 +1,24 @@
 import type { BenchContext } from '../../scripts/bench/bench.ts'
-import type { Effort, Results } from './loads.ts'
+import type { Results } from './rows.ts'
 import type { Shipped } from './shipped.ts'
 
-/** One run of the bench. */
-export interface Run extends Pick<BenchContext, 'progress'> {
+export interface Effort {
+  readonly trials: number
+  /** Number of trials that need new servers. */
+  readonly slowTrials: number
+  readonly warmUpMs: number
+  readonly measureMs: number
+  /** Keys that are put before the memory is measured. A range needs the first 1,000. */
+  readonly keys: number
+  /** Megabytes that are written while a node is down. */
+  readonly missedMb: number
+}
+
+/** One run of the benchmark. */
+export interface Run extends Pick<BenchContext, 'progress' | 'selects'> {
   readonly shipped: Shipped
+  /** Path of the compiled go-client. */
+  readonly goClient: string
   /** On the disk that is measured. */
   readonly folder: string
   readonly effort: Effort

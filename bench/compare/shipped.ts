@@ -3,14 +3,15 @@
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildProgram } from '../../scripts/build-deb.ts'
-import { storePort } from '../support/clients/quorate.ts'
-import { run } from '../support/compile.ts'
+import { servicePort } from '../support/clients/quorate.ts'
+import { type Command, LineProgram, sourceCommand } from '../support/line-program.ts'
 import type { ServerSystem } from '../support/servers/servers.ts'
 
 export interface Shipped extends ServerSystem {
-  /** Path of the program, in place of /usr/bin/quorate. */
-  readonly program: string
-  readonly nodeVersion: string
+  /** Replaces /usr/bin/quorate. */
+  readonly program: Command
+  /** The package's Node.js, with its options and the unit's environment. */
+  readonly node: Command
 }
 
 /** Each node has a /run of its own. */
@@ -23,20 +24,46 @@ export async function buildShipped(folder: string): Promise<Shipped> {
     join(builds, readdirSync(builds).find((name) => name.startsWith('node-')) as string),
     join(home, 'node'),
   )
-  const program = join(folder, 'debian/bin/quorate')
-  writeFileSync(program, readFileSync(program, 'utf8').replaceAll('/usr/lib/quorate', home))
+  const script = join(folder, 'debian/bin/quorate')
+  const text = readFileSync(script, 'utf8').replaceAll('/usr/lib/quorate', home)
+  writeFileSync(script, text)
   const unit = readFileSync(join(folder, 'debian/quorate.service'), 'utf8')
   const variables = [...unit.matchAll(/^Environment=(.*)$/gm)].flatMap(([, line = '']) => line.split(' '))
+  const node: Command = [
+    'env',
+    ...variables,
+    join(home, 'node/bin/node'),
+    ...(text.match(/(?<= )--\S+/g) ?? []),
+  ]
+  const program: Command = ['env', ...variables, script]
+  return { name: 'quorate', packages: [], program, node, prepare: serve([...program, 'serve']) }
+}
+
+const serve =
+  (command: Command): ServerSystem['prepare'] =>
+  (_node, _nodes, folder) => [
+    ...command,
+    ...['--host', '0.0.0.0', '--port', `${servicePort}`],
+    ...['--storage', join(folder, 'storage'), '--operator', operatorSocket],
+  ]
+
+/** The service of bank.ts, on the package's Node.js. */
+export function bank(shipped: Shipped): Shipped {
+  const [, ...args] = sourceCommand(new URL('bank.ts', import.meta.url))
+  const program: Command = [...shipped.node, ...args]
   return {
-    name: 'quorate',
-    packages: [],
+    ...shipped,
     program,
-    nodeVersion: run(join(home, 'node/bin/node'), '--version') as string,
-    prepare: (_node, _nodes, own) => [
-      'env',
-      ...variables,
-      ...[program, 'serve', '--host', '0.0.0.0', '--port', `${storePort}`],
-      ...['--storage', join(own, 'storage'), '--operator', operatorSocket],
-    ],
+    prepare: serve(program),
+    async connect(cluster, token = '') {
+      const url = `http://${cluster.node(1).address}:${servicePort}`
+      const client = new LineProgram(
+        cluster.client,
+        sourceCommand(new URL('bank-client.ts', import.meta.url), url, token),
+        [],
+      )
+      await client.answer()
+      return client
+    },
   }
 }

@@ -1,88 +1,124 @@
-// Starts all systems, warms them up, and then measures one at a time, while the others are idle.
+// Runs the workloads. Each trial measures the systems one after the other, while the others are idle.
 
 import { join } from 'node:path'
-import { storePort } from '../support/clients/quorate.ts'
+import type { Measured } from '../support/callers.ts'
+import { servicePort } from '../support/clients/quorate.ts'
+import { eventually } from '../support/eventually.ts'
+import type { LineProgram } from '../support/line-program.ts'
 import { clientPort, etcd } from '../support/servers/etcd.ts'
 import { zookeeper } from '../support/servers/zookeeper.ts'
-import { h2load } from './h2load.ts'
+import { startGoClient } from './go-client.ts'
 import { Installation } from './installation.ts'
-import {
-  type Driver,
-  delays,
-  type FigureName,
-  type Load,
-  ownClient,
-  read,
-  type SystemName,
-  write,
-} from './loads.ts'
+import { missingRestate, restate } from './restate.ts'
 import type { Run } from './run.ts'
+import { bank } from './shipped.ts'
+import {
+  backgroundPutsPerSecond,
+  logicWorkloads,
+  type SystemName,
+  storeWorkloads,
+  type Workload,
+  type Workloads,
+} from './workloads.ts'
 
 interface Subject {
-  readonly name: SystemName
   readonly installation: Installation
-  readonly drive: Driver
+  readonly client: LineProgram
+  /** The process that makes the background puts. */
+  readonly writer?: LineProgram
 }
 
-export async function measureSteady(run: Run): Promise<void> {
+type Subjects = Partial<Record<SystemName, Subject>>
+
+const select = ({ selects }: Run, workloads: Workloads) =>
+  Object.entries(workloads).filter(([name]) => selects(name))
+
+const withOwnClient = (installation: Installation): Subject => ({ installation, client: installation.client })
+
+export async function measureLogic(run: Run): Promise<void> {
+  const { shipped, effort, progress } = run
+  const workloads = select(run, logicWorkloads)
+  if (workloads.length === 0) return
+  const folder = join(run.folder, 'logic')
+  const skipped = missingRestate()
+  progress(skipped === null ? 'Starting a service, etcd and Restate ...' : `Restate is ${skipped}`)
+  await using ours = await Installation.start(bank(shipped), join(folder, 'quorate'))
+  await using theirs = await Installation.start(etcd, join(folder, 'etcd'))
+  await using peer = skipped === null ? await Installation.start(restate(run), join(folder, 'restate')) : null
+  const subjects: Subjects = {
+    client: withOwnClient(ours),
+    etcd: { installation: theirs, client: await startGoClient(run, 'etcd', theirs, clientPort) },
+    ...(peer && { restate: withOwnClient(peer) }),
+  }
+  // The code for a log entry becomes fast only after thousands of entries.
+  for (const { client } of Object.values(subjects)) await client.call(`counter 1 ${3 * effort.warmUpMs}`)
+  for (const [name, workload] of workloads) await compare(run, subjects, name, workload)
+  progress('Checking the balances ...')
+  for (const [name, { client }] of Object.entries(subjects)) {
+    const check = async (): Promise<true> => {
+      const wrong = await client.call<number>('countWrong')
+      if (wrong === 0) return true
+      throw new Error(`${wrong} balances of "${name}" differ from the sum of their confirmed changes`)
+    }
+    // Restate confirms a transfer before the credit is applied.
+    await (name === 'restate' ? eventually("Restate's credits", check) : check())
+  }
+}
+
+export async function measureStores(run: Run): Promise<void> {
   const { shipped, folder, effort, results, progress } = run
+  const workloads = select(run, storeWorkloads)
+  if (workloads.length === 0 && !run.selects('memory_mb')) return
   progress('Starting Quorate, etcd and ZooKeeper ...')
   await using ours = await Installation.start(shipped, join(folder, 'quorate'))
   await using theirs = await Installation.start(etcd, join(folder, 'etcd'))
   await using keeper = await Installation.start(zookeeper, join(folder, 'zookeeper'))
-  const subjects: readonly Subject[] = [
-    { name: 'client', installation: ours, drive: ownClient(ours) },
-    { name: 'etcd', installation: theirs, drive: await driveGrpc(theirs, clientPort, folder) },
-    { name: 'grpc', installation: ours, drive: await driveGrpc(ours, storePort, folder) },
-    { name: 'zookeeper', installation: keeper, drive: ownClient(keeper) },
-  ]
   progress(`Putting ${effort.keys} keys, and warming up ...`)
-  for (const { name, installation, drive } of subjects) {
-    if (name !== 'grpc') {
-      await installation.client.call(`putKeys ${effort.keys}`)
-      results.add(name, 'memory_mb', installation.memoryMb)
+  for (const [name, installation] of Object.entries({ client: ours, etcd: theirs, zookeeper: keeper })) {
+    await installation.client.call(`putKeys ${effort.keys}`)
+    results.add(name as SystemName, 'memory_mb', installation.memoryMb)
+    await installation.client.call(`write 1 ${3 * effort.warmUpMs}`)
+  }
+  const withGoClient = async (installation: Installation, port: number): Promise<Required<Subject>> => ({
+    installation,
+    client: await startGoClient(run, 'etcd', installation, port),
+    writer: await startGoClient(run, 'etcd', installation, port),
+  })
+  const grpc = await withGoClient(ours, servicePort)
+  const subjects: Subjects = {
+    client: { ...grpc, client: ours.client },
+    grpc,
+    etcd: await withGoClient(theirs, clientPort),
+    zookeeper: withOwnClient(keeper),
+  }
+  for (const [name, workload] of workloads) {
+    for (const { cluster } of [ours, theirs]) await cluster.delay(workload.delayMs ?? 0)
+    await compare(run, subjects, name, workload)
+  }
+}
+
+async function compare(run: Run, subjects: Subjects, name: string, workload: Workload): Promise<void> {
+  const { effort, results, progress } = run
+  progress(`${name} ...`)
+  const order = workload.systems.filter((system) => system in subjects)
+  for (const system of order) await drive(subjects[system] as Subject, workload, effort.warmUpMs)
+  for (let trial = 1; trial <= effort.trials; trial++)
+    // The order alternates, because a system may still be busy with its garbage when the next one starts.
+    for (const system of order.reverse()) {
+      const subject = subjects[system] as Subject
+      // A system that was idle is slow at first.
+      await drive(subject, workload, effort.measureMs / 5)
+      const beforeMs = subject.installation.cpuMs
+      const [{ count, perSecond, p50Us }, puts] = await drive(subject, workload, effort.measureMs)
+      results.add(system, name, name.endsWith('_ms') ? p50Us / 1000 : perSecond)
+      const { cpu, backgroundPuts } = workload
+      if (cpu) results.add(system, cpu, (1000 * (subject.installation.cpuMs - beforeMs)) / count)
+      if (backgroundPuts && puts) results.add(system, backgroundPuts, puts.perSecond)
     }
-    // The code for a log entry becomes fast only after thousands of entries.
-    for (const load of [write(1), write(1), read(64), write(64)]) await drive(load, effort.warmUpMs)
-  }
-  for (let trial = 1; trial <= effort.trials; trial++) {
-    progress(`Under load, trial ${trial} of ${effort.trials} ...`)
-    for (const load of [write(1), read(1), read(64), write(64), write(256)])
-      for (const subject of subjects) await measure(run, subject, load, '')
-  }
-  for (const [word, delayMs] of Object.entries(delays)) {
-    progress(`With a delay of ${delayMs} ms ...`)
-    for (const { cluster } of [ours, theirs]) await cluster.delay(delayMs)
-    for (let trial = 1; trial <= effort.slowTrials; trial++)
-      for (const load of [write(1), write(64)])
-        for (const subject of subjects.slice(0, 2)) await measure(run, subject, load, `${word}_`)
-  }
 }
 
-async function driveGrpc(
-  { cluster, client, token }: Installation,
-  port: number,
-  folder: string,
-): Promise<Driver> {
-  const { address } = cluster.node(await client.call<number>('leader'))
-  return h2load({ node: cluster.client, url: `http://${address}:${port}`, token, folder })
-}
-
-/** A lone caller measures the latency. Several measure the rate, and the processor time. */
-async function measure(
-  { effort, results }: Run,
-  subject: Subject,
-  load: Load,
-  prefix: string,
-): Promise<void> {
-  const { name, installation, drive } = subject
-  // A system that was idle, or had another load, is slow at first.
-  await drive(load, effort.measureMs / 4)
-  const beforeMs = installation.cpuMs
-  const { count, perSecond, p50Us } = await drive(load, effort.measureMs)
-  const add = (unit: string, value: number): void =>
-    results.add(name, `${prefix}${load.kind}_${load.inFlight}_${unit}` as FigureName, value)
-  if (load.inFlight === 1) return add('ms', p50Us / 1000)
-  add('per_s', perSecond)
-  add('cpu_us', (1000 * (installation.cpuMs - beforeMs)) / count)
-}
+const drive = ({ client, writer }: Subject, { command, callers, backgroundPuts }: Workload, ms: number) =>
+  Promise.all([
+    client.call<Measured>(`${command} ${callers} ${ms}`),
+    backgroundPuts ? writer?.call<Measured>(`write 64 ${ms} ${backgroundPutsPerSecond}`) : undefined,
+  ])

@@ -3,7 +3,7 @@
 
 import { defaultConfig, lockService } from '@quorate/locks'
 import { inParallel, type Measured, measureCalls } from '../support/callers.ts'
-import { locksPort } from '../support/clients/quorate.ts'
+import { servicePort } from '../support/clients/quorate.ts'
 import { serveCommands } from '../support/line-program.ts'
 import { openBenchNode } from '../support/open-node.ts'
 import { memoryUseAfterGc } from '../support/replicas/memory-use.ts'
@@ -18,7 +18,7 @@ const { submit } = replica
 // Without this, the memory of retained log entries would count as memory of locks.
 replica.tune({ limits: { retainedEntriesMax: 16 } })
 await replica.ready({ deadlineMs: 60_000 })
-await node.listen(locksPort, '0.0.0.0')
+await node.listen(servicePort, '0.0.0.0')
 
 /** Opens sessions that hold `locks` locks in total, divided evenly. */
 async function hold(sessions: number, locks: number): Promise<number> {

@@ -2,7 +2,7 @@
 // clients. Corosync runs on the servers' nodes if they need it.
 
 import type { CorosyncConf } from '@quorate/cmap-config'
-import { type ClusterNode, type ClusterOptions, CorosyncCluster } from '@quorate/testkit'
+import { type ClusterNode, type ClusterOptions, CorosyncCluster, type ImpairOptions } from '@quorate/testkit'
 
 /** Corosync's default token timeout. A shorter one would expire while many programs start at once. */
 export const patientTokenMs = 3000
@@ -56,12 +56,15 @@ export class BenchCluster {
     return this.node(this.#cluster.nodes.length)
   }
 
-  /** Delays the packets between the servers, in each direction. 0 ends the delay. */
-  delay(delayMs: number): Promise<void> {
+  /** Delays or drops packets between the servers, in each direction. */
+  impair(options: ImpairOptions): Promise<void> {
     const servers = this.servers.map(({ id }) => id)
-    return delayMs === 0
-      ? this.#cluster.unimpair()
-      : this.#cluster.impair({ from: servers, to: servers, delayMs })
+    return this.#cluster.impair({ from: servers, to: servers, ...options })
+  }
+
+  /** 0 removes the delay. */
+  delay(delayMs: number): Promise<void> {
+    return delayMs === 0 ? this.#cluster.unimpair() : this.impair({ delayMs })
   }
 
   /** Kills all processes on these nodes. */

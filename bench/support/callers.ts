@@ -16,7 +16,7 @@ export interface Measured {
 
 /** @param perSecond maximum number of calls that begin in a second. Default: no limit */
 export async function measureCalls(
-  call: () => Promise<unknown>,
+  call: (caller: number) => Promise<unknown>,
   inFlight: number,
   milliseconds: number,
   perSecond: number = Number.POSITIVE_INFINITY,
@@ -26,7 +26,7 @@ export async function measureCalls(
   const endMs = beginMs + milliseconds
   let [lastMs, gapMs] = [beginMs, 0]
   let begun = 0
-  const goOn = async (): Promise<void> => {
+  const goOn = async (_: unknown, caller: number): Promise<void> => {
     for (;;) {
       let nowMs = performance.now()
       const dueMs = Math.max(nowMs, beginMs + (1000 * begun++) / perSecond)
@@ -34,7 +34,7 @@ export async function measureCalls(
       if (dueMs >= endMs && begun > 1) return
       if (dueMs > nowMs) await sleep(dueMs - nowMs)
       const sentMs = performance.now()
-      await call()
+      await call(caller)
       nowMs = performance.now()
       latenciesMs.push(nowMs - sentMs)
       gapMs = Math.max(gapMs, nowMs - lastMs)

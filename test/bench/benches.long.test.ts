@@ -2,11 +2,13 @@
 
 import { test } from 'uvu'
 import { equal, ok } from 'uvu/assert'
+import { missingRestate } from '../../bench/compare/restate.ts'
 import { benchNames, loadBench, type Row, readGoals } from '../../scripts/bench/bench.ts'
 import { run } from '../../scripts/tools.ts'
 import { clusterTest } from '../support/cluster-test.ts'
 
 const onDaemons = clusterTest('benches on daemons')
+if (missingRestate() !== null) console.log(`Restate is ${missingRestate()}.`)
 
 for (const name of benchNames()) {
   const { needsCluster = false } = await loadBench(name)

@@ -40,6 +40,7 @@ function once<T>(connect: () => T): () => T {
 }
 
 const store = once((): StoreClient => system.store(leader))
+const follower = once((): StoreClient => system.store(addresses.find((each) => each !== leader) as string))
 /** Two sessions that compete for a lock. */
 const contenders = once(
   (): Promise<[LockClient, LockClient]> => Promise.all([system.locks(leader), system.locks(leader)]),
@@ -48,11 +49,14 @@ const write = (): Promise<unknown> => store().put(loadedKey, loadedValue)
 const addressOf = (node: number): string => addresses[node - 1] as string
 
 const commands: Commands = {
+  ...system.commands?.(leader),
   leader: () => addresses.indexOf(leader) + 1,
   write: (inFlight = 1, milliseconds = 1000, perSecond = Number.POSITIVE_INFINITY) =>
     measureCalls(write, inFlight, milliseconds, perSecond),
   read: (inFlight = 1, milliseconds = 1000) =>
     measureCalls(() => store().get(loadedKey), inFlight, milliseconds),
+  readFollower: (inFlight = 1, milliseconds = 1000) =>
+    measureCalls(() => follower().get(loadedKey), inFlight, milliseconds),
   writeBursts: (size = 1, milliseconds = 1000, perSecond = 1) =>
     measureCalls(() => Promise.all(Array.from({ length: size }, write)), 1, milliseconds, perSecond),
   putKeys: (count = 1) => putKeys(store(), count),

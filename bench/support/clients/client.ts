@@ -1,5 +1,7 @@
 // The interface through which all compared systems are measured. Each client talks to one node.
 
+import type { Commands } from '../line-program.ts'
+
 export interface StoreClient {
   put(key: string, value: string): Promise<unknown>
   /** Linearizable. Returns `null` if the key does not exist. */
@@ -17,6 +19,8 @@ export interface LockClient {
 export interface System {
   store(address: string): StoreClient
   locks(address: string): Promise<LockClient>
+  /** Further commands of the client process. */
+  commands?(address: string): Commands
   /** Returns true if clients should connect to this node: the leader, or in Quorate any node. */
   leads(address: string): Promise<boolean>
 }

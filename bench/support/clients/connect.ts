@@ -5,8 +5,6 @@ import { type Command, LineProgram, sourceCommand } from '../line-program.ts'
 
 const program = new URL('client-process.ts', import.meta.url)
 
-export type ClientName = 'etcd' | 'zookeeper' | 'quorate'
-
 interface ClientOptions {
   /** See `LineProgram`. */
   readonly scheduling?: readonly string[]
@@ -17,7 +15,7 @@ interface ClientOptions {
 /** Resolves when the client has found the leader of the system. */
 export async function connect(
   cluster: BenchCluster,
-  system: ClientName,
+  system: string,
   { scheduling, token }: ClientOptions = {},
 ): Promise<LineProgram> {
   const addresses = cluster.servers.map(({ address }) => address)

@@ -6,9 +6,12 @@ import { eventually, timeoutMs } from '../eventually.ts'
 import { quantile } from '../figures.ts'
 import type { LockClient, StoreClient } from './client.ts'
 
-/** Loads write and read one key, because h2load can only repeat one request. */
+/** Loads write and read one key. compare/go-client/etcd.go has the same constants. */
 export const loadedKey = 'key'
 export const loadedValue: string = 'x'.repeat(100)
+/** The first keys of `putKeys` have this prefix. */
+export const rangePrefix = 'small000'
+export const rangeKeys = 1000
 /** Value size for `fill`. Our store's limit is slightly higher. */
 const filledBytes = 62_500
 const fillsInFlight = 8
@@ -21,7 +24,7 @@ export async function putKeys(client: StoreClient, count: number): Promise<void>
   let left = count
   await inParallel(64, async () => {
     if (left <= 0) return false
-    await client.put(`small${--left}`, loadedValue)
+    await client.put(`small${String(--left).padStart(6, '0')}`, loadedValue)
     return true
   })
 }

@@ -1,18 +1,24 @@
 // Our configuration store and our lock service, through `@quorate/client`.
 
-import { LockClient as Client, StoreClient as Store } from '@quorate/client'
+import { LockClient as Client, type Session, StoreClient as Store } from '@quorate/client'
+import { type Measured, measureCalls } from '../callers.ts'
 import { timeoutMs } from '../eventually.ts'
+import type { Commands } from '../line-program.ts'
 import type { LockClient, StoreClient, System } from './client.ts'
+import { rangeKeys, rangePrefix } from './loads.ts'
 
-export const storePort = 8080
-export const locksPort = 8090
+export const servicePort = 8090
 const sessionMs = 60_000
 
+const optionsFor = (address: string) => ({
+  urls: [`http://${address}:${servicePort}`],
+  token: process.env['QUORATE_TOKEN'],
+})
+
 function store(address: string): StoreClient {
-  const token = process.env['QUORATE_TOKEN']
   // The client does not repeat a call, so that benches see every failure.
   const patience = { answerMs: timeoutMs, deadlineMs: 0 }
-  const client = new Store({ urls: [`http://${address}:${storePort}`], token, ...patience })
+  const client = new Store({ ...optionsFor(address), ...patience })
   return {
     put: (key, value) => client.put(key, value),
     get: async (key) => (await client.get(key))?.value ?? null,
@@ -21,7 +27,7 @@ function store(address: string): StoreClient {
 }
 
 async function locks(address: string): Promise<LockClient> {
-  const client = new Client({ urls: [`http://${address}:${locksPort}`] })
+  const client = new Client(optionsFor(address))
   const session = await client.openSession({ ttlMs: sessionMs })
   return {
     async acquire(lock) {
@@ -32,4 +38,31 @@ async function locks(address: string): Promise<LockClient> {
   }
 }
 
-export const quorateClients: System = { store, locks, leads: async () => true }
+/** Each caller has a session, and acquires and releases one of the locks. */
+async function cycleLocks(address: string, locks: number, callers: number, ms: number): Promise<Measured> {
+  await using client = new Client(optionsFor(address))
+  const sessions = await Promise.all(
+    Array.from({ length: callers }, () => client.openSession({ ttlMs: sessionMs })),
+  )
+  const cycle = async (caller: number) =>
+    (await (sessions[caller] as Session).acquire(`lock${caller % locks}`)).release()
+  return await measureCalls(cycle, callers, ms)
+}
+
+function commands(address: string): Commands {
+  const client = new Store(optionsFor(address))
+  const range = async (): Promise<void> => {
+    let count = 0
+    for await (const _ of client.list(rangePrefix)) count++
+    if (count !== rangeKeys) throw new Error(`The range has ${count} keys instead of ${rangeKeys}`)
+  }
+  const handOvers = (callers = 1, milliseconds = 1000) => cycleLocks(address, 1, callers, milliseconds)
+  return {
+    range: (callers = 1, milliseconds = 1000) => measureCalls(range, callers, milliseconds),
+    handOvers,
+    tunedHandOvers: handOvers,
+    lockCycles: (callers = 1, milliseconds = 1000) => cycleLocks(address, callers, callers, milliseconds),
+  }
+}
+
+export const quorateClients: System = { store, locks, commands, leads: async () => true }

@@ -6,22 +6,24 @@ import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClusterNode } from '@quorate/testkit'
 import type { BenchCluster } from '../bench-cluster.ts'
-import { type ClientName, connect } from '../clients/connect.ts'
+import { connect } from '../clients/connect.ts'
 import { type Command, type LineProgram, realTime } from '../line-program.ts'
 
 /** Quorate, or a system with which it is compared. */
 export interface ServerSystem {
-  readonly name: ClientName
+  readonly name: string
   /** Debian packages that it needs. */
   readonly packages: readonly string[]
   /** Writes the configuration of a node's server into `folder`. Returns the command that runs the server. */
   prepare(node: ClusterNode, nodes: readonly ClusterNode[], folder: string): Command
+  /** Starts a client, and resolves when the servers respond. Default: the client in `clients/` that has this `name`. */
+  connect?(cluster: BenchCluster, token: string | undefined): Promise<LineProgram>
 }
 
 const lastCharacters = 2000
 
 export class Servers {
-  readonly #name: ClientName
+  readonly #system: ServerSystem
   readonly #scheduling: readonly string[]
   readonly #commands: ReadonlyMap<ClusterNode, Command>
   readonly #folder: string
@@ -38,7 +40,7 @@ export class Servers {
     scheduling: readonly string[] = realTime,
   ) {
     this.#scheduling = scheduling
-    this.#name = system.name
+    this.#system = system
     this.#folder = folder
     this.#commands = new Map(
       nodes.map((node) => {
@@ -70,10 +72,11 @@ export class Servers {
    */
   async connect(cluster: BenchCluster, token?: string): Promise<LineProgram> {
     try {
-      return await connect(cluster, this.#name, { scheduling: this.#scheduling, token })
+      return await (this.#system.connect?.(cluster, token) ??
+        connect(cluster, this.#system.name, { scheduling: this.#scheduling, token }))
     } catch (cause) {
       const outputs = [...this.#commands.keys()].map((node) => `node ${node.id}: ${this.#lastOutput(node)}`)
-      const message = `The servers of ${this.#name} do not serve. They have written:\n${outputs.join('\n')}`
+      const message = `The servers of ${this.#system.name} do not serve. They have written:\n${outputs.join('\n')}`
       throw new Error(message, { cause })
     }
   }
