@@ -128,6 +128,22 @@ export interface LocksOperations {
 /** The operations of the service with the namespace `store`. */
 export interface StoreOperations {
   readonly commands: {
+    /** Sets the value of a key. With ttlMs, the key expires. */
+    put(input: {
+      readonly key: string
+      readonly condition?: Condition | undefined
+      readonly value: string
+      readonly encoding?: 'base64' | undefined
+      readonly ttlMs?: number | undefined
+    }): {
+      /** Revision of the store at which the change was made. */
+      readonly version: number
+    }
+    /** Deletes a key. */
+    delete(input: { readonly key: string; readonly condition?: Condition | undefined }): {
+      /** Version that the key had. */
+      readonly version: number
+    }
     /** Sets the values of several keys, in one transaction. */
     putAll(input: { readonly keys: readonly KeyContent[] }): {
       /** Revision of the store at which the change was made. */
@@ -146,6 +162,8 @@ export interface StoreOperations {
     }
   }
   readonly queries: {
+    /** Returns a key; `null` if it does not exist. */
+    get(input: { readonly key: string }): KeyValue | null
     /** Lists the keys that start with a prefix, sorted by their bytes. */
     list(input: {
       readonly prefix?: string | undefined

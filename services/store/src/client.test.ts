@@ -81,7 +81,7 @@ test('a stale read never shares a batch', async () => {
   await once(site, 'listening')
   await using client = new StoreClient({ urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`] })
   await Promise.all([client.get('a'), client.get('b', { stale: true })])
-  equal(urls.sort(), ['/keys/a', '/keys/b?stale=true'])
+  equal(urls.sort(), ['/queries/store/get', '/queries/store/get?stale=true'])
 })
 
 test('a change is refused if its condition does not hold', async ({ client }) => {

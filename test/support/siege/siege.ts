@@ -27,7 +27,14 @@ const adjustments: Readonly<Record<string, Parts>> = {
   'GET /machine/rows': { query: { service: 'store', table: 'changes', limit: 200 } },
   'GET /settings/{name}': { path: { name: 'http.deadlineMs' } },
   'POST /batch': {
-    body: { calls: Array.from({ length: 128 }, () => ({ method: 'GET', path: '/keys/large' })) },
+    body: {
+      calls: Array(128).fill({
+        method: 'POST',
+        path: '/queries/store/get',
+        headers: { 'content-type': 'application/json' },
+        body: '{"key":"large"}',
+      }),
+    },
   },
   'POST /commands/jobs/put': { body: { job: 'small', spec: { handler: 'absent' } } },
 }

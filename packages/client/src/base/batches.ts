@@ -3,7 +3,6 @@
 
 import { parseJson } from './json.ts'
 import { type Exchange, type Message, NoAnswer, type Reply, type Transport } from './transport.ts'
-import { toBase64 } from './values.ts'
 
 /** Limits of a batch. Lengths count the characters of its JSON. */
 export const batchLimits = { callsMax: 128, lengthMax: 65_536, callLengthMax: 8_192 } as const
@@ -170,14 +169,10 @@ export class Batches {
 
 const jsonType = 'application/json'
 
-/** Returns `null` if the call is too long to gain from a batch. */
+/** Returns `null` if the call has bytes, or is too long to gain from a batch. */
 function encodeCall({ method, path, headers, body }: Message): string | null {
-  if ((body?.length ?? 0) > batchLimits.callLengthMax) return null
-  const text = JSON.stringify(
-    body instanceof Uint8Array
-      ? { method, path, headers, bodyBase64: toBase64(body) }
-      : { method, path, headers, body },
-  )
+  if (body instanceof Uint8Array || (body?.length ?? 0) > batchLimits.callLengthMax) return null
+  const text = JSON.stringify({ method, path, headers, body })
   return text.length > batchLimits.callLengthMax ? null : text
 }
 

@@ -37,7 +37,7 @@ export interface NodeRequest {
   readonly answerMs: number
   /** Whether the attempt continues when the client switches to another node. */
   readonly stays?: boolean | undefined
-  /** Whether it may share a request with others. Its route must be `batchable`. */
+  /** Whether it may share a request with others. Only commands, queries and `GET /time` can. */
   readonly batchable?: boolean | undefined
   readonly signal?: AbortSignal | undefined
 }

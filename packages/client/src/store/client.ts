@@ -1,15 +1,12 @@
 // The client of the configuration store. It uses the store only through HTTP.
 
 import { type QueryOptions, ServiceCalls } from '../base/calls.ts'
-import type { ChangeOptions } from '../base/conditions.ts'
-import { headersOf, orNull } from '../base/conditions.ts'
-import { checkText, encodeName, encodeQuery } from '../base/encode.ts'
-import { resultOf, ServiceError } from '../base/errors.ts'
-import { askOnce } from '../base/exactly-once.ts'
-import type { ClientOptions, Request } from '../base/nodes.ts'
-import { Nodes } from '../base/nodes.ts'
+import { type ChangeOptions, orNull } from '../base/conditions.ts'
+import { ServiceError } from '../base/errors.ts'
+import { type ClientOptions, Nodes } from '../base/nodes.ts'
 import { plainJson } from '../base/values.ts'
-import type { Condition, KeyChange, KeyContent, KeyRevision, KeyValue, StoreOperations } from '../types.ts'
+import type { KeyChange, KeyContent, KeyRevision, KeyValue, StoreOperations } from '../types.ts'
+import { encodeValue } from './contents.ts'
 import { type TrackedChanges, type TrackedKeys, trackKeys } from './track.ts'
 import { keysPerPage, watchKeys } from './watch.ts'
 
@@ -43,14 +40,8 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /** Returns a key, or `null` if it does not exist. With `stale`, this works without a majority, too. */
-  async get(key: string, { stale = false }: Pick<QueryOptions, 'stale'> = {}): Promise<KeyValue | null> {
-    // A stale read must not wait in a batch for calls that need a majority.
-    const request = {
-      method: 'GET',
-      path: pathOf(key) + (stale ? '?stale=true' : ''),
-      batchable: !stale,
-    } as const
-    return orNull(async () => resultOf<KeyValue>(await this.#nodes.ask(() => request)))
+  get(key: string, { stale }: Pick<QueryOptions, 'stale'> = {}): Promise<KeyValue | null> {
+    return this.#calls.query('get', { key }, { stale })
   }
 
   /**
@@ -73,11 +64,7 @@ export class StoreClient implements AsyncDisposable {
    * @throws {ServiceError} `version-mismatch`: the condition does not hold. `full`: the store is full
    */
   async put(key: string, value: string | Uint8Array, { condition, ttlMs }: PutOptions = {}): Promise<number> {
-    const path = `${pathOf(key)}${ttlMs === undefined ? '' : `?${encodeQuery({ ttlMs })}`}`
-    const body = value instanceof Uint8Array ? value : checkText('value', value)
-    return (
-      await this.#change<{ version: number }>({ method: 'PUT', path, body, batchable: true }, condition)
-    ).version
+    return (await this.#calls.submit('put', { key, ...encodeValue(value), condition, ttlMs })).version
   }
 
   /**
@@ -96,11 +83,7 @@ export class StoreClient implements AsyncDisposable {
    * @throws {ServiceError} `version-mismatch`: the condition does not hold
    */
   async delete(key: string, { condition }: ChangeOptions = {}): Promise<boolean> {
-    return (
-      (await orNull(() =>
-        this.#change({ method: 'DELETE', path: pathOf(key), batchable: true }, condition),
-      )) !== null
-    )
+    return (await orNull(() => this.#calls.submit('delete', { key, condition }))) !== null
   }
 
   /**
@@ -170,10 +153,4 @@ export class StoreClient implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
-
-  async #change<Result>(request: Request, condition: Condition = 'any'): Promise<Result> {
-    return resultOf(await askOnce(this.#nodes, { ...request, headers: headersOf(condition) }))
-  }
 }
-
-const pathOf = (key: string): string => `/keys/${encodeName('key', key)}`

@@ -4,10 +4,11 @@
 
 import type { Identity } from '@quorate/client'
 import { plainJson } from '@quorate/client/base'
-import type { FastifyBaseLogger, FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
+import type { FastifyBaseLogger, FastifyInstance, RouteOptions } from 'fastify'
 import { MinuteSums } from '../bounds/log-limits.ts'
 import { chooseCodec, decodeBody } from '../derived/inputs.ts'
 import { RequestError } from '../http/failures.ts'
+import type { CallRequest } from '../http/read-requests.ts'
 import { usesOperatorSocket } from './authenticate.ts'
 
 declare module 'fastify' {
@@ -103,30 +104,52 @@ export class Audit {
   }
 }
 
-/** Call this before adding routes. */
-export function auditRoutes(app: FastifyInstance, audit: Audit): void {
-  const started = new WeakMap<FastifyRequest, (status: number) => void>()
-  app.addHook('onRoute', (route) => {
-    const { audit: fields = isOperatorsChange(route) ? [] : null } = route
-    if (fields === null) return
-    // Other roles may use such a route all the time, and would fill the log.
-    const isPrivileged = ['operator', 'fencer'].includes(route.config?.role ?? 'operator')
-    // Requests without an identity are left out, because anybody could fill the log with them.
-    const isAudited = ({ identity }: FastifyRequest): boolean =>
-      identity !== undefined && (isPrivileged || identity.role === 'operator')
-    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
-      if (!isAudited(request)) return done()
+/** The audit of the requests to one route. */
+export interface RouteAudit {
+  /** Call this when the request has passed all checks. @throws as `Audit.start` */
+  start(request: CallRequest): void
+  /** Call this for every request, even if it did not start. */
+  finish(request: CallRequest, status: number): void
+}
+
+/** Returns `null` if the route is not audited. */
+export function auditRoute(audit: Audit, route: RouteOptions): RouteAudit | null {
+  const { audit: fields = isOperatorsChange(route) ? [] : null } = route
+  if (fields === null) return null
+  const started = new WeakMap<CallRequest, (status: number) => void>()
+  // Other roles may use such a route all the time, and would fill the log.
+  const isPrivileged = ['operator', 'fencer'].includes(route.config?.role ?? 'operator')
+  // Requests without an identity are left out, because anybody could fill the log with them.
+  const isAudited = ({ identity }: CallRequest): boolean =>
+    identity !== undefined && (isPrivileged || identity.role === 'operator')
+  return {
+    start(request) {
+      if (!isAudited(request)) return
       // Padding can push the name of what is changed out of the logged part of the URL.
       const parsed = request.url.length > urlLengthMax && pick(request, ['params', 'query'])
       // Typed JSON can wrap an object, which would hide its fields.
       const body = chooseCodec(request) === plainJson ? request.body : plainJson.encode(decodeBody(request))
       started.set(request, audit.start(describeRequest(request), { ...parsed, body: pick(body, fields) }))
+    },
+    finish(request, status) {
+      const finish = started.get(request)
+      if (finish !== undefined) finish(status)
+      else if (isAudited(request)) audit.reject(describeRequest(request), status)
+    },
+  }
+}
+
+/** Call this before adding routes. */
+export function auditRoutes(app: FastifyInstance, audit: Audit): void {
+  app.addHook('onRoute', (route) => {
+    const audited = auditRoute(audit, route)
+    if (audited === null) return
+    route.preHandler = [route.preHandler ?? []].flat().concat((request, _, done) => {
+      audited.start(request)
       done()
     })
     route.onSend = [route.onSend ?? []].flat().concat((request, { statusCode }, payload, done) => {
-      const finish = started.get(request)
-      if (finish !== undefined) finish(statusCode)
-      else if (isAudited(request)) audit.reject(describeRequest(request), statusCode)
+      audited.finish(request, statusCode)
       done(null, payload)
     })
   })
@@ -139,7 +162,7 @@ const isOperatorsChange = ({ method, config }: RouteOptions): boolean =>
   [method].flat().some((each) => each !== 'GET' && each !== 'HEAD')
 
 /** Returns what the audit shows of an HTTP request. */
-export function describeRequest(request: FastifyRequest): AuditedRequest {
+export function describeRequest(request: CallRequest): AuditedRequest {
   const { identity, method, url } = request
   return { identity, from: usesOperatorSocket(request) ? 'socket' : request.ip, method, url }
 }

@@ -7,14 +7,13 @@ import type { Identity } from '@quorate/client'
 import { TransientMap } from '@quorate/client/base'
 import { QuorateError } from '@quorate/core'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { findBatch } from '../batches/call.ts'
 import { RequestError } from '../http/failures.ts'
 import { type OwnNames, refusalOfForeignPage } from '../http/foreign-page.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { allPermissions, type Credential, hasExpired } from './identities.ts'
 import { checkRole } from './rules.ts'
 import { hashCertificate, hashToken } from './tokens.ts'
-import { type Authenticate, findUser, isUser } from './users.ts'
+import { type Authenticate, findUser } from './users.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -37,7 +36,8 @@ const operatorConnections = new WeakSet<Socket>()
 /** Lets everybody who sends requests on this connection act as an operator. */
 export const trust = (connection: Socket): unknown => operatorConnections.add(connection)
 
-export const usesOperatorSocket = ({ raw }: FastifyRequest): boolean => operatorConnections.has(raw.socket)
+export const usesOperatorSocket = ({ raw }: Pick<FastifyRequest, 'raw'>): boolean =>
+  operatorConnections.has(raw.socket)
 
 /** @param action what the client asks for, such as `read a backup` @throws {RequestError} `identity-needed` */
 export function checkProven({ isProven }: Identity, action: string): void {
@@ -186,15 +186,6 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
   app.addHook('onRequest', (request, { raw: response }, done) => {
     const { role = 'operator', admitsUsers = false } = request.routeOptions.config
     if (role === null || request.is404) return done()
-    const batch = findBatch(request)
-    if (batch !== null) {
-      checks.set(request, checks.get(batch) as Admitted['checkAgain'])
-      request.identity = batch.identity
-      if (isUser(batch.identity) && !admitsUsers)
-        throw new RequestError(403, 'forbidden', 'This request needs an access token of the group')
-      checkRole(request.identity, role)
-      return done()
-    }
     const { socket, headers, method } = request
     admission
       .admit(socket, readToken(headers.authorization), method !== 'GET', admitsUsers)

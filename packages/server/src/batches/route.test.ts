@@ -1,12 +1,10 @@
 import { connect, ServiceError } from '@quorate/client'
-import { type CallAnswer, Nodes } from '@quorate/client/base'
+import type { CallAnswer } from '@quorate/client/base'
 import { suite } from 'uvu'
-import { equal, is, match, ok } from 'uvu/assert'
-import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { allow } from '../access/rules.ts'
+import { equal, is, ok } from 'uvu/assert'
 import { patientLimits } from '../counter.test-support.ts'
 import { notes } from '../derived/notes.test-support.ts'
-import type { Routes } from '../http/schemas.ts'
+import { bodyBytesMax } from '../http/limits.ts'
 import { DevGroup } from '../node/dev-group.ts'
 import { answerLengthMax, openCallsMax } from './route.ts'
 
@@ -51,11 +49,9 @@ test('each call has its own outcome, permission, idempotency key and deadline', 
     post('/commands/remove', 7),
     post('/commands/clear'),
     post('/commands/count', undefined, { 'idempotency-key': 'b', 'quorate-deadline': '1' }),
-    post('/nothing'),
-    post('/%ff'),
   ]
   const refusals = ['409 not-found', '400 bad-request', '403 forbidden', '410 too-late']
-  equal(await send(calls), [1, 1, ...refusals, '404 no-such-route', '400 bad-request'])
+  equal(await send(calls), [1, 1, ...refusals])
   equal(await send([once, post('/commands/count')]), [1, 2])
 })
 
@@ -64,16 +60,19 @@ test('a batch needs a token, and its calls cannot bring another', async () => {
   is((await inject([post('/commands/clear', undefined, { authorization: 'root' })])).statusCode, 400)
 })
 
-test('every route of the OpenAPI document is refused in a batch, except for commands, queries and the time', async () => {
-  const { paths } = (await group.node(1).app.inject('/openapi.json')).json<{
-    paths: Record<string, object>
-  }>()
-  for (const [template, methods] of Object.entries(paths))
-    for (const method of Object.keys(methods)) {
-      const call = { method: method.toUpperCase(), path: template.replaceAll(/{.*?}/g, '1') }
-      const isRefused = (await inject([call], 'root')).body.includes('must be sent alone')
-      is(isRefused, !/^\/(commands\/|queries\/|time$)/.test(template), `${method} ${template}`)
-    }
+test('a call that needs more of HTTP is not run', async () => {
+  const calls = [
+    post('/nothing'),
+    post('/watches/notes'),
+    post('/queries/size?stale=true'),
+    post('/commands/remove', 'a', { 'content-type': 'text/plain' }),
+    post('/commands/remove', 'a', { 'content-type': undefined }),
+    post('/commands/remove', 'é'.repeat(bodyBytesMax / 2)),
+    { ...post('/commands/count'), body: '{' },
+    { ...post('/commands/count'), body: '{"__proto__":1}' },
+    { method: 'GET', path: '/count' },
+  ]
+  equal(await send(calls), Array(calls.length).fill('not-run'))
 })
 
 test('a long answer is dropped, and the client fetches it alone', async () => {
@@ -106,70 +105,6 @@ test("a client's calls of one turn share one log entry, and each gets its own ou
   equal(new Set(counts), new Set(counts.map((_, place) => first + 1 + place)))
   // On a slow host, the node's turn can end within a batch.
   ok(group.node(1).replica.status.applied - applied < counts.length / 2)
-})
-
-test("a call to a hand-written route is subject to that route's role and prefixes, and can have bytes", async () => {
-  const routes = (app: Routes): void => {
-    app.addContentTypeParser('application/octet-stream', { parseAs: 'buffer' }, (_, body, done) =>
-      done(null, body),
-    )
-    app.get('/high', { batchable: true, ...allow('operator', 'nameless') }, () => 'high')
-    app.get('/all', { batchable: true, ...allow('reader') }, () => 'all')
-    app.put('/keys/:key', { batchable: true, ...allow('client', { keys: 'key' }) }, ({ body }) => [
-      ...(body as Buffer),
-    ])
-  }
-  const own = await DevGroup.open(
-    { machine: notes.machine, routes },
-    { log: null, limits: patientLimits, insecure: false },
-  )
-  const token = await own.createToken('bob', { role: 'client', prefixes: { keys: ['bob'] } })
-  const nodes = new Nodes([own.url(1)], { token, answerMs: 60_000 })
-  const body = Uint8Array.of(0, 255)
-  const requests = [
-    ...['/high', '/all'].map((path) => ({ method: 'GET', path }) as const),
-    ...['/keys/ann', '/keys/ann%2F1', '/keys/bob%2F1'].map(
-      (path) => ({ method: 'PUT', path, body }) as const,
-    ),
-  ]
-  const answers = await Promise.all(
-    requests.map((request) => nodes.ask(() => ({ ...request, batchable: true }))),
-  )
-  equal(
-    answers.map(({ status, body }) => (status === 200 ? body : status)),
-    [403, 403, 403, 403, [0, 255]],
-  )
-  match((await own.node(1).app.inject('/metrics')).body, 'route="/batch",status="200"')
-  nodes.close()
-  await own.close()
-})
-
-test('calls that never end make room when their client has gone', async () => {
-  let begun = 0
-  const routes = (app: Routes): void => {
-    app.get('/never', { batchable: true }, () => new Promise(() => void begun++))
-    app.get('/now', { batchable: true }, () => ({}))
-  }
-  const own = await DevGroup.open(
-    { machine: notes.machine, routes },
-    { log: null, limits: { deadlineMs: 50 } },
-  )
-  const ask = (path: string, signal: AbortSignal | null = null): Promise<string> => {
-    const body = JSON.stringify({ calls: Array(128).fill({ method: 'GET', path }) })
-    const headers = { 'content-type': 'application/json' }
-    return fetch(`${own.url(1)}/batch`, { method: 'POST', headers, body, signal }).then(
-      (answer) => answer.text(),
-      String,
-    )
-  }
-  const leave = new AbortController()
-  for (let sent = 0; sent < openCallsMax; sent += 128) void ask('/never', leave.signal)
-  await waitUntil(() => begun === openCallsMax)
-  match(await ask('/now'), 'not-run')
-  leave.abort()
-  await waitUntil(async () => (await ask('/now')).includes('200'))
-  match(await ask('/now'), '200')
-  await own.close()
 })
 
 test.run()

@@ -1,108 +1,117 @@
-// `POST /batch`: several short calls in one request. They share only the identity of the client. Each has its own
-// permissions, limits, deadline, idempotency key and answer.
+// `POST /batch`: several short calls in one request. The batch is authenticated once. Each call then goes directly to its
+// operation, with its own permissions, limits, deadline, idempotency key, audit, metrics and response.
+//
+// A call that needs more of HTTP is not run: one with a query, an unknown path or an invalid body. Its client sends it
+// alone. So a batch never has to imitate the router or its errors.
 
-import type { IncomingMessage } from 'node:http'
 import { batchLimits, type CallAnswer } from '@quorate/client/base'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
 import { z } from 'zod'
+import { type Audit, auditRoute, type RouteAudit } from '../access/audit.ts'
+import { checkUnrestricted } from '../access/prefixes.ts'
+import { checkRole } from '../access/rules.ts'
 import { findClient } from '../bounds/bound-clients.ts'
 import type { Turns } from '../bounds/turns.ts'
-import { RequestError } from '../http/failures.ts'
+import { describeFailure } from '../http/failures.ts'
+import { bodyBytesMax } from '../http/limits.ts'
+import { type CallRequest, createJsonParsers } from '../http/read-requests.ts'
 import { failures, type Routes, strict } from '../http/schemas.ts'
-import type { ServiceNode } from '../node/service-node.ts'
-import { CallRequest, CallResponse, findBatch } from './call.ts'
+import type { ObserveRequest } from '../monitoring/metrics.ts'
+
+/** Checks a call, and returns the function that runs it. That function returns the JSON of the response. */
+export type PrepareCall = (request: CallRequest) => (reply: FastifyReply) => Promise<string | Buffer>
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    isBatchable?: boolean
+    /** Admits the route to batches, which bypass its hooks, schemas and handler. The route must admit users. */
+    prepareCall?: PrepareCall | undefined
   }
 }
 
-/** Calls of all batches that a node keeps at a time. With the limit for answers, this bounds their memory. */
+/** Calls of all batches that a node keeps at a time. With the limit for responses, this bounds their memory. */
 export const openCallsMax = 2_048
 
-/** A longer answer is dropped. Otherwise, a few short requests could make the node keep gigabytes. */
+/** A longer response is dropped. Otherwise, a few short requests could make the node keep gigabytes. */
 export const answerLengthMax = 8_192
 
-const header = z
-  .string()
-  .regex(/^[ -~]*$/, 'must have only printable ASCII characters')
-  .optional()
+const header = z.string().optional()
 
 const call = strict({
-  method: z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']),
-  path: z
-    .string()
-    .max(batchLimits.callLengthMax)
-    .regex(/^\//, 'must begin with a slash')
-    .refine((path) => /^[!-~]*$/.test(path), 'must be percent-encoded')
-    .describe('Path with its query'),
+  method: z.enum(['GET', 'POST']),
+  path: z.string().describe('Path of a command or a query'),
   headers: strict({
     'content-type': header,
     'idempotency-key': header,
     'quorate-deadline': header,
-    'if-match': header,
-    'if-none-match': header,
   }).optional(),
-  body: z
-    .string()
-    .regex(/^\P{Cs}*$/u, 'must not contain half of a surrogate pair')
-    .optional(),
-  bodyBase64: z.base64().optional().describe('A body of bytes, in place of body'),
-}).refine(
-  ({ body, bodyBase64 }) => body === undefined || bodyBase64 === undefined,
-  'give body or bodyBase64, not both',
-)
+  body: z.string().optional(),
+})
 
 const answer = z.union([
   z.tuple([z.int().describe('Status'), z.string().describe('Body')]).readonly(),
-  z.literal('not-run').describe('The node has too many calls of batches. Send this one alone'),
-  z.literal('answer-too-long').describe('The call was run. For its answer, send it again alone'),
+  z.literal('not-run').describe('The node is busy, or cannot run this call in a batch. Send it alone'),
+  z.literal('answer-too-long').describe('The call was run. For its response, send it again alone'),
 ])
 
-/** Call this before adding other hooks and routes. */
-export function restrictBatches(app: FastifyInstance): void {
-  app.addHook('onRoute', (route) => {
-    if (route.batchable) route.config = { ...route.config, isBatchable: true }
-  })
-  app.addHook('onRequest', (request, _, done) => {
-    if (findBatch(request) === null || request.is404 || request.routeOptions.config.isBatchable) return done()
-    done(
-      new RequestError(
-        400,
-        'bad-request',
-        `${request.method} ${request.url} must be sent alone, not in a batch`,
-      ),
-    )
-  })
+interface BatchOptions {
+  readonly turns: Turns
+  readonly audit: Audit
+  readonly observe: ObserveRequest
 }
 
-export function batchRoute(app: Routes, node: ServiceNode, turns: Turns): void {
-  let openCalls = 0
-  const run = (
-    batch: FastifyRequest,
-    { method, path, headers = {}, body, bodyBase64 }: z.output<typeof call>,
-  ) =>
-    new Promise<CallAnswer>((resolve) =>
-      turns.run(findClient(batch), 'begin', () => {
-        // The client has gone, or its credential was revoked.
-        if (batch.raw.socket.destroyed) return resolve('not-run')
-        const text = body ?? bodyBase64
-        const bytes =
-          text === undefined ? undefined : Buffer.from(text, body === undefined ? 'base64' : 'utf8')
-        const request = new CallRequest(batch, { method, url: path, headers, body: bytes })
-        const response = new CallResponse(request, (status, answer) =>
-          resolve(answer.length > answerLengthMax ? 'answer-too-long' : [status, answer]),
-        )
-        app.routing(request as unknown as IncomingMessage, response)
-      }),
-    )
+/** A route that may be called in a batch. */
+interface Target {
+  readonly prepare: PrepareCall
+  readonly audit: RouteAudit | null
+  readonly route: RouteOptions
+}
 
+/** Call this before adding the routes that batches may call. */
+export function batchRoute(app: Routes, { turns, audit, observe }: BatchOptions): void {
+  const targets = new Map<string, Target>()
+  app.addHook('onRoute', (route) => {
+    const prepare = route.config?.prepareCall
+    if (prepare)
+      targets.set(`${route.method} ${route.url}`, { prepare, audit: auditRoute(audit, route), route })
+  })
+  const parsers = createJsonParsers(app)
+
+  /** Returns `null` unless the body is absent, or is valid JSON within the limit. */
+  function parseBody(batch: FastifyRequest, { headers, body = '' }: z.output<typeof call>, bytesMax: number) {
+    const type = headers?.['content-type']
+    let parsed: { readonly body: unknown } | null =
+      type === undefined && body === '' ? { body: undefined } : null
+    if (Buffer.byteLength(body) <= bytesMax)
+      parsers.get(type ?? '')?.(batch, body, (error, body) => {
+        parsed = error === null ? { body } : null
+      })
+    return parsed
+  }
+
+  async function dispatch(reply: FastifyReply, given: z.output<typeof call>): Promise<CallAnswer> {
+    const { method, path: url, headers = {} } = given
+    const { identity, ip, raw, log, server } = reply.request
+    const target = targets.get(`${method} ${url}`)
+    // The connection is closed if the client has gone, or if its credential was revoked.
+    if (target === undefined || raw.socket.destroyed) return 'not-run'
+    const { config = {}, bodyLimit = bodyBytesMax } = target.route
+    const parsed = parseBody(reply.request, given, bodyLimit)
+    if (parsed === null) return 'not-run'
+    const { body } = parsed
+    const routeOptions = { config, bodyLimit }
+    const request = { identity, ip, raw, log, server, routeOptions, method, url, query: {}, headers, body }
+    const [status, json] = await run(target, request, reply)
+    target.audit?.finish(request, status)
+    observe(method, url, status, reply.elapsedTime)
+    return json.length > answerLengthMax ? 'answer-too-long' : [status, `${json}`]
+  }
+
+  let openCalls = 0
   app.post(
     '/batch',
     {
       schema: {
-        summary: 'Runs several short calls at once, in no particular order, and returns the answer of each',
+        summary: 'Runs several short calls concurrently, and returns the response of each',
         body: strict({ calls: z.array(call).max(batchLimits.callsMax) }),
         response: { 200: z.object({ answers: z.array(answer) }), ...failures },
       },
@@ -114,14 +123,40 @@ export function batchRoute(app: Routes, node: ServiceNode, turns: Turns): void {
       const { calls } = request.body
       if (openCalls + calls.length > openCallsMax) return { answers: calls.map(() => 'not-run' as const) }
       openCalls += calls.length
-      let isOpen = true
-      const release = (): void => {
-        if (isOpen) openCalls -= calls.length
-        isOpen = false
+      const client = findClient(request)
+      const answers = calls.map((each) => turns.call(client, 'begin', () => dispatch(reply, each)))
+      try {
+        return { answers: await Promise.all(answers) }
+      } finally {
+        openCalls -= calls.length
       }
-      // Once the client has gone, fastify does not end a call whose handler returns nothing.
-      reply.raw.once('close', () => isOpen && setTimeout(release, node.limits.deadlineMs).unref())
-      return { answers: await Promise.all(calls.map((each) => run(request, each))).finally(release) }
     },
   )
+}
+
+async function run(
+  { prepare, audit }: Target,
+  request: CallRequest,
+  reply: FastifyReply,
+): Promise<[status: number, json: string | Buffer]> {
+  const { role, prefixes } = request.routeOptions.config
+  try {
+    checkRole(request.identity, role ?? 'operator')
+    if (prefixes === 'unrestricted') checkUnrestricted(request.identity, 'This request')
+    const respond = prepare(request)
+    audit?.start(request)
+    return [200, await respond(reply)]
+  } catch (error) {
+    return encodeFailure(error, request)
+  }
+}
+
+function encodeFailure(error: unknown, request: CallRequest): [status: number, json: string] {
+  const { status, body } = describeFailure(error, request)
+  try {
+    return [status, JSON.stringify(body)]
+  } catch (bug) {
+    // An error whose details are not JSON must not fail the other calls.
+    return encodeFailure(bug, request)
+  }
 }

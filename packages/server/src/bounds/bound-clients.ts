@@ -9,7 +9,6 @@ import { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
-import { findBatch } from '../batches/call.ts'
 import { addGauges } from '../monitoring/metrics.ts'
 import type { Backlog } from './backlog.ts'
 import { Connection } from './connection.ts'
@@ -55,8 +54,7 @@ export function boundClients(
   const runUnlessLeft = (request: FastifyRequest, stage: Stage, step: () => void): void =>
     turns.run(findClient(request), stage, () => {
       const isRead = request.method === 'GET' || request.method === 'HEAD'
-      // A batch waits for the end of each of its calls.
-      if (!(isRead && request.raw.socket.destroyed) || findBatch(request) !== null) step()
+      if (!(isRead && request.raw.socket.destroyed)) step()
     })
 
   app.addHook('preHandler', (request, { raw: response }, done) => {
@@ -66,8 +64,7 @@ export function boundClients(
     if (connection !== undefined && identity?.isProven) connection.client = `identity ${identity.name}`
     const handle = (): void => runUnlessLeft(request, 'handle', done)
     // A response gets the socket when the one before it has been sent, and that one closes in the next tick.
-    if (response.socket === null && findBatch(request) === null)
-      response.once('socket', () => process.nextTick(handle))
+    if (response.socket === null) response.once('socket', () => process.nextTick(handle))
     else handle()
   })
   app.addHook('preSerialization', (request, _, payload, done) =>
@@ -75,7 +72,7 @@ export function boundClients(
   )
   app.addHook('onSend', ({ raw, method }, reply, payload, done) => {
     const connection = connections.get(raw.socket)
-    // Without a socket, this is a call of a batch, or a short refusal that waits for the answer before it.
+    // Without a socket, this is a short refusal that waits for the answer before it.
     if (connection === undefined || method === 'HEAD' || reply.raw.socket === null) return done(null, payload)
     if (payload instanceof Readable) return done(null, new Parts(payload, connection, turns))
     if (typeof payload !== 'string' && !Buffer.isBuffer(payload)) return done(null, payload)

@@ -5,6 +5,7 @@ import type { Caller, Commands, EventOf, Machine, StateOf } from '@quorate/core'
 import type { FastifyReply } from 'fastify'
 import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
+import type { CallRequest } from '../http/read-requests.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { fillPage, type PageEntry } from './pages.ts'
 import type { Listener, Topics } from './topics.ts'
@@ -17,6 +18,8 @@ export interface Host<M extends Machine = Machine, Context = unknown> {
 }
 
 export interface CallOptions {
+  readonly request: CallRequest
+  /** The reply to the request, or to its batch. */
   readonly reply: FastifyReply
   /** True if reads may return this node's own state. */
   readonly isStale: boolean
@@ -39,7 +42,7 @@ export class Call<M extends Machine = Machine, Context = unknown> {
     this.node = node
     this.context = context
     this.topics = topics
-    this.identity = options.reply.request.identity
+    this.identity = options.request.identity
     this.#options = options
   }
 
@@ -50,7 +53,7 @@ export class Call<M extends Machine = Machine, Context = unknown> {
 
   /** The header `Idempotency-Key`; `undefined` if the request has none. */
   get idempotencyKey(): string | undefined {
-    return this.#options.reply.request.headers['idempotency-key'] as string | undefined
+    return this.#options.request.headers['idempotency-key'] as string | undefined
   }
 
   /** True once the client has disconnected. */
@@ -60,8 +63,8 @@ export class Call<M extends Machine = Machine, Context = unknown> {
 
   /** Submits a command for the caller. Each copy of a request with an idempotency key gets the first outcome. */
   get submit(): Commands<M> {
-    const { reply, isKeyed } = this.#options
-    return this.node.submitFor(isKeyed ? reply.request : null, this.caller)
+    const { request, isKeyed } = this.#options
+    return this.node.submitFor(isKeyed ? request : null, this.caller)
   }
 
   /** Returns the names of a kind, such as `locks`, that the caller may use. */

@@ -40,7 +40,7 @@ const service = defineService({
   watches: { me: (_state, _, caller) => caller.name },
   open: ['me'],
   results: { count: z.int() },
-  setup: (app) => void app.get('/own', { config: { role: 'reader' }, batchable: true }, () => ({})),
+  setup: (app) => void app.get('/own', { config: { role: 'reader' } }, () => ({})),
 })
 
 const test = suite<{ group: DevGroup<typeof machine> }>('callers')
@@ -95,9 +95,8 @@ test('a user reaches no route outside of the definition, neither alone nor in a 
       const [method, url] = [verb.toUpperCase() as 'GET', path.replace(/\{.*?\}/g, '1')]
       const alone = await app.inject({ method, url, headers })
       const payload = { calls: [{ method, path: url }] }
-      const [[status]] = (await app.inject({ method: 'POST', url: '/batch', headers, payload })).json()
-        .answers
-      if (alone.statusCode !== 401 || ![400, 403].includes(status)) admitted.push(path)
+      const batch = await app.inject({ method: 'POST', url: '/batch', headers, payload })
+      if (alone.statusCode !== 401 || Array.isArray(batch.json().answers?.[0])) admitted.push(path)
     }
   ok(Object.keys(paths).length > 30)
   equal([...new Set(admitted)].sort(), [

@@ -173,8 +173,8 @@ const encodeResult = (result: unknown, codec: Pick<Codec, 'encode'>): string =>
   JSON.stringify({ result: codec.encode(result) })
 
 /** Returns the data of the event `failed`, with which a stream ends. */
-const describeFailure = ({ reply }: Exchange, error: unknown): object =>
-  error instanceof Rejection ? { code: error.code, message: error.message } : reportBug(reply.request, error)
+const describeFailure = ({ request }: Exchange, error: unknown): object =>
+  error instanceof Rejection ? { code: error.code, message: error.message } : reportBug(request, error)
 
 async function sendHistory(exchange: Exchange, report: Report): Promise<FastifyReply> {
   const { host, machine, reply } = exchange

@@ -2,16 +2,16 @@
 
 import { type Codec, fromPlainForm, plainJson, typedJson } from '@quorate/client/base'
 import { parseInput as parseWithSchema, QuorateError, type Schema } from '@quorate/core'
-import type { FastifyRequest } from 'fastify'
 import type { z } from 'zod'
 import { RequestError, ServiceBug } from '../http/failures.ts'
+import type { CallRequest } from '../http/read-requests.ts'
 
 /** The type of a request's body also decides the format of the answer. */
-export const chooseCodec = ({ headers }: FastifyRequest): Codec =>
+export const chooseCodec = ({ headers }: CallRequest): Codec =>
   headers['content-type']?.startsWith(typedJson.mediaType) ? typedJson : plainJson
 
 /** @throws {RequestError} `bad-request` */
-export function decodeBody(request: FastifyRequest): unknown {
+export function decodeBody(request: CallRequest): unknown {
   try {
     return chooseCodec(request).decode(request.body)
   } catch (error) {
@@ -31,10 +31,10 @@ export interface Input {
 }
 
 /** @throws {RequestError} `bad-request` */
-export function readInput(request: FastifyRequest, name: string, schema: Schema | null): Input {
+export function readInput(request: CallRequest, name: string, schema: Schema | null): Input {
   const given = decodeBody(request)
   if (schema === null && given !== undefined)
-    throw new RequestError(400, 'bad-request', `${request.routeOptions.url} takes no input. Send no body`)
+    throw new RequestError(400, 'bad-request', `'${name}' takes no input. Send no body`)
   const isPlain = schema !== null && chooseCodec(request) === plainJson
   // The decoded copy would hide a number that is too large, such as 1e999, as `null`.
   const root: Root = isPlain ? restoreTypes(request.body, name, schema) : { input: given }

@@ -255,14 +255,14 @@ test('until returns the current value after holdMs, without holdMs, and in a bat
   is(await client.query.receive({ key: 'never' }, { holdMs: 20 }), undefined)
   seen.selects.length = 0
   is(await client.query.receive({ key: 'never' }), undefined)
-  const path = `/queries/mail/receive?holdMs=${holdMs}`
+  const path = '/queries/mail/receive'
   const call = {
     method: 'POST',
     path,
     headers: { 'content-type': 'application/json' },
     body: '{"key":"never"}',
   }
-  equal(await (await post(`${group.url(1)}/batch`, { calls: [call] })).json(), { answers: [[200, '{}\n']] })
+  equal(await (await post(`${group.url(1)}/batch`, { calls: [call] })).json(), { answers: [[200, '{}']] })
   // A call that has waited selects twice.
   is(count(seen.selects, 'never'), 2)
 })

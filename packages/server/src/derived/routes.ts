@@ -10,9 +10,10 @@ import { jsonSchemaTransform } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import { checkUnrestricted, Scope } from '../access/prefixes.ts'
 import { checkRole, describeRule, type Role, roles } from '../access/rules.ts'
-import { findBatch } from '../batches/call.ts'
+import type { PrepareCall } from '../batches/route.ts'
 import { RequestError } from '../http/failures.ts'
 import { idempotencyHeaders } from '../http/idempotency.ts'
+import { addJsonParser, type CallRequest } from '../http/read-requests.ts'
 import { events, failures, hold, type Routes, stale, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import type { Host } from './call.ts'
@@ -40,11 +41,7 @@ export const nameOf = (path: string): string => path.replace(/^\/(\w+\/)?/, '')
 
 /** @param interfaces the newest first */
 export function addDerivedRoutes(app: Routes, host: Host, interfaces: readonly Interface[]): void {
-  app.addContentTypeParser(
-    typedJson.mediaType,
-    { parseAs: 'string' },
-    app.getDefaultJsonParser('ignore', 'ignore'),
-  )
+  addJsonParser(app, typedJson)
   for (const url of new Set(interfaces.flatMap(({ endpoints }) => [...endpoints.keys()])))
     addRoute(app, host, interfaces, url)
 }
@@ -57,36 +54,44 @@ function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url
   const { kind, input, result, audit, inputBytesMax } = shown
   const role = roles.find((role) => versions.some((each) => each?.role === role)) as Role
   const prefixes = versions.some((each) => each?.names) ? 'scoped' : 'unrestricted'
-  const check = (request: FastifyRequest) => {
+  const isAudited = audit !== undefined || (kind === 'commands' && role === 'operator')
+  const prepare = (request: CallRequest) => {
     const { place, node } = findRunning(host.node, interfaces)
     const endpoint = versions[place] ?? rejectMissing(url, place > newest, node)
     checkRole(request.identity, endpoint.role)
-    const given = readInput(request, name, endpoint.input)
-    checkNames(request.identity, endpoint, given)
+    const input = readInput(request, name, endpoint.input)
+    checkNames(request.identity, endpoint, input)
+    // The audit must not log an invalid request as an action.
+    if (isAudited && request.identity.role === 'operator') input.parse()
     const { machine } = interfaces[place] as Interface
-    return { endpoint, host: { ...host, node }, machine, name, input: given }
+    return (reply: FastifyReply) =>
+      respond(endpoint, { host: { ...host, node }, machine, name, input, request, reply })
   }
-  const handler = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
-    const { endpoint, ...target } = check(request)
-    return respond(endpoint, { ...target, reply })
+  const handler = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
+    const response = await prepare(request)(reply)
+    return isStream(shown) ? reply : reply.type(chooseCodec(request).mediaType).send(response)
   }
-  // The audit's hook follows this one. It must not log a request as an action that is invalid or forbidden.
+  // The audit's hook follows this one.
   const preHandler: preHandlerHookHandler = (request, _, done) => {
-    if (request.identity.role === 'operator') check(request).input.parse()
+    if (request.identity.role === 'operator') prepare(request)
     done()
   }
   const route = {
     url,
     handler,
-    batchable: !isStream(shown),
     ...(audit && { audit }),
-    ...((audit || (kind === 'commands' && role === 'operator')) && { preHandler }),
+    ...(isAudited && { preHandler }),
     ...(inputBytesMax && { bodyLimit: inputBytesMax }),
   }
   const isSafe = kind !== 'commands'
   for (const method of isSafe && input === null ? (['POST', 'GET'] as const) : (['POST'] as const)) {
     const swaggerTransform: typeof jsonSchemaTransform = (document) => {
-      const { schema: own, url } = jsonSchemaTransform(document)
+      // `readIdempotency` validates these headers, also in a batch.
+      const headers = kind === 'commands' && !shown.idempotent && { headers: idempotencyHeaders }
+      const { schema: own, url } = jsonSchemaTransform({
+        ...document,
+        schema: { ...document.schema, ...headers },
+      })
       const operationId = `${method === 'GET' ? 'get_' : ''}${verbs[kind]}_${name.replaceAll('/', '.')}`
       const body = input && !isVoid(input) && { body: describeSchema(input, 'input') }
       const success = result && { 200: isStream(shown) ? describeStream(result) : describeResult(result) }
@@ -99,6 +104,7 @@ function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url
       isSafe,
       admitsUsers: true,
       isOneCommand: true,
+      prepareCall: isStream(shown) ? undefined : (prepare as PrepareCall),
       swaggerTransform,
     } as const
     app.route({
@@ -112,10 +118,8 @@ function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url
 
 async function respond(
   endpoint: Endpoint,
-  target: Pick<Exchange, 'host' | 'machine' | 'name' | 'input' | 'reply'>,
-): Promise<FastifyReply> {
-  const { host, machine, reply } = target
-  const { request } = reply
+  { host, machine, name, input, request, reply }: Omit<Exchange, 'codec' | 'isStale' | 'isKeyed' | 'hold'>,
+): ReturnType<Endpoint['respond']> {
   const { node } = host
   const codec = chooseCodec(request)
   const { stale = false, holdMs = 0 } = request.query as {
@@ -126,13 +130,11 @@ async function respond(
   const isStale = stale && [0, machine.version].includes(node.replica.version)
   const isCommand = endpoint.kind === 'commands'
   const isKeyed = isCommand && endpoint.idempotent !== true
-  const run = (hold: AbortSignal | null) => endpoint.respond({ ...target, codec, isStale, isKeyed, hold })
-  // A call that waited would delay the whole batch.
-  const waitMs = findBatch(request) === null ? holdMs : 0
+  const run = (hold: AbortSignal | null) =>
+    endpoint.respond({ host, machine, name, input, request, reply, codec, isStale, isKeyed, hold })
   const poll = { identity: request.identity, method: isCommand ? 'POST' : 'GET' }
   try {
-    const response = await (endpoint.waits ? node.polls.hold(poll, reply, waitMs, run) : run(null))
-    return isStream(endpoint) ? reply : reply.type(codec.mediaType).send(response)
+    return await (endpoint.waits ? node.polls.hold(poll, reply, holdMs, run) : run(null))
   } catch (error) {
     if (!(error instanceof Rejection)) throw error
     // Clients recognize a rejection by its field `data`.
@@ -148,18 +150,13 @@ const resumeHeaders = z.looseObject({
 })
 
 function describe(endpoint: Endpoint, { rejections }: Machine): FastifySchema {
-  const { kind, summary, waits, idempotent, isResumable } = endpoint
+  const { kind, summary, waits, isResumable } = endpoint
   if (isStream(endpoint))
     return { summary, ...(isResumable && { headers: resumeHeaders }), response: { 200: events, ...failures } }
   const querystring = strict({ ...(kind === 'queries' && stale.shape), ...(waits && hold.shape) })
   const response = { 200: z.object({ result: z.unknown().optional() }), ...failures }
   if (kind === 'queries') return { summary, querystring, response }
-  return {
-    summary,
-    querystring,
-    ...(!idempotent && { headers: idempotencyHeaders }),
-    response: { ...response, 409: describeRejection(rejections) },
-  }
+  return { summary, querystring, response: { ...response, 409: describeRejection(rejections) } }
 }
 
 function describeRejection(codes: readonly string[] | null): z.ZodType {

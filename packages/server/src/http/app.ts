@@ -21,7 +21,7 @@ import { enforcePrefixes } from '../access/prefixes.ts'
 import { identityRoutes } from '../access/routes.ts'
 import { allow, describeRule } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
-import { batchRoute, restrictBatches } from '../batches/route.ts'
+import { batchRoute } from '../batches/route.ts'
 import { Backlog } from '../bounds/backlog.ts'
 import { boundClients } from '../bounds/bound-clients.ts'
 import { limitErrors } from '../bounds/log-limits.ts'
@@ -29,7 +29,7 @@ import type { Turns } from '../bounds/turns.ts'
 import { logRoutes } from '../log/routes.ts'
 import { machineRoutes } from '../machine/routes.ts'
 import { monitoringRoutes } from '../monitoring/health-and-metrics.ts'
-import { measure } from '../monitoring/metrics.ts'
+import { measure, measureRequests } from '../monitoring/metrics.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { backupRoute } from '../operator/backup.ts'
 import { drainRoutes } from '../operator/drains.ts'
@@ -127,7 +127,6 @@ export async function openApp<M extends Machine>(
     checkEncrypted(raw.socket, endpoint)
     done()
   })
-  restrictBatches(app)
   const names = { hosts: allowedHosts, urls: () => status.urls }
   await allowOwnPages(app, names)
   const admission = new Admission(node, insecure, options.authenticate)
@@ -153,7 +152,8 @@ export async function openApp<M extends Machine>(
   app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
   closeConnectionsAtEnd(app, node, port)
   boundClients(app, turns, backlog, node.metrics, unreadMs)
-  measure(app, node, () => status.show({ prefixes: null }).problems)
+  measure(node, () => status.show({ prefixes: null }).problems)
+  const observe = measureRequests(app, node.metrics)
   await describeRoutes(app, title)
   const refuseMethods = refuseOtherMethods(app)
   monitoringRoutes(app, node)
@@ -161,8 +161,8 @@ export async function openApp<M extends Machine>(
   forceRoute(app, node.replica)
   backupRoute(app, node)
   statusRoutes(app, node, status, timeline)
+  batchRoute(app, { turns, audit: node.calls.audit, observe })
   timeRoute(app, node)
-  batchRoute(app, node, turns)
   drainRoutes(app, node)
   votersRoute(app, node)
   settingRoutes(app, node)

@@ -3,7 +3,8 @@
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import { QuorateError, type QuorateErrorCode, Rejection } from '@quorate/core'
-import type { ConnectionError, FastifyError, FastifyInstance, FastifyRequest } from 'fastify'
+import type { ConnectionError, FastifyError, FastifyInstance } from 'fastify'
+import type { CallRequest } from './read-requests.ts'
 
 /** A request that must be refused, with its HTTP status. */
 export class RequestError extends Error {
@@ -40,16 +41,20 @@ declare module 'fastify' {
   interface FastifyInstance {
     /** See `AccessOptions.showsBugs`. */
     readonly showsBugs: boolean
+    /** Returns whether this node is currently part of a majority. */
+    hasMajority(): boolean
   }
   interface FastifyContextConfig {
     /** True if the route submits at most one command, so that a failed command leaves the request without effect. */
     isOneCommand?: boolean
+    /** See `answerRejections`. */
+    statuses?: Readonly<Record<string, number | undefined>>
   }
 }
 
 /** Logs a bug, and returns what its client may learn. */
 export function reportBug(
-  request: FastifyRequest,
+  request: CallRequest,
   error: unknown,
 ): { readonly code: string; readonly message: string; readonly stack?: string | undefined } {
   const { code, message, cause } =
@@ -64,35 +69,39 @@ const retry = { 'retry-after': '1' }
 
 /**
  * Sets the HTTP status for rejections of a service's machine, by their codes. All other codes have the status 409. This
- * applies only to the routes of `app`.
+ * applies only to the routes that are added to `app` afterwards.
  */
 export function answerRejections(
   app: FastifyInstance,
   statuses: Readonly<Record<string, number | undefined>>,
 ): void {
-  app.setErrorHandler<FastifyError>((error) => {
-    // The error handler of `answerFailures` comes next, and sends the answer.
-    throw error instanceof Rejection ? Object.assign(error, { statusCode: statuses[error.code] }) : error
+  app.addHook('onRoute', (route) => {
+    route.config = { ...route.config, statuses }
   })
 }
 
-/**
- * Answers all errors of an application, and unknown routes.
- *
- * @param hasMajority whether this node is part of a majority at present
- */
+/** Responds to all errors of an application, and to unknown routes. */
 export function answerFailures(app: FastifyInstance, hasMajority: () => boolean, showsBugs = false): void {
   app.decorate('showsBugs', showsBugs)
-  app.setErrorHandler<FastifyError>((error, request, reply) => {
-    const { status, headers = {}, details, ...named } = failureOf(error, request, hasMajority)
-    // The details come last, but cannot replace the code and the message.
-    const body = { error: { ...named, ...details, ...named } }
+  app.decorate('hasMajority', hasMajority)
+  app.setErrorHandler((error, request, reply) => {
+    const { status, headers, body } = describeFailure(error, request)
     return reply.code(status).headers(headers).send(body)
   })
   app.setNotFoundHandler(({ method, url }) => {
     const hint = 'see GET /openapi.json. If a name has a slash, send it in the query, as in /keys/-?name=a/b'
     throw new RequestError(404, 'no-such-route', `There is no ${method} ${url} here; ${hint}`)
   })
+}
+
+/** Returns the response to a request that has thrown an error. Logs the error if it is a bug. */
+export function describeFailure(
+  error: unknown,
+  request: CallRequest,
+): { readonly status: number; readonly headers: Readonly<Record<string, string>>; readonly body: object } {
+  const { status, headers = {}, details, ...named } = failureOf(error as FastifyError, request)
+  // The details come last, but cannot replace the code and the message.
+  return { status, headers, body: { error: { ...named, ...details, ...named } } }
 }
 
 interface Failure {
@@ -110,7 +119,7 @@ interface Failure {
 }
 
 /** Requests whose command was submitted with an idempotency key. If it is rejected, so are all its copies. */
-export const keyedRequests: WeakSet<FastifyRequest> = new WeakSet()
+export const keyedRequests: WeakSet<CallRequest> = new WeakSet()
 
 /** Errors for which the client is to blame. */
 const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'> } = {
@@ -122,8 +131,8 @@ const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'>
   TooManyKeys: { status: 429, code: 'too-many-keys', headers: retry },
 }
 
-function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: () => boolean): Failure {
-  const { code, message, statusCode } = error
+function failureOf(error: FastifyError, request: CallRequest): Failure {
+  const { code, message, statusCode } = Object(error) as FastifyError
   // An earlier copy of a request with a key may have been applied through a node with another program.
   if (error instanceof ServiceBug) return bug(request, error, !('idempotency-key' in request.headers))
   if (error instanceof RequestError) {
@@ -131,7 +140,8 @@ function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: ()
     return { status, headers, code, message, details }
   }
   if (error instanceof Rejection) {
-    const rejected = { status: statusCode ?? 409, code, message, details: error.data as object }
+    const { statuses = {} } = request.routeOptions.config
+    const rejected = { status: statuses[code] ?? 409, code, message, details: error.data as object }
     return keyedRequests.has(request) ? { ...rejected, outcome: 'unapplied' } : rejected
   }
   const refusal = error instanceof QuorateError ? refusals[error.code] : undefined
@@ -153,14 +163,15 @@ function failureOf(error: FastifyError, request: FastifyRequest, hasMajority: ()
       keyedRequests.has(request) || request.routeOptions.config.isOneCommand === true,
     )
   }
-  if (error instanceof QuorateError && code !== 'BadOption') return unavailable(error, hasMajority())
+  if (error instanceof QuorateError && code !== 'BadOption')
+    return unavailable(error, request.server.hasMajority())
   if (statusCode !== undefined && statusCode < 500) return ofFramework(error, request.routeOptions.bodyLimit)
   // The client has hung up during a long response, so nobody reads this one.
   if (code === 'ERR_STREAM_PREMATURE_CLOSE' && request.raw.socket.destroyed) return ofFramework(error, 0)
   return bug(request, error, false)
 }
 
-const bug = (request: FastifyRequest, error: Error, isUnapplied: boolean): Failure => ({
+const bug = (request: CallRequest, error: Error, isUnapplied: boolean): Failure => ({
   status: 500,
   ...reportBug(request, error),
   ...(isUnapplied && { outcome: 'unapplied' }),

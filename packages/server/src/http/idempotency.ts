@@ -2,10 +2,10 @@
 // https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/
 
 import type { Idempotency } from '@quorate/core'
-import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import type { ServiceNode } from '../node/service-node.ts'
 import { keyedRequests, RequestError } from './failures.ts'
+import type { CallRequest } from './read-requests.ts'
 import { failures, type Routes } from './schemas.ts'
 
 /** The `headers` in the schema of a route that uses `ServiceNode.submitFor`. */
@@ -27,7 +27,7 @@ export const idempotencyHeaders = z.looseObject({
 })
 
 /** Returns `undefined` if the request has no key. @throws {RequestError} `bad-request` */
-export function readIdempotency(request: FastifyRequest): Idempotency | undefined {
+export function readIdempotency(request: CallRequest): Idempotency | undefined {
   const parsed = idempotencyHeaders.safeParse(request.headers)
   if (!parsed.success) refuse(parsed.error.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
   const { 'idempotency-key': key, 'quorate-deadline': deadline } = parsed.data
@@ -47,6 +47,12 @@ function refuse(message: string): never {
 
 export function timeRoute(app: Routes, node: ServiceNode): void {
   const time = z.object({ nowMs: z.int().describe('Milliseconds of cluster time') })
+  const readTime = async (): Promise<z.output<typeof time>> => {
+    // The estimate of a replica without a majority may be far from the group's time.
+    await node.barrier()
+    return { nowMs: Math.floor(node.replica.status.nowMs) }
+  }
+  const prepareCall = () => () => readTime().then(JSON.stringify)
   app.get(
     '/time',
     {
@@ -54,13 +60,8 @@ export function timeRoute(app: Routes, node: ServiceNode): void {
         summary: "Returns the cluster time, the group's monotonic clock, for the header Quorate-Deadline",
         response: { 200: time, ...failures },
       },
-      batchable: true,
-      config: { role: 'reader', prefixes: 'nameless', admitsUsers: true },
+      config: { role: 'reader', prefixes: 'nameless', admitsUsers: true, prepareCall },
     },
-    async () => {
-      // The estimate of a replica without a majority may be far from the group's time.
-      await node.barrier()
-      return { nowMs: Math.floor(node.replica.status.nowMs) }
-    },
+    readTime,
   )
 }

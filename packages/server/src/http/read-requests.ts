@@ -1,17 +1,24 @@
 // Reads the path, query and body of a request. A route receives exactly what the client meant, or the request is
 // refused.
 
-import { parseJson, placeholder } from '@quorate/client/base'
-import type { FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
+import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/base'
+import type { FastifyContextConfig, FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
 import { validatorCompiler } from 'fastify-type-provider-zod'
 import type { z } from 'zod'
 import { RequestError } from './failures.ts'
 import { strict } from './schemas.ts'
 
+/** A request, or a call of a batch. A call shares the identity, the connection and the log with its batch. */
+export interface CallRequest
+  extends Pick<FastifyRequest, 'identity' | 'ip' | 'raw' | 'log' | 'server'>,
+    Pick<FastifyRequest, 'method' | 'url' | 'query' | 'headers' | 'body'> {
+  readonly routeOptions: { readonly config: FastifyContextConfig; readonly bodyLimit: number }
+}
+
 /** Call this before adding routes. */
 export function readRequests(app: FastifyInstance): void {
   app.setValidatorCompiler(compileValidator)
-  acceptJson(app)
+  addJsonParser(app, plainJson)
   // Routes that declare no query parameters refuse all. Public routes accept them, because monitors may add some.
   app.addHook('onRoute', ({ schema, config }) => {
     if (schema !== undefined && config?.role !== null) schema.querystring ??= strict({})
@@ -69,17 +76,33 @@ const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
   }
 }
 
-/** Also accepts requests that announce JSON but have no body, as many clients send them. */
-function acceptJson(app: FastifyInstance): void {
-  const parse = app.getDefaultJsonParser('error', 'error')
-  app.addContentTypeParser<string>('application/json', { parseAs: 'string' }, (request, body, done) => {
+type JsonParser = (
+  request: FastifyRequest,
+  body: string,
+  done: (error: Error | null, value?: unknown) => void,
+) => void
+
+/** Returns synchronous parsers for plain and typed JSON, by media type. */
+export function createJsonParsers(app: FastifyInstance): ReadonlyMap<string, JsonParser> {
+  const parse: JsonParser = app.getDefaultJsonParser('error', 'error')
+  const parsePlain: JsonParser = (request, body, done) => {
+    // Many clients announce JSON, but send no body.
     if (body === '') return done(null)
-    return parse(request, body, (error, value) => {
+    parse(request, body, (error, value) => {
       // Fastify would say that this body is not JSON.
       const hasBadKey = error !== null && parseJson(body) !== null
       done(hasBadKey ? new RequestError(400, 'bad-request', badKey) : error, value)
     })
-  })
+  }
+  return new Map([
+    [plainJson.mediaType, parsePlain],
+    [typedJson.mediaType, app.getDefaultJsonParser('ignore', 'ignore')],
+  ])
+}
+
+export function addJsonParser(app: FastifyInstance, { mediaType }: Codec): void {
+  const parse = createJsonParsers(app).get(mediaType) as JsonParser
+  app.addContentTypeParser<string>(mediaType, { parseAs: 'string' }, parse)
 }
 
 const badKey = 'The body must not have the key __proto__, or the key prototype within constructor'

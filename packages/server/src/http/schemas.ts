@@ -11,13 +11,6 @@ import type { ZodTypeProvider } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import { holdMsMax } from './limits.ts'
 
-declare module 'fastify' {
-  interface RouteShorthandOptions {
-    /** True if the route may be called in a batch. It must answer with JSON, and must not wait for news. */
-    batchable?: boolean
-  }
-}
-
 /** The fastify application. It derives the types of requests and answers from their zod schemas. */
 export type Routes = FastifyInstance<
   RawServerDefault,

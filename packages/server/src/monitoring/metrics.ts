@@ -31,9 +31,8 @@ export function addGauges(registry: Registry, prefix: string, gauges: Gauges): v
     })
 }
 
-/** Measures the replica, its group and all requests. @param listProblems returns all present problems */
+/** Measures the replica and its group. @param listProblems returns all present problems */
 export function measure(
-  app: FastifyInstance,
   { replica, metrics, polls }: ServiceNode,
   listProblems: () => readonly Problem[],
 ): void {
@@ -53,7 +52,6 @@ export function measure(
     polls: ['Long polls of this node without an answer', () => polls.count],
   })
   measureProblems(metrics, listProblems)
-  measureRequests(metrics, app)
 }
 
 function countPresentVoters({ status: { voters, members } }: Replica): number {
@@ -116,7 +114,10 @@ function measureProblems(registry: Registry, listProblems: () => readonly Proble
   })
 }
 
-function measureRequests(registry: Registry, app: FastifyInstance): void {
+export type ObserveRequest = (method: string, route: string, status: number, durationMs: number) => void
+
+/** Measures all requests. Returns the function that counts a call of a batch as a request. */
+export function measureRequests(app: FastifyInstance, registry: Registry): ObserveRequest {
   const requests = new Histogram({
     name: 'quorate_request_duration_seconds',
     help: 'Time to answer a request, including the wait of a long poll',
@@ -125,8 +126,11 @@ function measureRequests(registry: Registry, app: FastifyInstance): void {
     buckets: [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30, 60],
     registers: [registry],
   })
+  const observe: ObserveRequest = (method, route, status, durationMs) =>
+    requests.observe({ method, route, status }, durationMs / 1000)
   app.addHook('onResponse', ({ method, routeOptions }, { statusCode, elapsedTime }, done) => {
-    requests.observe({ method, route: routeOptions.url ?? 'none', status: statusCode }, elapsedTime / 1000)
+    observe(method, routeOptions.url ?? 'none', statusCode, elapsedTime)
     done()
   })
+  return observe
 }

@@ -13,7 +13,7 @@ import {
   type Replica,
   type StateOf,
 } from '@quorate/core'
-import type { FastifyBaseLogger, FastifyRequest } from 'fastify'
+import type { FastifyBaseLogger } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
@@ -22,6 +22,7 @@ import type { EventStreams } from '../http/event-streams.ts'
 import { readIdempotency } from '../http/idempotency.ts'
 import type { HttpLimits } from '../http/limits.ts'
 import type { Polls } from '../http/polls.ts'
+import type { CallRequest } from '../http/read-requests.ts'
 import { describeObstacle } from '../operator/operator-messages.ts'
 import type { Calls } from '../rpc/calls.ts'
 import type { Values } from '../settings/fields.ts'
@@ -149,7 +150,7 @@ export class ServiceNode<M extends Machine = Machine> {
    * @param caller becomes `ctx.caller` in the reducer. Default: none
    * @throws {RequestError} `bad-request`: the key or the deadline is malformed
    */
-  submitFor(request: FastifyRequest | null, caller?: Caller): Commands<M> {
+  submitFor(request: CallRequest | null, caller?: Caller): Commands<M> {
     return this.#submit(request === null ? undefined : readIdempotency(request), caller)
   }
 

@@ -49,7 +49,7 @@ test('no weak client can flood the log, or keep the changes of an operator out o
   for (const token of ['', 'unknown', 'reader', 'client', 'fencer', 'tenant'])
     for (const route of [...routes, ...routes]) {
       await ask(token, sample(route, 7_000))
-      const body = JSON.stringify({ calls: [{ ...sample(route, 1_500), headers }] })
+      const body = JSON.stringify({ calls: [{ ...sample(route, 0), path: route.template, headers }] })
       await ask(token, { method: 'POST', path: '/batch', body })
     }
   log.assertBounded(['fencer', 'tenant'])

@@ -204,7 +204,7 @@ test('each field refuses a foreign name, in the same words whether it exists or 
   await sweep(async (route, fault) => {
     for (const field of fieldsOf(route.schema)) {
       const place = field.place.join('.')
-      // The refusals of a batch are in the answers of its calls: see batches/route.test.ts of the server.
+      // The refusals of a batch are in the answers of its calls: see batches.long.test.ts.
       if (field.kind !== 'text' || route.template === '/batch') continue
       const isSession = place.endsWith('.session')
       const isPlain = plainTexts.has(place) || (route.isRead && plainTexts.has(`read ${field.place[1]}`))

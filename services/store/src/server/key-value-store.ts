@@ -148,6 +148,13 @@ export class KeyValueStore {
   }
 }
 
+/** Checks the value of a single key. @throws {RequestError} `body-too-large` */
+export function checkValue({ state }: StoreNode, value: Uint8Array): void {
+  const { requestBytesMax } = state.config
+  if (value.length > requestBytesMax)
+    throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
+}
+
 /** Checks the permissions for all branches, so that a refusal tells nothing about the keys. */
 function check(identity: Identity, transaction: Transaction): { isChange: boolean; isLarge: boolean } {
   const scope = identity.prefixes === null ? null : new KeyScope(identity)

@@ -1,4 +1,4 @@
-// The operations of the store. Single keys have hand-written routes instead: see routes.ts.
+// The operations of the store. For curl, single keys also have hand-written routes: see routes.ts.
 
 import type { KeyContent } from '@quorate/client'
 import { operationsOf, pageFields, pageOf, RequestError, strict } from '@quorate/server'
@@ -8,10 +8,22 @@ import { keysPerRequestLimit, requestBytesLimit } from '../machine/config.ts'
 import type { store } from '../machine/machine.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
-import { KeyScope } from './key-scope.ts'
-import type { KeyValueStore } from './key-value-store.ts'
-import { historyCursor, listCursor, listHistory, listKeys, parseListCursor } from './pages.ts'
-import { key, keyChange, keyContent, keyPage, keyRevision, prefix, revision, version } from './schemas.ts'
+import { callerOf, KeyScope } from './key-scope.ts'
+import { checkValue, type KeyValueStore } from './key-value-store.ts'
+import { findEntry, historyCursor, listCursor, listHistory, listKeys, parseListCursor } from './pages.ts'
+import {
+  key,
+  keyChange,
+  keyContent,
+  keyPage,
+  keyPut,
+  keyRevision,
+  keyTarget,
+  keyValue,
+  prefix,
+  revision,
+  version,
+} from './schemas.ts'
 import { readContent } from './texts.ts'
 
 const define = operationsOf<typeof store, KeyValueStore>()
@@ -23,13 +35,51 @@ function checkLength(keys: readonly KeyContent[], context: z.RefinementCtx): rea
   return keys
 }
 
+/** Base64 takes four characters for three bytes. */
+const inputBytesMax = requestBytesLimit * 1.5
+
+const names = ({ key }: { readonly key: string }) => ({ keys: key })
+
 export const operations = {
+  get: define.query({
+    summary: 'Returns a key; `null` if it does not exist',
+    role: 'reader',
+    names,
+    input: strict({ key }),
+    result: keyValue.nullable(),
+    run: ({ key }, call) => call.read((state) => findEntry(call.node.replica, state, key)),
+  }),
+
+  put: define.command({
+    summary: 'Sets the value of a key. With ttlMs, the key expires',
+    role: 'client',
+    names,
+    inputBytesMax,
+    input: keyPut,
+    result: z.object({ version }),
+    run(input, { node, identity, submit }) {
+      const { condition, ttlMs = null } = input
+      const { key, value } = readContent(input)
+      checkValue(node, value)
+      return submit.put({ key, condition, caller: callerOf(identity), value, ttlMs })
+    },
+  }),
+
+  delete: define.command({
+    summary: 'Deletes a key',
+    role: 'client',
+    names,
+    input: keyTarget,
+    result: z.object({ version: z.number().describe('Version that the key had') }),
+    run: ({ key, condition }, { identity, submit }) =>
+      submit.delete({ key: encodeKey(key), condition, caller: callerOf(identity) }),
+  }),
+
   putAll: define.command({
     summary: 'Sets the values of several keys, in one transaction',
     role: 'client',
     names: 'scoped',
-    // Base64 takes four characters for three bytes.
-    inputBytesMax: requestBytesLimit * 1.5,
+    inputBytesMax,
     input: strict({ keys: z.preprocess(checkLength, z.array(keyContent).min(1)) }),
     result: z.object({ version }),
     async run({ keys }, { context, node, identity, submit }) {
@@ -97,7 +147,7 @@ export const operations = {
   history: define.query({
     summary: 'Lists the changes of a key that were not compacted, the newest first',
     role: 'reader',
-    names: ({ key }) => ({ keys: key }),
+    names,
     input: strict({ key, ...pageFields, cursor: historyCursor }),
     result: pageOf(keyRevision),
     run: (input, call) => call.page(input, (state) => listHistory(state, encodeKey(input.key), input.cursor)),

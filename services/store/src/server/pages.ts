@@ -5,7 +5,9 @@ import { type PageEntry, pageFields } from '@quorate/server'
 import type { z } from 'zod'
 import type { StoreReplica } from '../machine/machine.ts'
 import { readHistory, type KeyValue as StoredKey, scan } from '../machine/reads.ts'
+import { readKey } from '../machine/single-keys.ts'
 import {
+  encodeKey,
   type Key,
   type KeyRange,
   keyBytes,
@@ -21,12 +23,17 @@ export function findExpiry(replica: StoreReplica, lease: bigint | null): number 
   return timeOfDay === undefined ? null : timeOfDay - replica.timeOfDayOffsetMs
 }
 
-export const showEntry = (replica: StoreReplica, found: StoredKey): KeyValue => ({
+const showEntry = (replica: StoreReplica, found: StoredKey): KeyValue => ({
   ...showName(found.key),
   ...showValue(found.value),
   version: found.modRevision,
   expiresAtMs: findExpiry(replica, found.lease),
 })
+
+export function findEntry(replica: StoreReplica, state: StoreState, key: string): KeyValue | null {
+  const found = readKey(state, encodeKey(key))
+  return found === undefined ? null : showEntry(replica, found)
+}
 
 const cursorOf = (pattern: RegExp): z.ZodOptional<z.ZodString> =>
   pageFields.cursor

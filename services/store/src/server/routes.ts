@@ -1,4 +1,4 @@
-// The routes `/keys/KEY`. They are hand-written, so that curl can send a value as it is, and use HTTP's conditions.
+// The routes `/keys/KEY`. Unlike the operations, they let curl send a value as it is, and use HTTP's conditions.
 
 import {
   allow,
@@ -14,18 +14,15 @@ import {
 import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { requestBytesLimit } from '../machine/config.ts'
-import { type DeleteInput, readKey } from '../machine/single-keys.ts'
+import type { DeleteInput } from '../machine/single-keys.ts'
 import { encodeKey } from '../machine/state.ts'
 import { callerOf } from './key-scope.ts'
-import type { StoreNode } from './key-value-store.ts'
-import { showEntry } from './pages.ts'
-import { expiresAtMs, key, keyValue, version } from './schemas.ts'
+import { checkValue, type StoreNode } from './key-value-store.ts'
+import { findEntry } from './pages.ts'
+import { expiresAtMs, key, keyValue, ttlMsMax, version } from './schemas.ts'
 
 /** The key is the rest of the path, whose slashes need not be encoded. */
 const keyPath = strict({ '*': key })
-
-/** One day. */
-const ttlMsMax = 86_400_000
 
 const ttlMs = z.coerce
   .number()
@@ -64,15 +61,11 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
         querystring: stale,
         response: { 200: keyValue, ...failures },
       },
-      batchable: true,
       ...allow('reader', { keys: '*' }),
     },
     async ({ params: { '*': key }, query }, reply) => {
-      const found = await node.look(query.stale, (state) => {
-        const stored = readKey(state, encodeKey(key))
-        return stored && showEntry(node.replica, stored)
-      })
-      if (found === undefined) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
+      const found = await node.look(query.stale, (state) => findEntry(node.replica, state, key))
+      if (found === null) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
       reply.header('etag', tagOf(found.version))
       return found
     },
@@ -90,16 +83,13 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
         headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },
       },
-      batchable: true,
       bodyLimit: requestBytesLimit,
       ...allow('client', { keys: '*' }),
     },
     async (request, reply) => {
       const { params, query, body } = request
       const key = params['*']
-      const { requestBytesMax } = node.state.config
-      if (body.length > requestBytesMax)
-        throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
+      checkValue(node, body)
       const put = { ...readTarget(request), value: body, ttlMs: query.ttlMs ?? null }
       const { version, created } = await node.submitFor(request).put(put)
       reply.code(created ? 201 : 200).header('etag', tagOf(version))
@@ -117,7 +107,6 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
         headers: idempotencyHeaders,
         response: { 200: changed.extend({ expiresAtMs }), ...failures },
       },
-      batchable: true,
       ...allow('client', { keys: '*' }),
     },
     async (request, reply) => {
@@ -137,7 +126,6 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
         headers: idempotencyHeaders,
         response: { 200: changed, ...failures },
       },
-      batchable: true,
       ...allow('client', { keys: '*' }),
     },
     async (request) => {

@@ -1,7 +1,7 @@
 // Schemas that the store's routes and operations share. Those with a title are also types of `@quorate/client`.
 // Keys and values are bytes, and appear as strings if they are UTF-8.
 
-import { pageOf, strict } from '@quorate/server'
+import { condition, pageOf, strict } from '@quorate/server'
 import { z } from 'zod'
 import { keyBytesMax } from '../machine/config.ts'
 
@@ -22,6 +22,9 @@ export const prefix = text
   )
   .default('')
   .describe('Only keys that start with this string')
+
+/** One day. */
+export const ttlMsMax = 86_400_000
 
 export const revision = z.int().min(1)
 export const version = z.number().describe('Revision of the store at which the change was made')
@@ -46,7 +49,18 @@ const encoding = z
 
 const contentFields = { ...nameFields, value: z.string(), encoding }
 
-const isBase64 = (given: string): boolean => Buffer.from(given, 'base64').toString('base64') === given
+const isEncoded = ({ value, encoding }: { value: string; encoding?: 'base64' | undefined }): boolean =>
+  encoding === undefined || Buffer.from(value, encoding).toString(encoding) === value
+const encodingRule = 'The value must be in base64, as its encoding says'
+
+export const keyTarget = strict({ key, condition: condition.default('any') })
+
+export const keyPut = strict({
+  ...keyTarget.shape,
+  value: text,
+  encoding,
+  ttlMs: z.int().min(1).max(ttlMsMax).optional().describe('Time until the key expires, in milliseconds'),
+}).refine(isEncoded, encodingRule)
 
 /** A key with its value, as in `putAll` and in the files of `quorate kv export`. */
 export const keyContent = strict({ ...contentFields, key: text, value: text })
@@ -55,10 +69,7 @@ export const keyContent = strict({ ...contentFields, key: text, value: text })
     ({ key, keyBase64 }) => isKeySize(Buffer.byteLength(keyBase64 ?? key, keyBase64 ? 'base64' : 'utf8')),
     { path: ['key'], message: keySizeRule },
   )
-  .refine(
-    (given) => given.encoding === undefined || isBase64(given.value),
-    'The value must be in base64, as its encoding says',
-  )
+  .refine(isEncoded, encodingRule)
   .meta({ title: 'KeyContent', description: 'A key with its value' })
 
 export const keyValue = z
