@@ -6,7 +6,10 @@
 //   `{ "$bigint": "5" }`. Unlike the formats of libraries for this purpose, it has no references. With them, a small
 //   request could unfold into a huge value.
 
-/** Turns values into JSON, and back. Both sides are parsed: use `JSON.stringify` and `JSON.parse` for the text. */
+/**
+ * Turns values into JSON, and back. Both sides are parsed: use `JSON.stringify` and `JSON.parse` for the text.
+ * A result shares the objects that need no change with its argument.
+ */
 export interface Codec {
   readonly mediaType: string
   /** @throws {TypeError} a part of the value cannot be sent, such as a function or an instance of a class */
@@ -23,7 +26,7 @@ type Kind = 'undefined' | 'number' | 'bigint' | 'date' | 'bytes' | 'map' | 'set'
 /** Returns the JSON for a value that JSON lacks. `content` is its plain form. */
 type Wrap = (kind: Kind, content: unknown) => unknown
 
-/** `decode` returns an equal copy. */
+/** `decode` only checks the JSON. */
 export const plainJson: Codec = {
   mediaType: 'application/json',
   encode: (value) => encode(value, unwrapped, []),
@@ -63,7 +66,8 @@ function encodeObject(value: unknown, wrap: Wrap, path: unknown[]): unknown {
   }
   if (Array.isArray(value)) return Array.from(value, inner)
   // `instanceof` would fail for the objects of another realm, such as a frame or a test under jest.
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  const isOrdinary = Object.getPrototypeOf(value) === Object.prototype
+  const type = isOrdinary ? 'Object' : Object.prototype.toString.call(value).slice('[object '.length, -1)
   if (type === 'Date') return wrap('date', (value as Date).toJSON())
   if (type === 'Uint8Array') return wrap('bytes', toBase64(value as Uint8Array))
   if (type === 'Set') return wrap('set', Array.from(value as Set<unknown>, inner))
@@ -79,10 +83,30 @@ function encodeObject(value: unknown, wrap: Wrap, path: unknown[]): unknown {
         'and Uint8Array. For the entries of a table, write [...table]',
     )
   }
-  const entries = Object.entries(value as object).map(([key, part]) => [key, inner(part, key)] as const)
+  const keys = Object.keys(value as object)
+  const json = mapFields(value as object, keys, inner)
   // Such an object would be taken for a value of another type. Many parsers refuse or lose the key `__proto__`.
-  const isAmbiguous = entries.some(([key]) => key.startsWith('$') || key === '__proto__')
-  return isAmbiguous ? wrap('object', entries) : Object.fromEntries(entries)
+  return keys.some((key) => key[0] === '$' || key === '__proto__')
+    ? wrap('object', Object.entries(json))
+    : json
+}
+
+/** Copies the object only if a field changes. Most objects are JSON already. */
+function mapFields(
+  object: object,
+  keys: readonly string[],
+  change: (part: unknown, key: string) => unknown,
+): object {
+  let result = object as Record<string, unknown>
+  for (const key of keys) {
+    const part = result[key]
+    const changed = change(part, key)
+    if (Object.is(changed, part)) continue
+    if (result === object) result = { ...object }
+    // The copy has this key as its own, so even `__proto__` is an ordinary field.
+    result[key] = changed
+  }
+  return result
 }
 
 function isPlain(object: object): boolean {
@@ -95,16 +119,17 @@ function decode(json: unknown, depth: number): unknown {
   if (depth > depthMax) throw new TypeError(`The value has more than ${depthMax} levels`)
   const inner = (part: unknown): unknown => decode(part, depth + 1)
   if (Array.isArray(json)) return json.map(inner)
-  const entries = Object.entries(json)
-  const [tag, content] = entries[0] ?? ['']
-  if (!tag.startsWith('$')) return Object.fromEntries(entries.map(([key, part]) => [key, inner(part)]))
+  const keys = Object.keys(json)
+  const [tag = ''] = keys
+  if (!tag.startsWith('$')) return mapFields(json, keys, inner)
+  const content: unknown = Reflect.get(json, tag)
   const kind = tag.slice(1)
   if (kind === 'undefined') return undefined
   if (kind === 'date' && content === null) return new Date(Number.NaN)
   const value = Array.isArray(content)
     ? content.map((item) => (kind === 'set' ? inner(item) : mapPair(item, inner)))
     : content
-  return (entries.length === 1 ? fromPlainForm(kind, value) : undefined) ?? malformed(tag)
+  return (keys.length === 1 ? fromPlainForm(kind, value) : undefined) ?? malformed(tag)
 }
 
 const mapPair = (pair: unknown, change: (part: unknown) => unknown): unknown =>
