@@ -54,7 +54,7 @@ export class Commands {
         if (this.#generation === generation) this.#generation += 1
       }
       const input = { ...fields(), session, generation } as InputOf<All[Name]>
-      return { ...calls.request('commands', name, input), holdMs, unanswered }
+      return { ...calls.request('commands', name, input), holdMs, batchable: holdMs === 0, unanswered }
     }
     for (;;)
       try {
