@@ -105,20 +105,26 @@ export class Exchange implements Holder {
     return message
   }
 
-  /** Sends an answer. Resolves when the client can receive the next one, or has gone. */
+  /** Sends a response. Resolves when the client can receive the next one, or has gone. */
   async write(message: Uint8Array): Promise<void> {
-    // A copy of a long answer would double its memory. So only its first part gets a head.
+    const stream = this.#stream
+    // A copy of a long response would double its memory. So only its first part gets a head.
     const first = this.#frame(message.subarray(0, partLength), message.length)
+    // Short responses from one turn of the event loop share a write, which costs more than all else that they need.
+    if (stream.writableLength === 0 && message.length < partLength) {
+      stream.cork()
+      setImmediate(() => stream.uncork())
+    }
     // Only after a whole part does the node notice that the client reads.
     for (let start = 0; this.isOpen && (start === 0 || start < message.length); start += partLength) {
-      this.#keepUnsent(headBytes + message.length)
+      this.#keepUnsent(stream.writableLength + headBytes + message.length)
       if (!this.isOpen) return
+      const part = start === 0 ? first : message.subarray(start, start + partLength)
+      if (stream.write(part, this.#noteWritten) && stream.writableCorked > 0) continue
       await new Promise<void>((resolve) => {
         this.#written = resolve
-        this.#stream.write(start === 0 ? first : message.subarray(start, start + partLength), () => resolve())
       })
     }
-    if (this.isOpen) this.#keepUnsent(0)
   }
 
   /** Ends the call with success, perhaps after a last answer. */
@@ -144,6 +150,12 @@ export class Exchange implements Holder {
   /** True while the call can send answers. */
   get isOpen(): boolean {
     return !this.isOver && !this.#stream.destroyed && !this.#stream.closed && this.#trailers === null
+  }
+
+  readonly #noteWritten = (): void => {
+    if (this.#stream.writableLength > 0 && this.isOpen) return
+    if (this.isOpen) this.#keepUnsent(0)
+    this.#written?.()
   }
 
   #receive(chunk: Buffer): void {
@@ -212,7 +224,7 @@ export class Exchange implements Holder {
     this.#chunkBytes = 0
     // A call that has left the quota of streams stays until its client has read the end.
     this.#ownBytes ||= callBytes
-    this.#keepUnsent(last?.length ?? 1)
+    this.#keepUnsent(stream.writableLength + (last?.length ?? 1))
     if (this.isOver) return
     if (stream.headersSent) stream.end(last ?? undefined)
     else stream.respond({ ...answerHeaders, ...trailers }, { endStream: true })

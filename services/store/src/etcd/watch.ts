@@ -99,8 +99,9 @@ class WatchStream {
         const request = reader.take()
         if (request !== undefined) yield* this.#handle(request)
         const [watcher] = this.#due
-        if (watcher !== undefined) yield* this.#report(watcher)
-        yield* this.#reportProgress()
+        // `yield*` would await each step of these generators, even the last, empty one.
+        if (watcher !== undefined) for (const response of this.#report(watcher)) yield response
+        for (const response of this.#reportProgress()) yield response
         if (request === undefined && watcher === undefined) await this.#bell.wait()
       }
     } finally {
@@ -176,7 +177,7 @@ class WatchStream {
       }
       return
     }
-    this.#due.add(watcher)
+    if (watch.progress === null) this.#due.add(watcher)
     const { requestBytesMax, answerBytesMax } = this.#etcd.store.watches.state.config
     const parts = split(
       news.events.filter(watcher.isWanted),
@@ -212,7 +213,7 @@ class WatchStream {
 
   #answer(id: bigint | number, fields: object): object {
     const { header, store } = this.#etcd
-    return { header: header(store.watches.state.revision), watch_id: `${id}`, ...fields }
+    return Object.assign(fields, { header: header(store.watches.state.revision), watch_id: `${id}` })
   }
 
   #remove(watcher: Watcher): void {
