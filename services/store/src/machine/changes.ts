@@ -107,7 +107,10 @@ export class Revision {
   #record(change: Omit<Change, 'timeMs' | 'by'>): Position {
     const state = this.#state
     const position = positionAt(this.#number, this.#count++)
-    state.changes.set(position, { ...change, timeMs: Math.round(this.#ctx.timeOfDay), by: this.#by })
+    state.changes.set(
+      position,
+      Object.assign(change, { timeMs: Math.round(this.#ctx.timeOfDay), by: this.#by }),
+    )
     charge(state, this.#by, sizeOfChange(change))
     state.revision = this.#number
     if (!state.isAging) scheduleAging(state, this.#ctx)

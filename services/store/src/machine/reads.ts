@@ -38,15 +38,30 @@ export interface KeyValue extends Version {
 export const exists = (version: Version | undefined): version is KeyValue =>
   version !== undefined && version.value !== null
 
+/** Lists the fields, because a spread with further fields takes V8 many times as long. */
+export function toVersion(change: Change, position: Position): Version {
+  const { key, createRevision, version, lease, previous, timeMs, by } = change
+  const value = unpackValue(change.value)
+  return {
+    key,
+    value,
+    createRevision,
+    version,
+    lease,
+    previous,
+    timeMs,
+    by,
+    modRevision: revisionAt(position),
+  }
+}
+
 /** Returns `undefined` if the change was dropped, or if there is no position. */
 export function readVersion(
   { changes }: StoreState,
   position: Position | null | undefined,
 ): Version | undefined {
   const change = typeof position === 'string' ? changes.get(position) : undefined
-  return (
-    change && { ...change, value: unpackValue(change.value), modRevision: revisionAt(position as Position) }
-  )
+  return change && toVersion(change, position as Position)
 }
 
 /** Returns the key as it was before a change; `undefined` if it did not exist. */

@@ -23,12 +23,11 @@ export function findExpiry(replica: StoreReplica, lease: bigint | null): number 
   return timeOfDay === undefined ? null : timeOfDay - replica.timeOfDayOffsetMs
 }
 
-const showEntry = (replica: StoreReplica, found: StoredKey): KeyValue => ({
-  ...showName(found.key),
-  ...showValue(found.value),
-  version: found.modRevision,
-  expiresAtMs: findExpiry(replica, found.lease),
-})
+const showEntry = (replica: StoreReplica, { key, value, modRevision, lease }: StoredKey): KeyValue =>
+  Object.assign(showName(key), showValue(value), {
+    version: modRevision,
+    expiresAtMs: findExpiry(replica, lease),
+  })
 
 export function findEntry(replica: StoreReplica, state: StoreState, key: string): KeyValue | null {
   const found = readKey(state, encodeKey(key))

@@ -6,6 +6,7 @@ import { encodeKey, type Key, keyBytes } from '../machine/state.ts'
 
 /** Returns a key as it appears in JSON. */
 export function showName(key: Key): KeyName {
+  if (!/[\x80-\xff]/.test(key)) return { key }
   const bytes = keyBytes(key)
   return { key: bytes.toString(), ...(!isUtf8(bytes) && { keyBase64: bytes.toString('base64') }) }
 }

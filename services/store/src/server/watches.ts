@@ -5,7 +5,7 @@
 // that it concerns.
 
 import type { StoreReplica } from '../machine/machine.ts'
-import { exists, type KeyValue, readVersion, type Version } from '../machine/reads.ts'
+import { exists, type KeyValue, readVersion, toVersion, type Version } from '../machine/reads.ts'
 import {
   type Change,
   contains,
@@ -15,7 +15,6 @@ import {
   positionAt,
   revisionAt,
   type StoreState,
-  unpackValue,
 } from '../machine/state.ts'
 
 /** A put, or a deletion if `value` is `null`. */
@@ -177,7 +176,7 @@ export class Watch {
         this.#options.withPrevious && modRevision > oldest
           ? readBefore(state, change, modRevision)
           : undefined
-      events.push({ ...change, value: unpackValue(change.value), modRevision, before })
+      events.push(Object.assign(toVersion(change, position), { before }))
       bytes += sizeOf(change) + (before === undefined ? 0 : sizeOf(before))
     }
     this.#next = Math.max(this.#next, state.revision + 1)
