@@ -8,9 +8,10 @@ import type { Role } from '../access/rules.ts'
 import { eventText } from '../http/event-streams.ts'
 import { RequestError, reportBug, ServiceBug } from '../http/failures.ts'
 import { Call, type CallOptions, type Host, type StreamHandle, WatchCall } from './call.ts'
-import { HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
+import { type Format, HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
 import { type Input, parseInput, schemaFailed } from './inputs.ts'
 import type { CommandDefinition, FindNames, Kind, WatchDefinition } from './operation.ts'
+import { TurnCache } from './turn-cache.ts'
 
 /** One request, for the version that the group runs. */
 export interface Exchange extends CallOptions {
@@ -73,17 +74,17 @@ export const selecting = (name: string, rule: Rule, select: Select): Endpoint =>
 })
 
 /** Follows a function of the state. */
-export const watching = (name: string, rule: Rule, select: Select): Endpoint => ({
+export const watching = (name: string, rule: Rule, select: Select, formatFor = shareEvents()): Endpoint => ({
   ...rule,
   kind: 'watches',
   summary: `Reports the current state of ${name}, and then each change`,
   isResumable: true,
   respond: (exchange) =>
-    sendHistory(exchange, reportSelected(bindSelect(select, exchange), checked(exchange))),
+    sendHistory(exchange, reportSelected(bindSelect(select, exchange), formatFor(exchange))),
 })
 
 /** Follows the machine's events. */
-export const followingEvents = (role: Role): Endpoint => ({
+export const followingEvents = (role: Role, formatFor = shareEvents()): Endpoint => ({
   kind: 'events',
   summary: "Reports the machine's events",
   role,
@@ -91,14 +92,14 @@ export const followingEvents = (role: Role): Endpoint => ({
   result: null,
   names: null,
   isResumable: true,
-  respond: (exchange) => sendHistory(exchange, reportEvents(exchange.codec)),
+  respond: (exchange) => sendHistory(exchange, reportEvents(formatFor(exchange))),
 })
 
 /** Runs an operation of `operationsOf`. */
 export function running(kind: Kind, definition: AnyCommand | AnyWatch): Endpoint {
   const { names = null } = definition
   const respond: Endpoint['respond'] =
-    'open' in definition ? (exchange) => sendFeed(definition, exchange) : createRunner(definition)
+    'open' in definition ? createWatcher(definition) : createRunner(definition)
   const read: Endpoint['respond'] = (exchange) =>
     respond(exchange).catch((error) => {
       throw asFailure(exchange, error)
@@ -134,6 +135,20 @@ function createRunner({ result, run }: AnyCommand): Endpoint['respond'] {
     const json = Buffer.from(`${encode()}\n`)
     shared.set(value, { codec, json })
     return json
+  }
+}
+
+function createWatcher({ result, open }: AnyWatch): Endpoint['respond'] {
+  const formatFor = shareEvents(result)
+  return (exchange) => sendFeed(open, formatFor(exchange), exchange)
+}
+
+/** Returns the format for each stream of an endpoint. Streams that send the same frozen object encode it only once. */
+function shareEvents(schema?: Schema): (exchange: Exchange) => Format {
+  const texts = new TurnCache<string>()
+  return (exchange) => {
+    const { encode } = checked(exchange, schema)
+    return (name, value) => texts.get(value, exchange.codec, () => eventText(name, encode(value) ?? null))
   }
 }
 
@@ -192,7 +207,7 @@ async function sendHistory(exchange: Exchange, report: Report): Promise<FastifyR
   )
 }
 
-async function sendFeed({ result, open }: AnyWatch, exchange: Exchange): Promise<FastifyReply> {
+async function sendFeed(open: AnyWatch['open'], format: Format, exchange: Exchange): Promise<FastifyReply> {
   const { host, reply } = exchange
   const stream: StreamHandle = { wake: () => {}, ends: [] }
   const close = (): void => {
@@ -206,12 +221,14 @@ async function sendFeed({ result, open }: AnyWatch, exchange: Exchange): Promise
   }
   try {
     const feed = await open(exchange.input.parse(), new WatchCall(host, exchange, stream))
-    const codec = checked(exchange, result)
-    const format = (value: unknown): string => eventText('item', codec.encode(value) ?? null)
     let hasFailed = false
     const next = (): string | null => {
       try {
-        return hasFailed ? null : (feed()?.map(format).join('') ?? null)
+        return hasFailed
+          ? null
+          : (feed()
+              ?.map((value) => format('item', value))
+              .join('') ?? null)
       } catch (error) {
         hasFailed = true
         return eventText('failed', describeFailure(exchange, asFailure(exchange, error)))

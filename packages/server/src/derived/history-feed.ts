@@ -1,12 +1,13 @@
 // Watches and events, as streams that resume. Every replica has the same state after the same entry, and keeps its last
 // states in its history. So a client only needs to know its position in the log: any node can continue from there.
 
-import type { Codec } from '@quorate/client/base'
 import { type History, type HistoryEntry, type ReadonlyTable, type Replica, Table } from '@quorate/core'
 import { type EventFeed, eventText } from '../http/event-streams.ts'
 import { RequestError } from '../http/failures.ts'
+import { TurnCache } from './turn-cache.ts'
 
-type Encoder = Pick<Codec, 'encode'>
+/** Returns a value as a server-sent event. */
+export type Format = (name: string, value: unknown) => string
 
 /**
  * Returns the events that lead a client from the state of the last call to this entry. After the first call, they
@@ -16,12 +17,12 @@ export type Report = (entry: Pick<HistoryEntry, 'state' | 'events'>) => Iterable
 
 /** Reports the machine's events. */
 export const reportEvents =
-  (codec: Encoder): Report =>
+  (format: Format): Report =>
   ({ events }) =>
-    events.map((event) => encodeEvent('event', event, codec))
+    events.map((event) => format('event', event))
 
 /** Reports the changes of a table, or else each new value. */
-export function reportSelected(select: (state: unknown) => unknown, codec: Encoder): Report {
+export function reportSelected(select: (state: unknown) => unknown, format: Format): Report {
   let before: unknown = nothing
   let text = ''
   return ({ state }) => {
@@ -30,28 +31,28 @@ export function reportSelected(select: (state: unknown) => unknown, codec: Encod
     if (Object.is(value, earlier)) return []
     if (earlier !== nothing && value instanceof Table !== earlier instanceof Table)
       throw new TypeError('A watch must always return a table, or never')
-    if (value instanceof Table) return reportChanges(value, earlier instanceof Table ? earlier : null, codec)
+    if (value instanceof Table) return reportChanges(value, earlier instanceof Table ? earlier : null, format)
     const earlierText = text
-    text = encodeEvent('value', value, codec)
+    text = format('value', value)
     return text === earlierText ? [] : [text]
   }
 }
 
 const nothing = Symbol('nothing')
 
+const changes = new TurnCache<readonly object[]>()
+
 function* reportChanges(
   table: ReadonlyTable<unknown>,
   earlier: ReadonlyTable<unknown> | null,
-  codec: Encoder,
+  format: Format,
 ): Iterable<string> {
-  if (earlier === null) for (const [key, after] of table) yield encodeEvent('change', { key, after }, codec)
-  else
-    for (const { key, after } of table.changesSince(earlier))
-      yield encodeEvent('change', { key, after }, codec)
+  if (earlier === null) for (const [key, after] of table) yield format('change', { key, after })
+  else {
+    const list = () => table.changesSince(earlier).map(({ key, after }) => Object.freeze({ key, after }))
+    for (const change of changes.get(table, earlier, list)) yield format('change', change)
+  }
 }
-
-const encodeEvent = (name: string, value: unknown, codec: Encoder): string =>
-  eventText(name, codec.encode(value) ?? null)
 
 /** `next` returns after this many characters, or after this many milliseconds. */
 const part = { length: 65_536, ms: 10 }

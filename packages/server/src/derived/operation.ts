@@ -63,7 +63,10 @@ export interface CommandDefinition<M extends Machine, Context, Input extends Sch
   readonly inputBytesMax?: number
 }
 
-/** Returns the values that are new since its last call. `null` closes the stream, and the client reconnects. */
+/**
+ * Returns the values that are new since its last call. `null` closes the stream, and the client reconnects.
+ * If the feeds of several clients return the same frozen object, the node encodes it only once.
+ */
 export type Feed<Value> = () => readonly Value[] | null
 
 export interface WatchDefinition<M extends Machine, Context, Input extends Schema, Result extends Schema>

@@ -5,7 +5,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { test } from 'uvu'
-import { equal, is, ok, throws } from 'uvu/assert'
+import { equal, is, throws } from 'uvu/assert'
 import { Turns } from '../bounds/turns.ts'
 import { type EventFeed, EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits } from './limits.ts'
@@ -29,37 +29,53 @@ function open(feed: (wake: () => void) => EventFeed, streams = streamsOf()): Rea
   return stream as Readable
 }
 
-test('events that follow each other quickly are sent together, and none is lost', async () => {
-  const events = Array.from({ length: 200 }, (_, place) => `${place} `)
-  let unread = ''
+/** Opens a stream whose events the test emits. */
+function openFed(streams: EventStreams) {
+  const unread: string[] = []
+  const received: string[] = []
   let wake = (): void => {}
   const stream = open((given) => {
     wake = given
-    return {
-      next() {
-        const text = unread
-        unread = ''
-        return text
-      },
-      close() {},
-    }
-  })
-  const received: string[] = []
+    return { next: () => unread.splice(0).join(''), close() {} }
+  }, streams)
   stream.on('data', (text) => received.push(String(text)))
-  const beginMs = performance.now()
-  for (const event of events) {
-    unread += event
+  const emit = (text: string): void => {
+    unread.push(text)
     wake()
-    await turn()
   }
-  while (received.join('').length < events.join('').length) await turn()
-  // Writes are 50 ms apart (`intervalMs`), but timers may fire a fraction of a millisecond early.
-  const writesMax = 2 + (performance.now() - beginMs) / 49
-  stream.destroy()
-  equal(received.join(''), events.join(''))
-  is(received[0], '0 ', 'the first event is sent at once')
-  ok(received.length <= writesMax, `${received.length} writes, but at most ${writesMax} were expected`)
-})
+  return { stream, received, emit }
+}
+
+for (const [load, others, padding, expected] of [
+  ['on an idle node, each event is sent immediately', 0, '', ['a', 'b', 'c', 'd']],
+  ['if many streams write, events are sent together', 100, '', ['a', 'bcd']],
+  ['after a long write, events are sent together', 0, ' '.repeat(100_000), ['a', 'bcd']],
+] as const)
+  test(load, async () => {
+    let nowMs = 0
+    mock.timers.enable({ apis: ['setTimeout'] })
+    mock.method(performance, 'now', () => nowMs)
+    const advance = async (ms: number): Promise<void> => {
+      await turn()
+      nowMs += ms
+      mock.timers.tick(ms)
+      await turn()
+    }
+    const streams = streamsOf()
+    const all = Array.from({ length: others + 1 }, () => openFed(streams))
+    await advance(50)
+    for (const text of [`a${padding}`, ...'bcd']) {
+      for (const { emit } of all) emit(text)
+      await advance(1)
+    }
+    await advance(46)
+    mock.reset()
+    for (const { stream } of all) stream.destroy()
+    equal(
+      all.at(-1)?.received.map((text) => text.trim()),
+      [':', ...expected],
+    )
+  })
 
 test('a stream without events sends a comment at once, and with it the headers', () => {
   const stream = open(() => ({ next: () => '', close() {} }))
@@ -85,7 +101,7 @@ test('a closed feed is not asked for events, even if a heartbeat was sent just b
   stream.resume()
   await turn()
   mock.timers.tick(4_990)
-  // `wake` sets a timer, which would ask the feed after 50 ms. But the heartbeat is sent after 10 ms, and then this
+  // `wake` sets a timer, which would ask the feed after its pause. But the heartbeat is sent first, and then this
   // test closes the stream.
   wake()
   mock.timers.tick(10)

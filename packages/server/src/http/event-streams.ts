@@ -46,6 +46,8 @@ export class EventStreams {
   readonly #quota: Quota
   readonly #open = new Set<EventStream>()
   #hasEnded = false
+  /** Time at which the recent writes of all streams are paid off: see `pacing`. */
+  #paidAtMs = 0
 
   constructor(replica: Replica, limits: () => HttpLimits, turns: Turns) {
     this.#turns = turns
@@ -80,7 +82,7 @@ export class EventStreams {
     try {
       const client = findClient(request)
       const inTurn = (task: () => void): void => this.#turns.run(client, 'begin', task)
-      const stream = new EventStream(open, inTurn, needsMajority ? this.#replica : null)
+      const stream = new EventStream(open, inTurn, this.#charge, needsMajority ? this.#replica : null)
       this.#open.add(stream)
       stream.once('close', () => {
         this.#open.delete(stream)
@@ -100,16 +102,25 @@ export class EventStreams {
     this.#hasEnded = true
     for (const stream of this.#open) stream.finish()
   }
+
+  /** Accounts for a write. Returns the time until which its stream pauses. */
+  readonly #charge = (text: string): number => {
+    const nowMs = performance.now()
+    const costMs = pacing.writeMs + text.length / pacing.charactersPerMs
+    this.#paidAtMs = Math.min(Math.max(this.#paidAtMs, nowMs) + costMs, nowMs + pacing.pauseMsMax)
+    return this.#paidAtMs
+  }
 }
 
 /** While the client has this many unread bytes, the node writes no more events. */
 const unreadMax = 16 * 1024
 
 /**
- * After a write to a client, new events wait for this many milliseconds. They are sent together, because a write takes
- * as much processor time as a command. A backlog is sent without this pause.
+ * The streams of a node share a leaky bucket, because a write costs as much CPU time as a command. After a write, a stream
+ * pauses until the bucket has drained, and then sends its new events together. So streams coalesce events only under
+ * load: above about 2,000 writes or 10 MB per second. A backlog is sent without this pause.
  */
-const intervalMs = 50
+const pacing = { writeMs: 0.5, charactersPerMs: 10_000, pauseMsMax: 50 }
 
 /** Interval of heartbeats, in milliseconds. They show proxies and clients that the stream is alive. */
 const heartbeatMs = 5_000
@@ -120,6 +131,7 @@ const heartbeat = ':\n\n'
 class EventStream extends Readable {
   readonly #feed: EventFeed
   readonly #inTurn: (task: () => void) => void
+  readonly #charge: (text: string) => number
   /** `null` if the events do not depend on a majority. */
   readonly #replica: Replica | null
   readonly #cleanups: readonly (() => void)[]
@@ -129,17 +141,20 @@ class EventStream extends Readable {
   #hasMajority = true
   #isFinished = false
   #awaitsTurn = false
-  #writtenAtMs = Number.NEGATIVE_INFINITY
+  /** Negative until the first write. */
+  #pausedUntilMs = -1
   #timer: NodeJS.Timeout | undefined
 
   /** @param inTurn runs a task in the client's turn */
   constructor(
     open: (wake: () => void) => EventFeed,
     inTurn: (task: () => void) => void,
+    charge: (text: string) => number,
     replica: Replica | null,
   ) {
     super({ highWaterMark: unreadMax })
     this.#inTurn = inTurn
+    this.#charge = charge
     this.#replica = replica
     this.#feed = open(this.#wake)
     const heartbeats = setInterval(() => this.#write(heartbeat), heartbeatMs)
@@ -166,7 +181,7 @@ class EventStream extends Readable {
 
   readonly #wake = (): void => {
     if (!this.#isWaiting || this.#timer !== undefined) return
-    const pauseMs = this.#writtenAtMs + intervalMs - performance.now()
+    const pauseMs = this.#pausedUntilMs - performance.now()
     if (pauseMs > 0) this.#timer = setTimeout(this.#send, pauseMs)
     else this.#send()
   }
@@ -191,7 +206,7 @@ class EventStream extends Readable {
     }
     if (text === null) this.finish()
     // The headers are sent with the first text. Clients expect them soon, even if there are no events yet.
-    else this.#write(text === '' && this.#writtenAtMs < 0 ? heartbeat : text)
+    else this.#write(text === '' && this.#pausedUntilMs < 0 ? heartbeat : text)
   }
 
   #next(): string | null {
@@ -204,7 +219,7 @@ class EventStream extends Readable {
   #write(text: string): void {
     if (text === '' || !this.#isWaiting || this.#isFinished) return
     this.#isWaiting = false
-    this.#writtenAtMs = performance.now()
+    this.#pausedUntilMs = this.#charge(text)
     this.push(text)
   }
 }

@@ -11,6 +11,7 @@ import { KeyScope } from './key-scope.ts'
 import type { KeyValueStore } from './key-value-store.ts'
 import { type KeySelection, scanKeys } from './pages.ts'
 import { showName, showValue } from './texts.ts'
+import type { Watches } from './watches.ts'
 
 /** A part of the current keys gets no further key after this many bytes, or after this many entries were scanned. */
 const part = { bytes: 65_536, steps: 2_000 }
@@ -19,7 +20,7 @@ const part = { bytes: 65_536, steps: 2_000 }
 export async function openChanges(
   { prefix, after }: { readonly prefix: string; readonly after?: number | undefined },
   call: WatchCall<typeof store, KeyValueStore>,
-): Promise<Feed<KeyChange[]>> {
+): Promise<Feed<readonly KeyChange[]>> {
   // Without this read, a client that comes from another node could receive older values than it has already seen.
   await call.read((state) => checkAfter(state, after))
   const { watches } = call.context
@@ -47,14 +48,38 @@ export async function openChanges(
     }
     const news = watch.next()
     if (news?.type === 'compacted') return null
-    const changes = news?.events.map(showChange) ?? []
-    owesCurrent ||= changes.length > 0
-    if (owesCurrent && watch.progress !== null) {
-      changes.push({ type: 'current', revision: watch.progress })
-      owesCurrent = false
-    }
-    return changes.length === 0 ? [] : [changes]
+    const events = news?.events ?? []
+    const { progress } = watch
+    if (events.length === 0 && (progress === null || !owesCurrent)) return []
+    owesCurrent = progress === null
+    return [showNews(watches, events, progress)]
   }
+}
+
+/** The item that was last sent on each node. A change wakes its watchers one after the other, so they share this item. */
+const lastItems = new WeakMap<
+  Watches,
+  {
+    readonly events: readonly Version[]
+    readonly progress: number | null
+    readonly item: readonly KeyChange[]
+  }
+>()
+
+function showNews(
+  watches: Watches,
+  events: readonly Version[],
+  progress: number | null,
+): readonly KeyChange[] {
+  const last = lastItems.get(watches)
+  const isLast = ({ key, modRevision }: Version, at: number): boolean =>
+    key === last?.events[at]?.key && modRevision === last.events[at].modRevision
+  if (last?.progress === progress && last.events.length === events.length && events.every(isLast))
+    return last.item
+  const item = events.map(showChange)
+  if (progress !== null) item.push({ type: 'current', revision: progress })
+  lastItems.set(watches, { events, progress, item: Object.freeze(item) })
+  return item
 }
 
 /** @throws {Rejection} `compacted`, `future-revision` */
