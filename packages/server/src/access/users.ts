@@ -54,7 +54,7 @@ export async function findUser(authenticate: Authenticate, token: string): Promi
   }
 }
 
-export const isUser = (identity: Identity): identity is UserIdentity => 'user' in identity
+const isUser = (identity: Identity): identity is UserIdentity => 'user' in identity
 
 /** Returns what reducers, queries and watches learn about a client. */
 export function callerOf(identity: Identity): Caller {
