@@ -134,9 +134,35 @@ export const faultsInEpochs = {
     text: '.slice(state.log.last - install.base)',
     also: {
       file: 'protocol/epoch.ts',
-      text: 'if (covered > entries.length) return false',
-      becomes: 'if (covered > 0) return true',
+      text: 'return chain === end.chain',
+      becomes: 'return covered.length > 0 || chain === end.chain',
     },
+  },
+  'queue-not-awaited': {
+    rule: 'R8.14',
+    fault:
+      'A joiner adopts the epoch although its snapshot has overtaken proposals, and later appends them again.',
+    file: 'protocol/joiner.ts',
+    text: `  if (at.index > install.base + 1 + queue.length) {
+    expectNoChunk(joiner)
+    return
+  }
+  if (!leadsTo(install, queue, at)) {`,
+    becomes: 'if (at.index <= install.base + 1 + queue.length && !leadsTo(install, queue, at)) {',
+  },
+  'early-fetch-dropped': {
+    rule: 'R8.13',
+    fault:
+      'A donor drops a FETCH that has overtaken the INSTALL, so the transfer stalls and then uses the ring.',
+    file: 'protocol/round/install.ts',
+    text: 'serveEarlyFetches(state)',
+  },
+  'silent-donor-asked-directly': {
+    rule: 'R8.13',
+    fault: 'A joiner keeps asking on a direct connection that delivers nothing.',
+    file: 'protocol/joiner.ts',
+    text: 'isResponsive(state, donor)',
+    becomes: 'isConnected(state, donor)',
   },
   'snapshot-dropped-early': {
     rule: 'R8.8',
@@ -309,7 +335,7 @@ export const faultsInEpochs = {
     rule: 'R12.2',
     fault: 'A reader answers when it has delivered its own PROBE, even if it is cut off.',
     file: 'protocol/reads.ts',
-    text: 'reachedByEnough(installed.install, (nodeid) => seen.get(nodeid) ?? 0)',
+    text: 'reachedByEnough(install, (nodeid) => seen.get(nodeid) ?? 0)',
     becomes: 'Math.max(0, ...seen.values())',
   },
   'ack-taken-for-seen': {
@@ -324,20 +350,63 @@ export const faultsInEpochs = {
     also: {
       file: 'protocol/epoch.ts',
       text: 'if (index <= state.commit) return',
-      becomes: 'if (index <= state.commit) return answerReads(state)',
+      becomes: 'if (index <= state.commit) return serveReads(state)',
     },
   },
   'read-below-base': {
     rule: 'R12.3',
     fault: 'A reader answers before it has committed what earlier epochs had confirmed.',
     file: 'protocol/reads.ts',
-    text: 'if (commit < installed.install.base) return',
+    text: 'if (commit < install.base) return false',
   },
   'read-shares-sent-probe': {
     rule: 'R12.4',
     fault: 'A read shares a PROBE that was sent before the read began.',
     file: 'protocol/reads.ts',
-    text: 'state.waitingReads.push(read)',
-    becomes: '(state.probe?.reads ?? state.waitingReads).push(read)',
+    text: 'serveUpTo(probe.end)',
+    becomes: 'serveUpTo(reads.end)',
+  },
+  'read-shares-sent-ask': {
+    rule: 'R12.4',
+    fault: 'A read shares an ASK that was sent before the read started.',
+    file: 'protocol/reads.ts',
+    text: 'push({ end: ask.end,',
+    becomes: 'push({ end: state.reads.end,',
+  },
+  'index-is-commit': {
+    rule: 'R12.6',
+    fault: 'A voter responds to an ASK with its `commit` instead of its highest ack.',
+    file: 'protocol/reads.ts',
+    text: 'const index = installed.sentAck',
+    becomes: 'const index = Math.max(state.commit, installed.install.base)',
+  },
+  'index-after-later-promise': {
+    rule: 'R12.6',
+    fault: 'A voter responds to an ASK although it has promised a later ballot.',
+    file: 'protocol/reads.ts',
+    text: `  if (installed === null || participantOf(installed, from) === undefined) return
+  const index = installed.sentAck`,
+    becomes: `  if (installed === null && state.promised.number <= ballot.number) return
+  const index = installed?.sentAck ?? 0`,
+  },
+  'own-ack-ignored': {
+    rule: 'R12.7',
+    fault: 'A reader counts itself as a voter, but with its `commit` instead of its highest ack.',
+    file: 'protocol/reads.ts',
+    text: 'state.self.nodeid, installed.sentAck)',
+    becomes: 'state.self.nodeid, Math.max(state.commit, installed.install.base))',
+  },
+  'read-before-index': {
+    rule: 'R12.7',
+    fault: 'A reader does not wait until it has committed the highest index in the responses.',
+    file: 'protocol/reads.ts',
+    text: 'if (commit >= index) serveUpTo',
+    becomes: 'if (commit >= installed.install.base) serveUpTo',
+  },
+  'late-index-counted': {
+    rule: 'R12.7',
+    fault: 'A late response to an earlier ASK counts for the open one.',
+    file: 'protocol/reads.ts',
+    text: ' || number !== installed.ask.number',
   },
 } satisfies Record<string, FaultyRule>

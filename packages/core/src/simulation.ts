@@ -32,7 +32,7 @@ export {
   unite,
   type VoterSet,
 } from './model/group.ts'
-export type { Incarnation, StoreId } from './model/identity.ts'
+export { type Incarnation, type StoreId, sameMember } from './model/identity.ts'
 export type { Input } from './protocol/input.ts'
 export type { Log } from './protocol/log.ts'
 export type { Notice, Output } from './protocol/output.ts'

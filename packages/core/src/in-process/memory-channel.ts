@@ -3,7 +3,16 @@
 
 import { isolated } from '../errors.ts'
 import { Fifo } from '../fifo.ts'
-import type { Channel, Member, TransportEvent, TransportListener } from '../ports/transport.ts'
+import { sameMember } from '../model/identity.ts'
+import type {
+  Channel,
+  DirectDelivery,
+  DirectEvent,
+  DirectListener,
+  Member,
+  TransportEvent,
+  TransportListener,
+} from '../ports/transport.ts'
 import { type GroupChange, ViewMerger } from '../ports/view-merger.ts'
 import type { Client, Daemon } from './daemon.ts'
 import type { Packet, Ring } from './ring.ts'
@@ -21,6 +30,15 @@ export interface Node {
   readonly channels: Set<MemoryChannel>
 }
 
+/** What a channel needs from its network. */
+export interface ChannelNetwork {
+  /** Notifies the network that it has something to do. */
+  wake(): void
+  /** Whether the direct channel connects two processes. */
+  connects(a: Member, b: Member): boolean
+  sendTo(to: Member, delivery: DirectDelivery): void
+}
+
 export class MemoryChannel implements Channel, Client {
   readonly self: Member
   readonly group: string
@@ -29,10 +47,14 @@ export class MemoryChannel implements Channel, Client {
   readonly joined: Promise<Channel>
   readonly #node: Node
   readonly #options: ChannelOptions
-  /** Notifies the network that it has something to do. */
-  readonly #wake: () => void
-  readonly #events: Fifo<TransportEvent> = new Fifo()
+  readonly sendTo?: (member: Member, bytes: Uint8Array) => void
+  readonly #network: ChannelNetwork
+  readonly #events: Fifo<TransportEvent | DirectEvent> = new Fifo()
   #listener: TransportListener | undefined
+  readonly #direct: DirectListener | undefined
+  /** The members of the last view, and those to which the direct channel is connected. */
+  #members: readonly Member[] = []
+  #connections: readonly Member[] = []
   #settle!: { resolve(channel: Channel): void; reject(error: Error): void }
   /** `killed`: the process counts as dead. Its code still runs, but `send` returns false. */
   #state: 'joining' | 'up' | 'down' | 'closed' | 'killed' = 'joining'
@@ -57,9 +79,12 @@ export class MemoryChannel implements Channel, Client {
     node: Node,
     self: Member,
     group: string,
-    listener: TransportListener,
+    {
+      listener,
+      direct,
+    }: { readonly listener: TransportListener; readonly direct: DirectListener | undefined },
     options: ChannelOptions,
-    wake: () => void,
+    network: ChannelNetwork,
   ) {
     this.#node = node
     this.self = self
@@ -67,7 +92,13 @@ export class MemoryChannel implements Channel, Client {
     this.#listener = listener
     this.#options = options
     this.messageBytesMax = options.messageBytesMax
-    this.#wake = wake
+    this.#network = network
+    this.#direct = direct
+    if (direct !== undefined)
+      this.sendTo = (member, bytes) => {
+        if (this.#isConnected(member))
+          network.sendTo(member, { type: 'direct', from: self, bytes: new Uint8Array(bytes) })
+      }
     this.#views = new ViewMerger(self)
     this.joined = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject }
@@ -78,7 +109,7 @@ export class MemoryChannel implements Channel, Client {
   connect(): void {
     this.#views = new ViewMerger(this.self)
     this.#node.daemon.connect(this)
-    this.#wake()
+    this.#network.wake()
   }
 
   send(bytes: Uint8Array): boolean {
@@ -102,7 +133,7 @@ export class MemoryChannel implements Channel, Client {
       onOrdered: this.#onOrdered,
       assemblers: null,
     })
-    this.#wake()
+    this.#network.wake()
     return true
   }
 
@@ -118,11 +149,31 @@ export class MemoryChannel implements Channel, Client {
     this.#listener = undefined
     this.#node.daemon.disconnect(this, reason)
     this.#node.channels.delete(this)
-    this.#wake()
+    this.#network.wake()
   }
 
   message({ from, bytes }: Packet): void {
     this.#events.push({ type: 'message', from, bytes: new Uint8Array(bytes) })
+  }
+
+  receiveDirect(delivery: DirectDelivery): void {
+    if (this.#isConnected(delivery.from)) this.#events.push(delivery)
+  }
+
+  /** Connects to the members of the view that the direct channel reaches, and reports a change. */
+  updateConnections(): void {
+    const { self } = this
+    const members = this.#members.filter(
+      (each) => !sameMember(each, self) && this.#network.connects(self, each),
+    )
+    if (members.length === this.#connections.length && members.every((each) => this.#isConnected(each)))
+      return
+    this.#connections = members
+    this.#events.push({ type: 'connections', members })
+  }
+
+  #isConnected(member: Member): boolean {
+    return this.#state === 'up' && this.#connections.some((each) => sameMember(each, member))
   }
 
   groupChanged(change: GroupChange): void {
@@ -162,6 +213,9 @@ export class MemoryChannel implements Channel, Client {
     if (this.#drainPosition >= Math.max(this.#firstViewEnd, this.#events.start)) this.#refused = true
     this.#events.dropFrom(this.#firstViewEnd)
     this.#events.push({ type: 'down', error })
+    this.#members = []
+    this.#connections = []
+    if (this.#direct !== undefined) this.#events.push({ type: 'connections', members: [] })
   }
 
   get hasEvents(): boolean {
@@ -184,7 +238,11 @@ export class MemoryChannel implements Channel, Client {
     const event = this.#events.shift()
     if (event === undefined) return
     this.#dispatching = true
-    isolated(() => this.#listener?.(event))
+    isolated(() =>
+      event.type === 'direct' || event.type === 'connections'
+        ? this.#direct?.(event)
+        : this.#listener?.(event),
+    )
     this.#dispatching = false
   }
 
@@ -192,6 +250,9 @@ export class MemoryChannel implements Channel, Client {
     if (event === undefined) return
     if (this.#state === 'up') this.#events.push(event)
     else this.#begin(event)
+    if (event.type !== 'view') return
+    this.#members = event.members
+    this.updateConnections()
   }
 
   /** Delivers the first view of a membership. */
@@ -207,7 +268,7 @@ export class MemoryChannel implements Channel, Client {
     this.#settle.resolve(this)
     void this.joined.then(() => {
       this.#handedOver = true
-      this.#wake()
+      this.#network.wake()
     })
   }
 

@@ -6,9 +6,16 @@ import { checkChoice, nodeListProblem, refuseProblem, unknownName } from '../che
 import { badOption } from '../errors.ts'
 import { checkGroupName } from '../model/group.ts'
 import { sameMember } from '../model/identity.ts'
-import type { Channel, Member, Transport, TransportListener } from '../ports/transport.ts'
+import type {
+  Channel,
+  DirectDelivery,
+  DirectListener,
+  Member,
+  Transport,
+  TransportListener,
+} from '../ports/transport.ts'
 import { Daemon, type ModelDriver } from './daemon.ts'
-import { type ChannelOptions, MemoryChannel, type Node } from './memory-channel.ts'
+import { type ChannelNetwork, type ChannelOptions, MemoryChannel, type Node } from './memory-channel.ts'
 import { MemoryVoteLock } from './memory-vote-lock.ts'
 import { formRing } from './ring.ts'
 
@@ -20,6 +27,8 @@ const packetsPerToken = 64
 interface MemoryNode extends Node {
   /** Ids of the nodes from which this one receives nothing for now. */
   readonly withheld: Set<number>
+  /** Direct messages on their way to processes of this node. */
+  readonly inbox: { readonly to: Member; readonly delivery: DirectDelivery }[]
   /** The failure detection time that the node reports, and the functions to call when it changes. */
   readonly detection: { ms: number; readonly listeners: Set<() => void> }
 }
@@ -41,6 +50,20 @@ export class MemoryNetwork {
   readonly #choose: (count: number) => number
   readonly #voteLock = new MemoryVoteLock()
   #components: readonly (readonly number[])[]
+  /** The components of the direct channel. They are independent of the rings. */
+  #directComponents: readonly (readonly number[])[]
+  readonly #forChannels: ChannelNetwork = {
+    wake: () => this.#wake(),
+    connects: (a, b) =>
+      [a, b].every((member) => channelOf(this.#node(member.nodeid), member)?.sendTo !== undefined) &&
+      this.#directComponents.some(
+        (component) => component.includes(a.nodeid) && component.includes(b.nodeid),
+      ),
+    sendTo: (to, delivery) => {
+      this.#node(to.nodeid).inbox.push({ to, delivery })
+      this.#wake()
+    },
+  }
   #scheduled = false
   #pidLast = 0
   #turn = 0
@@ -65,11 +88,13 @@ export class MemoryNetwork {
           daemon: new Daemon(nodeid, driver),
           channels: new Set(),
           withheld: new Set(),
+          inbox: [],
           detection: { ms: 0, listeners: new Set() },
         },
       ]),
     )
     this.#components = [options.nodes]
+    this.#directComponents = this.#components
     this.#formRings()
   }
 
@@ -82,7 +107,7 @@ export class MemoryNetwork {
     return {
       nodeid: async () => nodeid,
       voteLock: this.#voteLock,
-      join: (group, listener) => this.#join(node, group, listener),
+      join: (group, listener, direct) => this.#join(node, group, listener, direct),
       configuredNodes: async () => [...this.#nodes.keys()].sort(ascending),
       trackFailureDetection: async (changed) => {
         const { detection } = node
@@ -110,6 +135,21 @@ export class MemoryNetwork {
 
   /** Divides the network into components, which do not reach each other. Each node must be in exactly one. */
   partition(components: readonly (readonly number[])[]): void {
+    this.#checkComponents(components)
+    this.#components = components
+    this.#formRings()
+  }
+
+  /** Like `partition`, but divides only the direct channel. Reads and state transfers between components use the ring. */
+  partitionDirect(components: readonly (readonly number[])[]): void {
+    this.#checkComponents(components)
+    this.#directComponents = components
+    for (const { channels } of this.#nodes.values())
+      for (const channel of channels) channel.updateConnections()
+    this.#wake()
+  }
+
+  #checkComponents(components: readonly (readonly number[])[]): void {
     const areLists = Array.isArray(components) && components.every(Array.isArray)
     const named = areLists ? components.flat().sort(ascending) : []
     const all = [...this.#nodes.keys()].sort(ascending)
@@ -118,13 +158,13 @@ export class MemoryNetwork {
         `The components must be lists of node ids that contain each of the nodes ${all} once (got ${inspect(components)})`,
       )
     }
-    this.#components = components
-    this.#formRings()
   }
 
-  /** Connects all nodes. */
+  /** Connects all nodes, in the ring and on the direct channel. */
   heal(): void {
-    this.partition([[...this.#nodes.keys()]])
+    const all = [[...this.#nodes.keys()]]
+    this.partitionDirect(all)
+    this.partition(all)
   }
 
   /**
@@ -166,8 +206,7 @@ export class MemoryNetwork {
 
   /** Ends a membership as if its process had died. The code of the process still runs, but it can send nothing. */
   killProcess(member: Member): void {
-    const channels = [...this.#node(member.nodeid).channels]
-    const victim = channels.find((channel) => sameMember(channel.self, member))
+    const victim = channelOf(this.#node(member.nodeid), member)
     if (victim === undefined) badOption(`There is no process ${member.pid} on node ${member.nodeid}`)
     victim.end('process-died')
   }
@@ -200,13 +239,25 @@ export class MemoryNetwork {
     while (this.#rotate());
   }
 
-  async #join(node: Node, group: string, listener: TransportListener): Promise<Channel> {
+  async #join(
+    node: Node,
+    group: string,
+    listener: TransportListener,
+    direct?: DirectListener,
+  ): Promise<Channel> {
     checkGroupName(group)
     const { daemon, channels } = node
     if (!daemon.alive)
       throw new Error(`The daemon of node ${daemon.nodeid} is down; restart the node to join.`)
     const self = { nodeid: daemon.nodeid, pid: ++this.#pidLast }
-    const channel = new MemoryChannel(node, self, group, listener, this.#options, () => this.#wake())
+    const channel = new MemoryChannel(
+      node,
+      self,
+      group,
+      { listener, direct },
+      this.#options,
+      this.#forChannels,
+    )
     channels.add(channel)
     channel.connect()
     return channel.joined
@@ -251,6 +302,10 @@ export class MemoryNetwork {
         node.daemon.receive(next)
         happened = true
       }
+      while (firstDirect(node) !== -1) {
+        receiveDirect(node)
+        happened = true
+      }
     }
     for (const { channels } of nodes) {
       for (const channel of channels) happened = channel.readQuorum() || happened
@@ -268,6 +323,7 @@ export class MemoryNetwork {
       if (mayOrder(daemon)) steps.push(() => daemon.order())
       const next = firstReceivable(node)
       if (next !== undefined) steps.push(() => daemon.receive(next))
+      if (firstDirect(node) !== -1) steps.push(() => receiveDirect(node))
       for (const channel of channels) {
         if (channel.hasUnreadQuorum) steps.push(() => channel.readQuorum())
         if (channel.hasEvents) steps.push(() => channel.dispatch())
@@ -296,6 +352,18 @@ function firstReceivable({ daemon, withheld }: MemoryNode): number | undefined {
     if (daemon.canReceive(position, daemons)) return position
   }
   return undefined
+}
+
+const channelOf = ({ channels }: Node, member: Member): MemoryChannel | undefined =>
+  [...channels].find(({ self }) => sameMember(self, member))
+
+/** Returns the place of the oldest direct message that the node can receive now, or -1. */
+const firstDirect = ({ inbox, withheld }: MemoryNode): number =>
+  inbox.findIndex(({ delivery }) => !withheld.has(delivery.from.nodeid))
+
+function receiveDirect(node: MemoryNode): void {
+  for (const { to, delivery } of node.inbox.splice(firstDirect(node), 1))
+    channelOf(node, to)?.receiveDirect(delivery)
 }
 
 function ascending(a: number, b: number): number {

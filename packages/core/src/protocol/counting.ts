@@ -40,3 +40,7 @@ export function reachedByEnough(
   }
   return lowest
 }
+
+/** Whether the voters for which `has` returns true are as many as a commit needs. */
+export const isEnough = (install: Install, has: (nodeid: number) => boolean): boolean =>
+  reachedByEnough(install, (nodeid) => Number(has(nodeid))) === 1

@@ -4,15 +4,29 @@ import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'
 import { type Chain, type Index, samePosition } from '../model/entry.ts'
 import { isQuorum } from '../model/group.ts'
-import type { Incarnation, Process } from '../model/identity.ts'
+import type { Process } from '../model/identity.ts'
 import type { EntriesMessage, Fetch, PartialSnapshot, SnapshotMessage } from '../wire/messages.ts'
 import { participantOf } from './counting.ts'
+import { sendTo } from './direct.ts'
 import type { InputOf } from './input.ts'
 import { reportObstacle, send } from './output.ts'
-import type { ChunksWanted, DonorState, InstalledState, State } from './state.ts'
+import { type ChunksWanted, type DonorState, type InstalledState, memberKey, type State } from './state.ts'
 
-/** Answers a FETCH with entries, a snapshot or MISMATCH. */
-export function onFetch(state: State, from: Process, request: Fetch): void {
+/** Responds to a FETCH of the direct channel, or keeps it if it has overtaken the INSTALL (R8.13). */
+export function onDirectFetch(state: State, from: Process, request: Fetch): void {
+  const { promise, installed } = state
+  const isEarly = installed === null && promise !== null && sameBallot(promise.ballot, request.ballot)
+  if (isEarly) promise.earlyFetches.set(memberKey(from), { from, request })
+  else onFetch(state, from, request, true)
+}
+
+export function serveEarlyFetches(state: State): void {
+  for (const { from, request } of state.promise?.earlyFetches.values() ?? [])
+    onFetch(state, from, request, true)
+}
+
+/** Responds to a FETCH with entries, a snapshot or MISMATCH. */
+export function onFetch(state: State, from: Process, request: Fetch, isDirect = false): void {
   const { active, installed, epoch, log, self } = state
   if (!active || !sameBallot(epoch.ballot, request.ballot) || request.donor !== self.incarnation) return
   if (installed === null || participantOf(installed, from) === undefined) return
@@ -23,10 +37,10 @@ export function onFetch(state: State, from: Process, request: Fetch): void {
       send(state, { type: 'mismatch', ballot, joiner: from.incarnation, index, chain })
     return
   }
-  const credit = Math.min(request.credit, roomFor(state, from))
+  const credit = Math.min(request.credit, isDirect ? state.limits.chunksInFlightMax : roomFor(state, from))
   if (credit <= 0) return
   const { partial, machineVersionMin } = request
-  const wanted = { joiner: from.incarnation, partial, credit, machineVersionMin }
+  const wanted = { joiner: from, isDirect, partial, credit, machineVersionMin }
   if (own !== undefined && versionAfter(state, request.index) >= machineVersionMin)
     sendEntries(state, wanted, request)
   else if (versionAfter(state, state.commit) >= machineVersionMin) sendSnapshot(state, wanted, request.index)
@@ -57,15 +71,22 @@ function onJoinerTooNew(state: State, { nodeid }: Process): void {
  */
 const versionAfter = ({ log }: State, index: Index): number => log.versionsAt(Math.max(index, 1)).machine
 
-/** Returns how many more chunks may be in flight for a joiner, however often it asks (R8.10). */
+/** Returns how many more chunks may be in the ring for a joiner, however often it asks (R8.10). */
 function roomFor({ installed, limits }: State, { incarnation }: Process): number {
   const inFlight = installed?.chunksFor.filter((joiner) => joiner === incarnation).length ?? 0
   return limits.chunksInFlightMax - inFlight
 }
 
-function sendTo(state: State, joiner: Incarnation, chunk: EntriesMessage | SnapshotMessage): void {
-  state.installed?.chunksFor.push(joiner)
-  send(state, chunk)
+function sendChunk(
+  state: State,
+  { joiner, isDirect }: ChunksWanted,
+  chunk: EntriesMessage | SnapshotMessage,
+): void {
+  if (isDirect) sendTo(state, joiner, chunk)
+  else {
+    state.installed?.chunksFor.push(joiner.incarnation)
+    send(state, chunk)
+  }
 }
 
 /** Notes that a chunk of this donor is no longer in flight. */
@@ -91,7 +112,7 @@ function sendEntries(state: State, wanted: ChunksWanted, { index, upTo }: Fetch)
     const { log, commit, epoch } = state
     const entries = chunkOf(state, after, end)
     const from = { index: after, chain: log.chainAt(after) as Chain }
-    sendTo(state, wanted.joiner, { type: 'entries', ballot: epoch.ballot, from, commit, entries })
+    sendChunk(state, wanted, { type: 'entries', ballot: epoch.ballot, from, commit, entries })
     after += entries.length
     left -= 1
   } while (left > 0 && after < end)
@@ -140,7 +161,7 @@ function offsetIn({ at, bytes, digest }: DonorState, partial: PartialSnapshot | 
 
 /** Sends the encoded chunks. If the joiner accepts more, asks the machine for the next one (R8.11). */
 function sendChunks(state: State, donor: DonorState, wanted: ChunksWanted): void {
-  const { joiner, partial, credit } = wanted
+  const { partial, credit } = wanted
   const { at: snapshot, versions, source } = donor
   const { commit, epoch } = state
   const { chunkBytesMax } = state.limits
@@ -155,7 +176,7 @@ function sendChunks(state: State, donor: DonorState, wanted: ChunksWanted): void
     const place = Math.floor(offset / chunkBytesMax)
     const bytes = (donor.chunks[place] as Uint8Array).subarray(offset % chunkBytesMax)
     const digest = place === donor.chunks.length - 1 ? donor.digest : null
-    sendTo(state, joiner, { ...shared, offset, bytes, digest })
+    sendChunk(state, wanted, { ...shared, offset, bytes, digest })
     offset += bytes.length
   }
 }

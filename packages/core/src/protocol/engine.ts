@@ -3,17 +3,34 @@
 
 import type { Ballot } from '../model/ballot.ts'
 import { type Process, sameProcess } from '../model/identity.ts'
-import type { Message, Received } from '../wire/messages.ts'
+import type { Ask, DirectMessage, IndexMessage, Message, Received } from '../wire/messages.ts'
 import { onPropose } from './append.ts'
+import { participantOf } from './counting.ts'
 import { onDigest, onOwnDigest } from './digests.ts'
+import { noteConnections } from './direct.ts'
 import { leaveIfDiskLags, onCompact, onSave, onStored, persist } from './disk.ts'
-import { dropSnapshot, forgetOld, onEncodedChunk, onFetch, onOwnChunk, onSnapshot } from './donor.ts'
+import {
+  dropSnapshot,
+  forgetOld,
+  onDirectFetch,
+  onEncodedChunk,
+  onFetch,
+  onOwnChunk,
+  onSnapshot,
+} from './donor.ts'
 import { onAck } from './epoch.ts'
 import type { AppliedInput, Input, InputOf } from './input.ts'
-import { continueFetching, onEntries, onMismatch, onSnapshotChunk, onStall } from './joiner.ts'
+import {
+  continueFetching,
+  onEntries,
+  onMismatch,
+  onSnapshotChunk,
+  onStall,
+  refetchIfDisconnected,
+} from './joiner.ts'
 import { notify, type Output, stop } from './output.ts'
 import { noteSession, onSubmit, onWithdraw, sendProposals } from './proposals.ts'
-import { onProbe, onRead, onSeen, sendReads } from './reads.ts'
+import { onAsk, onIndex, onProbe, onRead, onReadsLate, onSeen, readsDueMs, sendReads } from './reads.ts'
 import { dropOutdatedChange, isChangeDue, onChange } from './round/change.ts'
 import { decide, doubleCollectionTimeout, onPromise, onRefuse, startRound } from './round/coordinator.ts'
 import { onInstall } from './round/install.ts'
@@ -24,7 +41,7 @@ import { mayTakeOver, rankOf, resetTakeover } from './round/takeover.ts'
 import { onTrial, onTried, requestTrial } from './round/trial.ts'
 import { isUpgradeRoundDue } from './round/upgrade.ts'
 import { onDown, onQuorum, onUp, onView } from './round/view.ts'
-import { type EngineOptions, State } from './state.ts'
+import { type EngineOptions, type InstalledState, State } from './state.ts'
 import { noteAppliedTime, onWall, tickDueMs } from './time.ts'
 import { BrokenInvariant } from './transitions.ts'
 
@@ -82,8 +99,10 @@ const handlers: { readonly [Type in Input['type']]: (state: State, input: InputO
   view: onView,
   quorum: onQuorum,
   message: (state, { received }) => receive(state, received),
+  direct: (state, { received }) => receiveDirect(state, received),
   connections(state, { members }) {
-    state.connections = members
+    noteConnections(state, members)
+    refetchIfDisconnected(state)
   },
   up: onUp,
   down: onDown,
@@ -113,13 +132,16 @@ const handlers: { readonly [Type in Input['type']]: (state: State, input: InputO
   save: onSave,
 }
 
-const receivers: {
-  readonly [Type in Message['type']]: (
+type Receivers<Messages extends Message> = {
+  readonly [Type in Messages['type']]: (
     state: State,
     from: Process,
     message: Extract<Message, { type: Type }>,
   ) => void
-} = {
+}
+
+/** Each way ignores the messages that it does not list (R4.10). */
+const receivers: Receivers<Exclude<Message, Ask | IndexMessage>> = {
   prepare: onPrepare,
   promise: onPromise,
   refuse: onRefuse,
@@ -138,18 +160,40 @@ const receivers: {
   mismatch: onMismatch,
 }
 
+const directReceivers: Receivers<DirectMessage> = {
+  ask: onAsk,
+  index: onIndex,
+  fetch: onDirectFetch,
+  entries: onEntries,
+  snapshot: onSnapshotChunk,
+}
+
+function dispatch(table: Partial<Receivers<Message>>, state: State, { from, message }: Received): void {
+  const receiver = table[message.type] as
+    | ((state: State, from: Process, message: Message) => void)
+    | undefined
+  receiver?.(state, from, message)
+}
+
+function receiveDirect(state: State, received: Received): void {
+  const { installed } = state
+  if (installed !== null && participantOf(installed, received.from) !== undefined)
+    installed.silent.delete(received.from.incarnation)
+  dispatch(directReceivers, state, received)
+}
+
 /** A ballot number may rise by at most this much at once (R5.3). 2^40 rounds at ten per second take 3,000 years. */
 const ballotLeapMax = 2 ** 40
 
 const isAbsurd = ({ highestBallotNumber, promised }: State, { number }: Ballot): boolean =>
   number > Math.max(highestBallotNumber, promised.number) + ballotLeapMax
 
-function receive(state: State, { from, message }: Received): void {
+function receive(state: State, received: Received): void {
+  const { from, message } = received
   if ('ballot' in message && isAbsurd(state, message.ballot)) return
   if ('promised' in message && isAbsurd(state, message.promised)) return
   if ('voters' in message && isImpostor(state, from, message)) return
-  const receiver = receivers[message.type] as (state: State, from: Process, message: Message) => void
-  receiver(state, from, message)
+  dispatch(receivers, state, received)
 }
 
 function onApplied(state: State, applied: AppliedInput): void {
@@ -208,6 +252,7 @@ function deadlineOf(state: State): number {
     state.joiner?.askAgainAtMs ?? never,
     state.donor?.dropAtMs ?? never,
     tickDueMs(state) ?? never,
+    readsDueMs(state) ?? never,
   )
 }
 
@@ -222,6 +267,7 @@ function onTime(state: State): void {
   if (joiner !== null && joiner.askAgainAtMs <= nowMs) onStall(state, joiner)
   if (donor !== null && donor.dropAtMs <= nowMs) dropSnapshot(state)
   if ((tickDueMs(state) ?? never) <= nowMs) state.tickDue = true
+  if ((readsDueMs(state) ?? never) <= nowMs) onReadsLate(state, state.installed as InstalledState)
 }
 
 /** Returns the time at which the collection timeout of this replica's own round expires. */

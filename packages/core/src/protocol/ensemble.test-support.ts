@@ -60,10 +60,12 @@ export function runs(
 export class Ensemble {
   /** Processes by id. Process 102 is another process on node 2. */
   readonly actors = new Map<number, Actor>()
-  /** Messages as `2: promise 1.1`, and notices as `3! adopted 1.1`. */
+  /** Messages as `2: promise 1.1`, direct messages as `2 > 1: ask`, and notices as `3! adopted 1.1`. */
   readonly transcript: string[] = []
   /** Returns true if the message is lost on its way to the member `to`. */
   lose: (to: number, from: number, message: Message) => boolean = () => false
+  /** Direct messages that were sent and not yet delivered. A test may reorder or drop them. */
+  readonly direct: { readonly from: number; readonly to: number; readonly message: Message }[] = []
   /** Returns the reason that the transport of `to` reports when members leave its view. */
   reasonFor: (to: number) => LeaveReason = () => 'node-lost'
   /** Called for each new engine, before its first step. */
@@ -180,6 +182,24 @@ export class Ensemble {
     const before = this.actor(id).state.view?.members ?? []
     const left = before.filter((member) => !next.some((each) => sameMember(each, member)))
     return left.map((member) => ({ ...member, reason: this.reasonFor(id) }))
+  }
+
+  /** Connects these members on the direct channel, and disconnects all others. At first, none is connected. */
+  connect(ids: readonly number[]): void {
+    for (const id of this.actors.keys()) {
+      const peers = ids.includes(id) ? ids.filter((other) => other !== id) : []
+      this.input(id, { type: 'connections', members: peers.map((peer) => this.actor(peer).member) })
+    }
+  }
+
+  /** Delivers direct messages until none is in flight, or until `count` were delivered. */
+  deliverDirect(count = Number.POSITIVE_INFINITY): void {
+    for (let left = count; left > 0; left--) {
+      const next = this.direct.shift()
+      if (next === undefined) return
+      const { from, to, message } = next
+      this.input(to, { type: 'direct', received: { from: this.actor(from).state.self, message } })
+    }
   }
 
   /** Notifies the given members whether their ring is quorate. */
@@ -335,6 +355,10 @@ export class Ensemble {
   #perform(actor: Actor, outputs: readonly Output[]): void {
     for (const output of outputs) {
       if (output.type === 'send') this.#send(actor, output.message)
+      if (output.type === 'send-to') {
+        this.direct.push({ from: actor.id, to: output.to.pid, message: output.message })
+        this.transcript.push(`${actor.id} > ${output.to.pid}: ${describeMessage(output.message)}`)
+      }
       const input = actor.perform(output, (line) => this.transcript.push(line))
       if (input !== null) this.#inputs.push({ actor, input })
     }

@@ -17,7 +17,7 @@ import { currentEpoch, epochOfVoter, participantOf, reachedByEnough } from './co
 import { forgetDigests } from './digests.ts'
 import { notify, send } from './output.ts'
 import { noteCommitted, noteUncommitted, scheduleOpenCommands } from './proposals.ts'
-import { answerReads, retryOpenReads } from './reads.ts'
+import { retryOpenReads, serveReads } from './reads.ts'
 import { refuse } from './round/refuse.ts'
 import { resetTakeover } from './round/takeover.ts'
 import { mayContinueUpgrade } from './round/upgrade.ts'
@@ -71,11 +71,9 @@ function viewEntry(install: Install): Unchained {
  * The entries in between must then be the first ones of the epoch (R8.6).
  */
 export function leadsTo(install: Install, queue: readonly QueuedProposal[], end: Position): boolean {
-  const covered = end.index - install.base
-  const entries = epochEntries(install, queue)
-  if (covered > entries.length) return false
+  const covered = epochEntries(install, queue).slice(0, end.index - install.base)
   let { chain } = install
-  for (const { payload } of entries.slice(0, covered)) chain = chainAfter(chain, payload)
+  for (const { payload } of covered) chain = chainAfter(chain, payload)
   return chain === end.chain
 }
 
@@ -139,7 +137,7 @@ function tryCommit(state: State): void {
     noteFirstCommit(state)
   if (index <= state.commit) return
   commitUpTo(state, index)
-  answerReads(state)
+  serveReads(state)
 }
 
 /** Notes that an entry of the epoch is committed. In a joint epoch, the takeover timer runs from now on (R5.40). */

@@ -22,6 +22,8 @@ export type Input =
   /** Corosync's quorum service says whether `ring` is quorate. */
   | { readonly type: 'quorum'; readonly ring: RingId; readonly quorate: boolean }
   | { readonly type: 'message'; readonly received: Received }
+  /** A message of the direct channel. */
+  | { readonly type: 'direct'; readonly received: Received }
   /** The direct channel has connections to these members now. */
   | { readonly type: 'connections'; readonly members: readonly Member[] }
   /** The process has become a member: for the first time, or again after `down`. */
@@ -49,8 +51,11 @@ export type Input =
   | { readonly type: 'submit'; readonly request: number; readonly command: Uint8Array }
   /** The application cancels a command. This has no effect once the command has a number. */
   | { readonly type: 'withdraw'; readonly request: number }
-  /** The application requests a linearizable read. The output `readable` names it by this number. */
-  | { readonly type: 'read'; readonly read: number }
+  /**
+   * The application requests a linearizable read. The output `readable` names it by this number. With `viaRing`, only a
+   * PROBE serves it (R12.9).
+   */
+  | { readonly type: 'read'; readonly read: number; readonly viaRing?: boolean }
   /** A fencing report: all processes that ran on node `nodeid` until `agoMs` ago have ended (R5.22). */
   | { readonly type: 'fenced'; readonly nodeid: number; readonly agoMs: number }
   | { readonly type: 'force'; readonly force: Force }

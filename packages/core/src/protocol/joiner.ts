@@ -4,9 +4,10 @@ import { RunningDigest } from '../digest.ts'
 import { sameBallot } from '../model/ballot.ts'
 import { beginning, type Chain, chainAfter, type Index, type Position, samePosition } from '../model/entry.ts'
 import type { Incarnation, Process } from '../model/identity.ts'
-import type { EntriesMessage, Install, Mismatch, SnapshotMessage } from '../wire/messages.ts'
+import type { EntriesMessage, Fetch, Install, Mismatch, SnapshotMessage } from '../wire/messages.ts'
 import { participantOf } from './counting.ts'
 import { forgetDigests } from './digests.ts'
+import { isConnected, isResponsive, sendTo } from './direct.ts'
 import { mustPauseFetching, persist, persistChunk } from './disk.ts'
 import { stallCollectionsMax } from './donor.ts'
 import { adopt, commitUpTo, leadsTo } from './epoch.ts'
@@ -31,6 +32,7 @@ export function beginJoining(state: State): void {
     at: startOf(state, install),
     donorTurn: firstDonor(state, install),
     asked: null,
+    isDirect: false,
     askAgainAtMs: 0,
     waitsForDisk: false,
     stalls: 0,
@@ -69,8 +71,19 @@ function firstDonor(state: State, install: Install): number {
 /** Requests the next chunks, or waits until the disk has caught up (R9.6). */
 function fetchNext(state: State, joiner: JoinerState): void {
   joiner.waitsForDisk = mustPauseFetching(state)
-  if (joiner.waitsForDisk) joiner.askAgainAtMs = Number.POSITIVE_INFINITY
+  if (joiner.waitsForDisk) expectNoChunk(joiner)
   else fetch(state, joiner)
+}
+
+function expectNoChunk(joiner: JoinerState): void {
+  joiner.askAgainAtMs = Number.POSITIVE_INFINITY
+  joiner.isDirect = false
+}
+
+/** Repeats a direct FETCH through the ring if its connection has closed (R8.13). */
+export function refetchIfDisconnected(state: State): void {
+  const { joiner } = state
+  if (joiner?.isDirect && !isConnected(state, joiner.asked as Process)) fetchNext(state, joiner)
 }
 
 /** Requests the next chunks if the disk has caught up (R9.6). */
@@ -85,21 +98,25 @@ export function continueFetching(state: State): void {
 function fetch(state: State, joiner: JoinerState): void {
   const { install } = joiner
   const donors = donorsFor(state, install)
-  const donor = donors[joiner.donorTurn % donors.length]
+  const turn = donors[joiner.donorTurn % donors.length]
+  const donor = install.participants.find(({ incarnation }) => incarnation === turn)
   joiner.askAgainAtMs = askAgainAtMs(state, joiner)
   if (donor === undefined) return
   joiner.asked = donor
+  joiner.isDirect = isResponsive(state, donor)
   joiner.credit = joiner.creditMax
-  send(state, {
+  const request: Fetch = {
     type: 'fetch',
     ballot: install.ballot,
-    donor,
+    donor: donor.incarnation,
     ...joiner.at,
     upTo: joiner.overflowed ? Number.MAX_SAFE_INTEGER : install.base,
     credit: joiner.credit,
     partial: state.partial === null ? null : { ...state.partial.at, bytes: state.partial.bytes },
     machineVersionMin: state.machineVersions.lowest,
-  })
+  }
+  if (joiner.isDirect) sendTo(state, donor, request)
+  else send(state, request)
 }
 
 /** Returns the time at which a joiner asks again if no chunk comes (R8.8). */
@@ -114,14 +131,18 @@ const donorsFor = ({ self }: State, { donors }: Install): readonly Incarnation[]
 
 /**
  * Asks again, because the next chunk is late. If some of the requested chunks have come, requests only that many from
- * now on (R8.10). Asks the next donor, except if the present one has just sent a part of a snapshot (R8.12).
+ * now on (R8.10). Asks the next donor, except if the present one has just sent a part of a snapshot (R8.12). If a
+ * direct FETCH has brought nothing, asks the same donor through the ring (R8.13).
  */
 export function onStall(state: State, joiner: JoinerState): void {
   const { partial } = state
   const sent = joiner.creditMax - joiner.credit
   if (sent > 0) joiner.creditMax = sent
   joiner.stalls += 1
-  if (partial === null || sent === 0) {
+  if (joiner.isDirect && sent === 0) {
+    state.installed?.silent.add((joiner.asked as Process).incarnation)
+    resetTakeover(state)
+  } else if (partial === null || sent === 0) {
     joiner.donorTurn += 1
     if (partial !== null) partial.stalls += 1
   }
@@ -136,7 +157,11 @@ export function enqueue(state: State, joiner: JoinerState, proposal: QueuedPropo
   if (joiner.overflowed) return
   joiner.queue.push(proposal)
   joiner.queuedBytes += proposal.payload.length
-  if (joiner.queuedBytes <= state.limits.queuedBytesMax) return
+  if (joiner.queuedBytes > state.limits.queuedBytesMax) overflow(state, joiner)
+  else if (joiner.at.index > joiner.install.base) complete(state, joiner)
+}
+
+function overflow(state: State, joiner: JoinerState): void {
   joiner.overflowed = true
   joiner.queue.length = 0
   joiner.tail.length = 0
@@ -247,8 +272,16 @@ function endJoining(state: State, { ballot }: Install, reason: 'room' | 'lost'):
   refuse(state, ballot, reason)
 }
 
-/** Adopts the epoch with the fetched entries, or asks for a new round if they show that a message was lost (R8.6). */
-function complete(state: State, { install, queue, tail, at }: JoinerState): void {
+/**
+ * Adopts the epoch with the fetched entries, or asks for a new round if they show that a message was lost (R8.6). If a
+ * snapshot has overtaken PROPOSEs, first waits for them (R8.14).
+ */
+function complete(state: State, joiner: JoinerState): void {
+  const { install, queue, tail, at } = joiner
+  if (at.index > install.base + 1 + queue.length) {
+    expectNoChunk(joiner)
+    return
+  }
   if (!leadsTo(install, queue, at)) {
     endJoining(state, install, 'lost')
     return
@@ -320,7 +353,7 @@ function mayBegin(
   const donors = donorsFor(state, install)
   const isStuck = !donors.includes(partial.donor) || partial.stalls >= donors.length
   const isFirstSinceFetch = credit === creditMax
-  return isStuck && from.incarnation === asked && (!same || isFirstSinceFetch)
+  return isStuck && from.incarnation === asked?.incarnation && (!same || isFirstSinceFetch)
 }
 
 /**

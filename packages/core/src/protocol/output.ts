@@ -2,9 +2,10 @@
 
 import type { Ballot } from '../model/ballot.ts'
 import type { Entry, Index, Position } from '../model/entry.ts'
+import type { Member } from '../model/identity.ts'
 import type { StorageRecord } from '../model/storage-record.ts'
 import type { NameDifference, Versions } from '../model/versions.ts'
-import type { Message } from '../wire/messages.ts'
+import type { DirectMessage, Message } from '../wire/messages.ts'
 import type { State } from './state.ts'
 
 /** Write this in one transaction, then report it with the input `stored`. Without a storage, report it at once. */
@@ -132,6 +133,8 @@ export interface StopOutput {
 export type Output =
   /** Multicast a message, after all earlier ones. */
   | { readonly type: 'send'; readonly message: Message }
+  /** Send a message on the direct channel. It may be lost. */
+  | { readonly type: 'send-to'; readonly to: Member; readonly message: DirectMessage }
   | PersistOutput
   | ApplyOutput
   | RestoreChunkOutput

@@ -1,44 +1,172 @@
-// Linearizable reads (docs/protocol.md, section 12).
+// Linearizable reads (docs/protocol.md, section 12). A read is confirmed by an ASK on the direct channel, or by a PROBE
+// in the ring. The first one to complete serves it.
 
 import { type Ballot, sameBallot } from '../model/ballot.ts'
+import type { Participant } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
-import type { Probe, Seen } from '../wire/messages.ts'
-import { epochOfVoter, participantOf, reachedByEnough } from './counting.ts'
+import type { Ask, IndexMessage, Probe, Seen } from '../wire/messages.ts'
+import { epochOfVoter, isEnough, participantOf, reachedByEnough } from './counting.ts'
+import { isConnected, isResponsive, sendTo } from './direct.ts'
 import type { InputOf } from './input.ts'
 import { send } from './output.ts'
 import { waitsForTime } from './proposals.ts'
-import type { InstalledState, State } from './state.ts'
+import type { AskState, InstalledState, State } from './state.ts'
 import { estimateTime, followVoters, noteVoterTime, toMessageTime } from './time.ts'
 
-/** Lets a read wait for the next PROBE, because it must not share one that was already sent (R12.4). */
-export function onRead(state: State, { read }: InputOf<'read'>): void {
-  state.waitingReads.push(read)
+/** A read that the direct channel has not served within this time also uses the ring (R12.8). */
+export const askTimeoutMs = 25
+
+/** Lets a read wait for the next ASK or PROBE, because it must not share one that was already sent (R12.4). */
+export function onRead(state: State, { read, viaRing }: InputOf<'read'>): void {
+  if (viaRing) state.ringReads.push(read)
+  else state.reads.push({ read, startMs: state.nowMs })
 }
 
-/** At adoption, schedules the reads that the last epoch left open. */
+/** At adoption, drops the PROBE of the last epoch. Its reads share the next one. */
 export function retryOpenReads(state: State): void {
-  if (state.probe !== null) state.waitingReads.unshift(...state.probe.reads)
+  if (state.probe !== null) state.ringReads.unshift(...state.probe.ringReads)
   state.probe = null
 }
 
-/** Sends a PROBE and a SEEN, if they are needed. Called at each flush. */
+/** Sends an ASK, a PROBE and a SEEN, if they are needed. Called at each flush. */
 export function sendReads(state: State): void {
-  const { active, installed, probe, waitingReads } = state
+  const { active, installed, reads } = state
   if (installed === null) return
-  const asks = waitingReads.length > 0 || waitsForTime(state, installed)
-  if (active && probe === null && asks) sendProbe(state, installed)
+  if (active && reads.length > 0) askVoters(state, installed)
+  const hasReads = state.ringReads.length > 0 || installed.ringEnd > reads.start
+  if (active && state.probe === null && (hasReads || waitsForTime(state, installed)))
+    sendProbe(state, installed)
   if (installed.owesSeen) sendSeen(state, installed)
 }
+
+/** Serves the reads that an ASK or a PROBE has confirmed, as far as `commit` allows. */
+export function serveReads(state: State): void {
+  const { active, installed, reads, commit } = state
+  if (!active || installed === null) return
+  const served: number[] = []
+  const serveUpTo = (end: number): void => {
+    for (; reads.start < end; reads.shift()) served.push(reads.at(reads.start).read)
+  }
+  const { confirmed } = installed
+  for (const { end, index } of confirmed) if (commit >= index) serveUpTo(end) // R12.7
+  const { probe } = state
+  if (probe !== null && isSeen(state, installed, probe.number)) {
+    state.probe = null
+    followVoters(state, installed, probe)
+    served.push(...probe.ringReads)
+    serveUpTo(probe.end)
+  }
+  if (served.length === 0) return
+  installed.confirmed = confirmed.filter(({ end }) => end > reads.start)
+  if (installed.ask !== null && installed.ask.end <= reads.start) installed.ask = null
+  state.outputs.push({ type: 'readable', reads: served })
+}
+
+// The direct channel
+
+/** Opens an ASK for new reads. If too few voters are expected to respond, the reads also use the ring (R12.8). */
+function askVoters(state: State, installed: InstalledState): void {
+  const { reads } = state
+  if (Math.max(installed.askedEnd, reads.start) === reads.end) return
+  const responsive = enoughVoters(state, installed, isResponsive)
+  if (responsive === null) installed.ringEnd = reads.end
+  if (installed.ask !== null || enoughVoters(state, installed, isConnected) === null) return
+  const ask: AskState = { number: ++state.lastAsk, end: reads.end, asked: new Set(), indexes: new Map() }
+  installed.ask = ask
+  installed.askedEnd = ask.end
+  sendAsk(state, installed, ask, responsive ?? otherVoters(state, installed))
+  if (participantOf(installed, state.self)?.role === 'voter')
+    noteIndex(state, installed, ask, state.self.nodeid, installed.sentAck)
+}
+
+const otherVoters = ({ self }: State, { install }: InstalledState): Participant[] =>
+  install.participants.filter(({ role, incarnation }) => role === 'voter' && incarnation !== self.incarnation)
+
+/** Returns the first usable voters that, with this replica, are as many as a commit needs; `null` if there are too few. */
+function enoughVoters(
+  state: State,
+  installed: InstalledState,
+  isUsable: (state: State, voter: Process) => boolean,
+): Participant[] | null {
+  const own = participantOf(installed, state.self)?.role === 'voter' ? state.self.nodeid : null
+  const usable = otherVoters(state, installed).filter((voter) => isUsable(state, voter))
+  const chosen: Participant[] = []
+  const has = (nodeid: number): boolean => nodeid === own || chosen.some((voter) => voter.nodeid === nodeid)
+  while (!isEnough(installed.install, has)) {
+    const next = usable.shift()
+    if (next === undefined) return null
+    chosen.push(next)
+  }
+  return chosen
+}
+
+function sendAsk(state: State, { install }: InstalledState, ask: AskState, voters: readonly Process[]): void {
+  for (const voter of voters) {
+    if (ask.indexes.has(voter.nodeid) || !isConnected(state, voter)) continue
+    ask.asked.add(voter)
+    sendTo(state, voter, { type: 'ask', ballot: install.ballot, number: ask.number })
+  }
+}
+
+/** Responds with the highest ack that this voter has handed to the transport (R12.6). */
+export function onAsk(state: State, from: Process, { ballot, number }: Ask): void {
+  const installed = state.active ? epochOfVoter(state, state.self, ballot) : null
+  if (installed === null || participantOf(installed, from) === undefined) return
+  const index = installed.sentAck
+  sendTo(state, from, { type: 'index', ballot, reader: from.incarnation, number, index })
+}
+
+/** Counts a response, if it belongs to the open ASK and comes from a voter of the epoch (R12.7). */
+export function onIndex(state: State, from: Process, { ballot, reader, number, index }: IndexMessage): void {
+  const installed = epochOfVoter(state, from, ballot)
+  if (installed === null || installed.ask === null) return
+  if (reader !== state.self.incarnation || number !== installed.ask.number) return
+  noteIndex(state, installed, installed.ask, from.nodeid, index)
+}
+
+function noteIndex(
+  state: State,
+  installed: InstalledState,
+  ask: AskState,
+  voter: number,
+  index: number,
+): void {
+  ask.indexes.set(voter, index)
+  if (!isEnough(installed.install, (nodeid) => ask.indexes.has(nodeid))) return
+  // Later reads need not wait for this commit before they send their ASK.
+  installed.ask = null
+  installed.confirmed.push({ end: ask.end, index: Math.max(...ask.indexes.values()) })
+  serveReads(state)
+}
+
+/** Returns when the oldest read that relies on the direct channel alone times out; `null` if there is none. */
+export function readsDueMs({ active, installed, reads, epochKnownMs }: State): number | null {
+  if (!active || installed === null) return null
+  const oldest = Math.max(installed.ringEnd, reads.start)
+  if (oldest === reads.end) return null
+  return Math.max(reads.at(oldest).startMs, epochKnownMs ?? 0) + askTimeoutMs
+}
+
+/** Asks all voters, and lets the open reads use the ring, too (R12.8). */
+export function onReadsLate(state: State, installed: InstalledState): void {
+  const { ask, silent } = installed
+  installed.ringEnd = state.reads.end
+  if (ask === null) return
+  for (const { nodeid, incarnation } of ask.asked) if (!ask.indexes.has(nodeid)) silent.add(incarnation)
+  sendAsk(state, installed, ask, otherVoters(state, installed))
+}
+
+// The ring
 
 function sendProbe(state: State, { install: { ballot } }: InstalledState): void {
   const number = ++state.lastProbe
   const timeMs = toMessageTime(estimateTime(state))
-  state.probe = { number, timeMs, reads: state.waitingReads }
-  state.waitingReads = []
+  state.probe = { number, timeMs, end: state.reads.end, ringReads: state.ringReads }
+  state.ringReads = []
   send(state, { type: 'probe', ballot, number, timeMs })
 }
 
-/** Answers the last PROBE of each reader. */
+/** Responds to the last PROBE of each reader. */
 function sendSeen(state: State, installed: InstalledState): void {
   installed.owesSeen = false
   const probes = [...installed.probes].map(([reader, number]) => ({ reader, number }))
@@ -46,7 +174,7 @@ function sendSeen(state: State, installed: InstalledState): void {
   send(state, { type: 'seen', ballot: installed.install.ballot, probes, timeMs })
 }
 
-/** Notes a PROBE, to answer it at the next flush. For our own PROBE, the delivery counts as our SEEN (R12.2). */
+/** Notes a PROBE, to respond at the next flush. For our own PROBE, the delivery counts as our SEEN (R12.2). */
 export function onProbe(state: State, from: Process, probe: Probe): void {
   const { installed, self } = state
   const { ballot, number } = probe
@@ -67,17 +195,11 @@ export function onSeen(state: State, from: Process, seen: Seen): void {
 
 function noteSeen(state: State, from: Process, ballot: Ballot, number: number): void {
   epochOfVoter(state, from, ballot)?.seen.set(from.nodeid, number)
-  answerReads(state)
+  serveReads(state)
 }
 
-/** Answers the reads of the current PROBE if enough voters have seen it, and the base is committed (R12.2, R12.3). */
-export function answerReads(state: State): void {
-  const { active, installed, probe, commit } = state
-  if (!active || installed === null || probe === null) return
-  if (commit < installed.install.base) return
-  const { seen } = installed
-  if (reachedByEnough(installed.install, (nodeid) => seen.get(nodeid) ?? 0) < probe.number) return
-  state.probe = null
-  followVoters(state, installed, probe)
-  if (probe.reads.length > 0) state.outputs.push({ type: 'readable', reads: probe.reads })
+/** Whether enough voters have seen a PROBE, and the base is committed (R12.2, R12.3). */
+function isSeen({ commit }: State, { install, seen }: InstalledState, number: number): boolean {
+  if (commit < install.base) return false
+  return reachedByEnough(install, (nodeid) => seen.get(nodeid) ?? 0) >= number
 }

@@ -1,6 +1,7 @@
 // Everything that an engine knows. Only the handlers of this folder change it.
 
 import type { RunningDigest } from '../digest.ts'
+import { Fifo } from '../fifo.ts'
 import { type Ballot, noBallot } from '../model/ballot.ts'
 import type { Entry, Index, Position, ProposedBody, Unchained, VoterClock } from '../model/entry.ts'
 import { type GroupId, roleUnder, type VoterSet } from '../model/group.ts'
@@ -10,6 +11,7 @@ import type { EpochRecord, StateDigest, StorageRecord } from '../model/storage-r
 import type { AgreedVersions } from '../model/versions.ts'
 import type {
   DigestMessage,
+  Fetch,
   Install,
   MachineVersions,
   PartialSnapshot,
@@ -47,6 +49,8 @@ export interface PromiseState {
   shownEpoch: Ballot | null
   /** The quorum notification that the PROMISE contains. */
   readonly quorum: QuorumNotification | null
+  /** By member key: the last direct FETCH of this ballot that has overtaken the INSTALL (R8.13). */
+  readonly earlyFetches: Map<string, { readonly from: Process; readonly request: Fetch }>
 }
 
 /** A PROMISE that a coordinator has received. */
@@ -99,13 +103,23 @@ export interface InstalledState {
   readonly probes: Map<Incarnation, number>
   /** True if a PROBE still needs its SEEN. */
   owesSeen: boolean
+  /** The ASK that waits for responses. */
+  ask: AskState | null
+  /** The reads before this position of `State.reads` have an ASK of this epoch. */
+  askedEnd: number
+  /** The reads before this position also use the ring (R12.8). */
+  ringEnd: number
+  /** ASKs that have enough responses. The reads before `end` are served once `index` is committed (R12.7). */
+  confirmed: { readonly end: number; readonly index: Index }[]
+  /** Participants that have let a direct request time out, and have sent no direct message since. */
+  readonly silent: Set<Incarnation>
   /** Highest cluster time in INSTALL and in the entries of the epoch (R11.9). */
   timeMs: number
   /** Highest cluster time that each voter node has reported in PROBE or SEEN. */
   readonly voterTimes: Map<number, number>
   /** Highest cluster time reached by as many voters as a commit needs. */
   votersMs: number
-  /** For each chunk that this replica has in flight, the joiner that requested it, in the order of sending. */
+  /** For each chunk that this replica has in flight in the ring, the joiner that requested it, in the order of sending. */
   readonly chunksFor: Incarnation[]
 }
 
@@ -125,7 +139,9 @@ export interface JoinerState {
   /** Place of the donor to ask. This number only grows, so use it modulo the number of donors. */
   donorTurn: number
   /** The donor that was asked last. */
-  asked: Incarnation | null
+  asked: Process | null
+  /** True while this replica waits for chunks that it has requested on the direct channel (R8.13). */
+  isDirect: boolean
   /** When to ask again if no chunk has come. */
   askAgainAtMs: number
   /** True while the joiner requests nothing, because too many writes wait for the disk (R9.6). */
@@ -171,7 +187,9 @@ export interface DonorState {
 
 /** The chunks that a joiner has requested and not received yet. */
 export interface ChunksWanted {
-  readonly joiner: Incarnation
+  readonly joiner: Process
+  /** True if the request came on the direct channel. The chunks take the same way (R8.13). */
+  readonly isDirect: boolean
   readonly partial: PartialSnapshot | null
   /** Number of chunks that the joiner still accepts. */
   readonly credit: number
@@ -202,11 +220,23 @@ export interface OpenCommand {
   readonly session: Index
 }
 
-/** A PROBE in flight, and the reads that wait for it. */
+/** A PROBE in flight. */
 export interface ProbeState {
   readonly number: number
   readonly timeMs: number
-  readonly reads: number[]
+  /** The PROBE serves the reads before this position of `State.reads`, and `ringReads`. */
+  readonly end: number
+  readonly ringReads: readonly number[]
+}
+
+/** An ASK in flight. */
+export interface AskState {
+  readonly number: number
+  /** The ASK serves the reads before this position of `State.reads`. */
+  readonly end: number
+  readonly asked: Set<Process>
+  /** The response of each voter node. */
+  readonly indexes: Map<number, Index>
 }
 
 export interface EngineOptions extends ReplicaBounds {
@@ -397,10 +427,13 @@ export class State {
   tickIndex: Index = 0
 
   // Linearizable reads
-  /** Reads that have no PROBE yet. */
-  waitingReads: number[] = []
+  /** Open reads that an ASK or a PROBE may serve, in the order of their start. */
+  readonly reads: Fifo<{ readonly read: number; readonly startMs: number }> = new Fifo()
+  /** Reads that only a PROBE may serve, and that have none yet (R12.9). */
+  ringReads: number[] = []
   probe: ProbeState | null = null
   lastProbe = 0
+  lastAsk = 0
 
   // Digests
   /** Digests by index and reporting process, this one included. */

@@ -12,7 +12,7 @@ import { digestFormat } from '../model/storage-record.ts'
 import type { AgreedVersions } from '../model/versions.ts'
 import type { CancelTimer, Clock } from '../ports/clock.ts'
 import type { StorageWrite, Stored } from '../ports/storage.ts'
-import type { Delivery, DirectEvent, TransportEvent, View } from '../ports/transport.ts'
+import type { Delivery, DirectDelivery, DirectEvent, TransportEvent, View } from '../ports/transport.ts'
 import { Engine } from '../protocol/engine.ts'
 import type { Input, InputOf } from '../protocol/input.ts'
 import type {
@@ -66,6 +66,8 @@ export interface LoopPorts {
   readonly storage: LoopStorage | null
   /** Sends a message, as `Channel.send` does. */
   send(bytes: Uint8Array): boolean
+  /** Sends a message on the direct channel, as `Channel.sendTo` does. */
+  sendTo?(member: Member, bytes: Uint8Array): void
   /**
    * Asks the owner of the loop to call `flush` once no more events or inputs are waiting.
    *
@@ -127,7 +129,7 @@ export class Loop {
   readonly #outbox: Outbox
   readonly #inputs: Input[] = []
   readonly #events: Handlers<TransportEvent | DirectEvent> = {
-    direct: () => {},
+    direct: (event) => this.#message(event),
     connections: (event) => this.input(event),
     message: (event) => this.#message(event),
     view: (event) => this.#view(event),
@@ -141,6 +143,7 @@ export class Loop {
   }
   readonly #outputs: Handlers<Output> = {
     send: ({ message }) => this.#outbox.send(message.type, encodeMessage(this.#sender(), message)),
+    'send-to': ({ to, message }) => this.#ports.sendTo?.(to, encodeMessage(this.#sender(), message)),
     persist: (output) => this.#persist(output),
     apply: (output) => this.#apply(output),
     'restore-chunk': (output) => this.#restoreChunk(output),
@@ -279,13 +282,13 @@ export class Loop {
     if (quorate !== null) this.input({ type: 'quorum', ring, quorate })
   }
 
-  #message({ from, bytes }: Delivery): void {
+  #message({ type, from, bytes }: Delivery | DirectDelivery): void {
     const decoded = decodeMessage(bytes)
     if (!decoded.ok) this.unreadable[decoded.reason] += 1
     else if (!isApplicable(decoded.message)) this.unreadable.damaged += 1
     else {
       const { incarnation, message } = decoded
-      this.input({ type: 'message', received: { from: { ...from, incarnation }, message } })
+      this.input({ type, received: { from: { ...from, incarnation }, message } })
     }
   }
 

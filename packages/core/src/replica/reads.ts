@@ -13,10 +13,15 @@ interface ReadsOptions {
   input(input: Input): void
 }
 
+interface OpenRead {
+  readonly viaRing: boolean
+  /** Serves the read from the current state, or rejects it with an error. */
+  settle(error?: Error): void
+}
+
 export class Reads {
   readonly #options: ReadsOptions
-  /** Functions that answer the reads from the present state, or reject them with an error. */
-  readonly #open = new TransientMap<number, (error?: Error) => void>()
+  readonly #open = new TransientMap<number, OpenRead>()
   /** Reads whose callers gave up before the engine answered. They count towards the limit. */
   readonly #abandoned = new Set<number>()
   #last = 0
@@ -29,7 +34,7 @@ export class Reads {
     return this.#open.size
   }
 
-  read<T>(select: () => T, call: CallOptions): Promise<T> {
+  read<T>(select: () => T, call: CallOptions, viaRing: boolean): Promise<T> {
     return new Promise((resolve, reject) => {
       checkCallOptions(call)
       throwIfAborted(call)
@@ -40,7 +45,7 @@ export class Reads {
       const disarm = onGiveUp(this.#options.clock, call, (reason, cause) => {
         this.#abandon(read, givenUp(reason, cause, 'before the read was answered'))
       })
-      this.#open.set(read, (error) => {
+      const settle = (error?: Error): void => {
         disarm()
         try {
           if (error !== undefined) throw error
@@ -48,24 +53,25 @@ export class Reads {
         } catch (thrown) {
           reject(thrown)
         }
-      })
-      this.#options.input({ type: 'read', read })
+      }
+      this.#open.set(read, { viaRing, settle })
+      this.#options.input({ type: 'read', read, viaRing })
     })
   }
 
   readable(reads: readonly number[]): void {
     for (const read of reads) {
-      const answer = this.#open.get(read)
+      const open = this.#open.get(read)
       this.#open.delete(read)
       this.#abandoned.delete(read)
-      answer?.()
+      open?.settle()
     }
   }
 
   /** Sends all open reads again, after the replica has started over. */
   resubmit(): void {
     this.#abandoned.clear()
-    for (const read of this.#open.keys()) this.#options.input({ type: 'read', read })
+    for (const [read, { viaRing }] of this.#open) this.#options.input({ type: 'read', read, viaRing })
   }
 
   fail(error: QuorateError): void {
@@ -73,10 +79,10 @@ export class Reads {
   }
 
   #abandon(read: number, error: Error): void {
-    const answer = this.#open.get(read)
-    if (answer === undefined) return
+    const open = this.#open.get(read)
+    if (open === undefined) return
     this.#open.delete(read)
     this.#abandoned.add(read)
-    answer(error)
+    open.settle(error)
   }
 }

@@ -251,6 +251,17 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
+   * Like `barrier`, but always takes a round trip through the ring. Use it for health checks: other reads use the
+   * direct channel, and so can succeed while Corosync hangs. It also corrects `status.nowMs` after a leap of this
+   * node's clock (R12.9).
+   *
+   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`
+   */
+  probe(call: CallOptions = {}): Promise<void> {
+    return this.#runtime.read(() => undefined, call, true)
+  }
+
+  /**
    * Calls `listener` whenever the value that `select` returns has changed. Returns a function that ends the
    * subscription.
    *

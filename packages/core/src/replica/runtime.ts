@@ -267,9 +267,9 @@ export class ReplicaRuntime {
     return this.#answer(this.#submit(view, name, input, call))
   }
 
-  read<T>(select: () => T, call: CallOptions): Promise<T> {
+  read<T>(select: () => T, call: CallOptions, viaRing = false): Promise<T> {
     forbidInMachine('replica.read', 'it is answered later. Use the state that the reducer gets')
-    return this.#answer(this.#read(select, call))
+    return this.#answer(this.#read(select, call, viaRing))
   }
 
   ready(call: CallOptions): Promise<void> {
@@ -288,10 +288,10 @@ export class ReplicaRuntime {
     )
   }
 
-  #read<T>(select: () => T, call: CallOptions): Promise<T> {
+  #read<T>(select: () => T, call: CallOptions, viaRing: boolean): Promise<T> {
     if (this.ended !== null) return Promise.reject(copyOf(this.ended))
     if (this.participation.quorumLost) return Promise.reject(noQuorum(this.participation))
-    return this.reads.read(select, call)
+    return this.reads.read(select, call, viaRing)
   }
 
   async #ready(call: CallOptions): Promise<void> {
@@ -515,6 +515,7 @@ export class ReplicaRuntime {
       clock,
       storage,
       send: (bytes: Uint8Array) => channel.send(bytes),
+      sendTo: (member: Member, bytes: Uint8Array) => channel.sendTo?.(member, bytes),
       wake: (isUrgent: boolean) => this.#wake(isUrgent),
     }
     const listener: LoopListener = {

@@ -182,6 +182,15 @@ const formats: { readonly [T in Message['type']]: Format<Extract<Message, { read
     timeMs: field.time,
   }),
 
+  ask: fixed(15, 'ask', { ballot: field.ballot, number: field.ordinal }),
+
+  index: fixed(16, 'index', {
+    ballot: field.ballot,
+    reader: field.incarnation,
+    number: field.ordinal,
+    index: field.index,
+  }),
+
   digest: fixed(11, 'digest', {
     group: field.group,
     index: field.index,

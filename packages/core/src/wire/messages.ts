@@ -178,6 +178,24 @@ export interface Seen {
   readonly timeMs: number
 }
 
+/** Asks a voter for its highest ack, for linearizable reads. Sent on the direct channel (R12.6). */
+export interface Ask {
+  readonly type: 'ask'
+  readonly ballot: Ballot
+  /** Running number of the sender's ASKs. */
+  readonly number: number
+}
+
+/** A voter's response to the ASK `number` of `reader`. */
+export interface IndexMessage {
+  readonly type: 'index'
+  readonly ballot: Ballot
+  readonly reader: Incarnation
+  readonly number: number
+  /** Highest index that the voter has acked in the epoch, but at least the base. */
+  readonly index: Index
+}
+
 /** Asks a donor for the entries after `index`. */
 export interface Fetch extends Position {
   readonly type: 'fetch'
@@ -247,11 +265,16 @@ export type Message =
   | Ack
   | Probe
   | Seen
+  | Ask
+  | IndexMessage
   | Fetch
   | EntriesMessage
   | SnapshotMessage
   | Mismatch
   | DigestMessage
+
+/** The messages that the direct channel may carry. None of them depends on the ring's order (R4.10). */
+export type DirectMessage = Ask | IndexMessage | Fetch | EntriesMessage | SnapshotMessage
 
 export interface Received {
   readonly from: Process

@@ -196,6 +196,8 @@ export const samples: Readonly<Record<string, Message>> = {
   'propose-clock': propose({ type: 'clock', timeMs: 0, nodeid: 1, aheadMs: 0 }),
   ack: { type: 'ack', ballot: largestBallot, index: largestIndex, chain: chain(largest) },
   probe: { type: 'probe', ballot, number: largestIndex, timeMs: largestTime },
+  ask: { type: 'ask', ballot, number: largestIndex },
+  index: { type: 'index', ballot, reader: incarnation, number: 1, index: largestIndex },
   seen: {
     type: 'seen',
     ballot,

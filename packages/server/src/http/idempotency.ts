@@ -49,7 +49,7 @@ export function timeRoute(app: Routes, node: ServiceNode): void {
   const time = z.object({ nowMs: z.int().describe('Milliseconds of cluster time') })
   const readTime = async (): Promise<z.output<typeof time>> => {
     // The estimate of a replica without a majority may be far from the group's time.
-    await node.barrier()
+    await node.probe()
     return { nowMs: Math.floor(node.replica.status.nowMs) }
   }
   const prepareCall = () => () => readTime().then(JSON.stringify)

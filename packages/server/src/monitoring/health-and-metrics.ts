@@ -21,7 +21,7 @@ export function monitoringRoutes(app: Routes, node: ServiceNode): void {
     },
     async () => {
       try {
-        await node.barrier()
+        await node.probe()
       } catch (error) {
         if (error instanceof QuorateError) throw new RequestError(503, ...whyNot(replica.status))
         throw error

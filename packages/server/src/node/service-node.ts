@@ -179,6 +179,12 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.replica.barrier({ deadlineMs: this.limits.deadlineMs })
   }
 
+  /** Like `barrier`, but through the ring, so that it notices a hung Corosync daemon. */
+  probe(): Promise<void> {
+    this.#host.majority.check()
+    return this.replica.probe({ deadlineMs: this.limits.deadlineMs })
+  }
+
   /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group. */
   look<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
     return isStale ? select(this.state) : this.read(select)

@@ -5,6 +5,7 @@ import type { Participant } from '../../model/entry.ts'
 import { isQuorum, sameVoters } from '../../model/group.ts'
 import { type Process, sameMember, sameProcess } from '../../model/identity.ts'
 import type { Install, RefuseReason } from '../../wire/messages.ts'
+import { serveEarlyFetches } from '../donor.ts'
 import { adopt } from '../epoch.ts'
 import { beginJoining } from '../joiner.ts'
 import { stop } from '../output.ts'
@@ -131,6 +132,11 @@ function accept(state: State, install: Install): void {
     seen: new Map(),
     probes: new Map(),
     owesSeen: false,
+    ask: null,
+    askedEnd: 0,
+    ringEnd: 0,
+    confirmed: [],
+    silent: new Set(),
     timeMs: install.timeMs,
     voterTimes: new Map(),
     votersMs: 0,
@@ -145,5 +151,6 @@ function accept(state: State, install: Install): void {
     state.log.truncate(install.base)
     state.written = Math.min(state.written, install.base)
     adopt(state, [])
+    serveEarlyFetches(state)
   } else beginJoining(state)
 }

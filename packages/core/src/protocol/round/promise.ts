@@ -51,6 +51,7 @@ function promise(state: State, from: Process, ballot: Ballot): void {
     delivered: new Set(),
     shownEpoch: null,
     quorum: state.quorum,
+    earlyFetches: new Map(),
   }
   resetTakeover(state)
 }

@@ -86,6 +86,7 @@ export class Census {
       transfer.isRestoring = false
     }
     for (const output of outputs) if (output.type === 'send') this.#sent(step, output.message)
+    this.#direct(step)
     this.#catchUp(transfer, step)
     if (hasCutTail(step)) this.count('tail cut while catching up')
     if (before.adoptions !== state.adoptions) this.#adopted(transfer, step)
@@ -94,6 +95,23 @@ export class Census {
   /** Counts an event if its kind is one of `replicaEventKinds`. */
   #countIfListed(kind: string): void {
     if (replicaEventKinds.some((each) => each === kind)) this.count(kind as ReplicaEventKind)
+  }
+
+  #direct({ input, outputs, state, before }: Step): void {
+    const received = input.type === 'direct' ? input.received.message.type : null
+    const isSent = (type: Message['type']): boolean =>
+      outputs.some((output) => output.type === 'send-to' && output.message.type === type)
+    const isServed = outputs.some(({ type }) => type === 'readable')
+    if (received === 'index' && isServed) this.count('read served by an ASK')
+    if (received === 'index' && state.installed?.confirmed.length) this.count('read waits for an acked entry')
+    if (input.type === 'time' && isSent('ask')) this.count('ASK repeated to all voters')
+    if (isSent('entries') || isSent('snapshot'))
+      this.count(before.active ? 'chunk sent directly' : 'FETCH has overtaken its INSTALL')
+    const { joiner } = state
+    if (received === 'snapshot' && joiner?.overflowed === false && joiner.at.index > joiner.install.base)
+      this.count('snapshot has overtaken PROPOSEs')
+    if (input.type === 'connections' && outputs.some(({ type }) => type === 'send'))
+      this.count('transfer continued through the ring')
   }
 
   #delivered(step: Step, message: Message): void {
@@ -112,7 +130,7 @@ export class Census {
       this.count('round begun')
       if (input.type === 'time') this.count('round begun by a timer')
     } else if (message.type === 'refuse') this.#countIfListed(`REFUSE: ${message.reason}`)
-    else if (message.type === 'probe' && state.probe?.reads.length === 0)
+    else if (message.type === 'probe' && state.reads.length === 0)
       this.count('PROBE sent only to ask for the time')
     else if (message.type === 'fetch' && input.type === 'time') this.count('donor stalled')
     else if (message.type === 'install' && state.round !== null) this.#installed(state, message)
@@ -278,6 +296,13 @@ export const replicaEventKinds = [
   'commands sent again at adoption',
   'reads asked again at adoption',
   'PROBE sent only to ask for the time',
+  'read served by an ASK',
+  'read waits for an acked entry',
+  'ASK repeated to all voters',
+  'chunk sent directly',
+  'FETCH has overtaken its INSTALL',
+  'snapshot has overtaken PROPOSEs',
+  'transfer continued through the ring',
   'wrong clock reported',
   'command passed over',
   'command withdrawn',

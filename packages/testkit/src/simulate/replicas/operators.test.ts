@@ -21,6 +21,7 @@ function place(nodeid: number): Place {
     storage: null,
     clock: { monotonicMs: () => 0, wallMs: () => 0, setTimer: () => () => {} },
     send: () => true,
+    sendTo() {},
     exit() {
       throw new Error('The replica has ended.')
     },

@@ -2,7 +2,7 @@
 // but its clock, network and storage are simulated.
 
 import type { QuorateError } from '@quorate/core'
-import type { StorageWrite, TransportEvent } from '@quorate/core/ports'
+import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import {
   type Ballot,
   type CommandOutcome,
@@ -81,6 +81,10 @@ export class Replica implements Subject, LoopListener {
       this.#isBeginning = false
     }
     this.loop.event(event)
+  }
+
+  direct(event: DirectEvent): void {
+    if (this.isStarted) this.loop.event(event)
   }
 
   settle(): void {
@@ -217,6 +221,7 @@ export class Replica implements Subject, LoopListener {
     const ports = {
       clock,
       send: (bytes: Uint8Array) => this.#place.send(bytes),
+      sendTo: this.#place.sendTo,
       wake: () => {},
       storage: storage && {
         stored: storage.stored,
@@ -266,7 +271,7 @@ export interface Before
   > {
   readonly epoch: Ballot
   readonly last: Index
-  /** True if linearizable reads wait for the answer to a PROBE. */
+  /** True if linearizable reads are open. */
   readonly hasOpenReads: boolean
 }
 
@@ -294,7 +299,7 @@ export function watch({ engine }: Loop, nodeid: number, look: (step: Step) => vo
       certain: state.certain,
       possible: state.possible,
       last: state.log.last,
-      hasOpenReads: state.probe !== null && state.probe.reads.length > 0,
+      hasOpenReads: state.reads.length > 0,
     }
     const outputs = step(input, nowMs)
     look({ nodeid, before, input, state, outputs })

@@ -1,8 +1,9 @@
 // Data that all parts of one world share: virtual time, random numbers, counters, the trace, and the faults of the run.
 
 import type { Member } from '@quorate/core'
-import type { TransportEvent } from '@quorate/core/ports'
+import type { DirectEvent, TransportEvent } from '@quorate/core/ports'
 import { describeEvent } from '@quorate/core/simulation'
+import { DirectNetwork } from './direct.ts'
 import type { Traits } from './faults.ts'
 import { mixSeeds, Random } from './random.ts'
 import { Statistics, type WorldEventKind, worldEventKinds } from './statistics.ts'
@@ -17,6 +18,7 @@ export class Environment {
   /** Random numbers of the current step. */
   readonly random: Random = new Random(0)
   readonly statistics: Statistics<WorldEventKind> = new Statistics(worldEventKinds)
+  readonly direct: DirectNetwork = new DirectNetwork()
   readonly traits: Traits
   readonly #linesMax: number
   readonly #lines: string[] = []
@@ -86,4 +88,17 @@ export function recordEvent(environment: Environment, to: Member, event: Transpo
     for (const { nodeid, pid } of event.members) environment.mix(nodeid, pid)
   }
   environment.note(() => `${to.nodeid}/${to.pid} ${describeEvent(event)}`)
+}
+
+/** Like `recordEvent`, for the direct channel. */
+export function recordDirect(environment: Environment, to: Member, event: DirectEvent): void {
+  const isMessage = event.type === 'direct'
+  environment.count(isMessage ? 'direct message delivered' : 'direct connections changed')
+  environment.mix(to.nodeid, (isMessage ? hashBytes(event.bytes) : event.members.length) ^ environment.nowUs)
+  environment.note(() => {
+    const text = isMessage
+      ? `direct message of ${event.bytes.length} bytes from node ${event.from.nodeid}`
+      : `connected to nodes [${event.members.map(({ nodeid }) => nodeid)}]`
+    return `${to.nodeid}/${to.pid} ${text}`
+  })
 }

@@ -30,6 +30,15 @@ const weights = {
   daemonDeath: 3,
   /** A process reads nothing for a while, and its events wait. */
   hang: 4,
+  /** A daemon hangs, and the others form a ring without it. Its process learns nothing of this for a while. */
+  daemonHang: 3,
+  /** The direct connections of a node close, or drop all messages without closing. The calm phase does not repair this. */
+  directCut: 2,
+  directSilent: 2,
+  /** Repairs the direct channel of all nodes. */
+  directHeal: 3,
+  /** A node receives no direct messages for a while. */
+  directSlow: 3,
   slowToSend: 3,
   slowToReceive: 3,
   slowDisk: 3,
@@ -72,6 +81,10 @@ export interface FaultPlan {
   readonly diskLossOneIn: number
   /** How often the first process after a power loss gets the process id of the one before. */
   readonly pidReuseOneIn: number
+  /** How often the direct channel loses a message. */
+  readonly directLossOneIn: number
+  /** How often a process reads any direct message instead of the oldest. Half of these messages come again. */
+  readonly directDisorderOneIn: number
   /** True if each run leaves some kinds of faults out and makes others more frequent. */
   readonly swarm: boolean
 }
@@ -87,6 +100,8 @@ export const denseFaults: FaultPlan = {
   ghostOneIn: 3,
   diskLossOneIn: 6,
   pidReuseOneIn: 4,
+  directLossOneIn: 16,
+  directDisorderOneIn: 4,
   swarm: true,
 }
 
@@ -95,6 +110,8 @@ export interface Traits extends Omit<FaultPlan, 'stepsPerFault' | 'stepUs' | 'qu
   readonly stepsPerFault: number
   readonly stepUs: number
   readonly queueMessagesMax: number
+  /** False if the nodes have only the ring. */
+  readonly hasDirect: boolean
 }
 
 /** With `swarm`, a run multiplies the weight of each kind of fault by one of these. */
@@ -114,6 +131,9 @@ export function drawTraits(plan: FaultPlan, seed: number): Traits {
     mergeLossOneIn: factor() === 0 ? 0 : plan.mergeLossOneIn,
     ghostOneIn: factor() === 0 ? 0 : plan.ghostOneIn,
     diskLossOneIn: factor() === 0 ? 0 : plan.diskLossOneIn,
+    hasDirect: factor() !== 0,
+    directLossOneIn: factor() === 0 ? 0 : plan.directLossOneIn,
+    directDisorderOneIn: factor() === 0 ? 0 : plan.directDisorderOneIn,
   }
 }
 
@@ -137,6 +157,8 @@ const clockRates = [0.5, 0.99, 1, 1.01, 2]
 /** A node hangs or is slow for at least this many steps, and for up to `slowStepsMore` more. */
 const slowStepsLeast = 30
 const slowStepsMore = 400
+/** A daemon hangs this many times as long, so that the others can commit in a new epoch meanwhile. */
+const daemonHangFactor = 2
 /** One node in this many keeps its power when most nodes lose it. */
 const keepsPowerOneIn = 4
 
@@ -164,6 +186,19 @@ export class FaultInjector {
       if (process === null) return
       process.hungUntilUs = this.#soonUs()
       this.#environment.count('process hung', nodeid)
+    },
+    daemonHang: ({ nodeid, process }) => {
+      if (process === null) return
+      process.daemonHungUntilUs = this.#soonUs(daemonHangFactor)
+      this.#network.divide(this.#nodes.map((node) => Number(node.nodeid === nodeid)))
+      this.#environment.count('daemon hung', nodeid)
+    },
+    directCut: ({ nodeid }) => this.#breakDirect(nodeid, 'cut'),
+    directSilent: ({ nodeid }) => this.#breakDirect(nodeid, 'silent'),
+    directHeal: () => this.#environment.direct.states.fill('open'),
+    directSlow: ({ nodeid }) => {
+      this.#environment.direct.slowUntilUs[nodeid] = this.#soonUs()
+      this.#environment.count('direct channel slow', nodeid)
     },
     slowToSend: (node) => {
       node.slowToSendUntilUs = this.#soonUs()
@@ -237,9 +272,10 @@ export class FaultInjector {
 
   mendAll(): void {
     this.#network.heal()
+    this.#environment.direct.slowUntilUs.fill(0)
     for (const node of this.#nodes) {
       const { process, clock, disk } = node
-      if (process !== null) process.hungUntilUs = 0
+      if (process !== null) Object.assign(process, { hungUntilUs: 0, daemonHungUntilUs: 0 })
       node.slowToSendUntilUs = 0
       node.slowToReceiveUntilUs = 0
       clock.drift(1)
@@ -259,8 +295,13 @@ export class FaultInjector {
     this.#network.refresh()
   }
 
-  #soonUs(): number {
+  #breakDirect(nodeid: number, state: 'cut' | 'silent'): void {
+    this.#environment.direct.states[nodeid] = state
+    this.#environment.count(`direct channel ${state}`, nodeid)
+  }
+
+  #soonUs(factor = 1): number {
     const { random, nowUs, traits } = this.#environment
-    return nowUs + traits.stepUs * (slowStepsLeast + random.below(slowStepsMore))
+    return nowUs + factor * traits.stepUs * (slowStepsLeast + random.below(slowStepsMore))
   }
 }

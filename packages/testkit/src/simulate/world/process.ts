@@ -2,12 +2,13 @@
 // The code under test is a `Subject`, which sees the world through its `Place`.
 
 import type { Clock, Member } from '@quorate/core'
-import type { StorageWrite, TransportEvent } from '@quorate/core/ports'
+import type { DirectEvent, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import type { LoopStorage } from '@quorate/core/simulation'
 import { Channel } from './channel.ts'
 import { Timers } from './clock.ts'
+import { DirectEnd } from './direct.ts'
 import type { Written } from './disk.ts'
-import { type Environment, recordEvent } from './environment.ts'
+import { type Environment, recordDirect, recordEvent } from './environment.ts'
 import type { Node } from './node.ts'
 import type { Random } from './random.ts'
 
@@ -15,6 +16,8 @@ import type { Random } from './random.ts'
 export interface Subject {
   /** Takes one event of the transport port. The first is a view. */
   event(event: TransportEvent): void
+  /** Takes one event of the direct channel. Without this method, the process has no direct channel. */
+  direct?(event: DirectEvent): void
   /** Sends and stores what the subject has held back. Called at the end of each turn, and sometimes between turns. */
   settle(): void
 }
@@ -30,6 +33,8 @@ export interface Place {
   readonly storage: LoopStorage | null
   /** Sends a message to the group. Returns `false` if the queue is full or the process is in no view. */
   send(bytes: Uint8Array): boolean
+  /** Sends a message on the direct channel. */
+  sendTo(member: Member, bytes: Uint8Array): void
   /** Ends this process. The node may start another one later. */
   exit(): void
 }
@@ -45,19 +50,28 @@ export class Process {
   readonly #node: Node
   readonly #environment: Environment
   readonly #subject: Subject
+  readonly #direct: DirectEnd
   readonly #timers = new Timers()
   /** Each turn takes work from one of these sources. */
-  readonly #sources = [() => this.#takeEvents(), () => this.#takeWritten(), () => this.#takeTimer()]
+  readonly #sources = [
+    () => this.#takeEvents(),
+    () => this.#takeDirect(),
+    () => this.#takeWritten(),
+    () => this.#takeTimer(),
+  ]
   #written: Written[] = []
   #ended = false
   /** Virtual time until which the process hangs. Its events wait. */
   hungUntilUs = 0
+  /** Virtual time until which the daemon passes no events to the process. Everything else continues. */
+  daemonHungUntilUs = 0
 
   constructor(node: Node, environment: Environment, self: Member, random: Random, start: StartSubject) {
     this.#node = node
     this.#environment = environment
     this.self = self
     this.channel = new Channel(self, environment, node.daemon, (event) => this.#deliver(event))
+    this.#direct = new DirectEnd(self, environment)
     this.#subject = start(this.#place(random))
   }
 
@@ -78,7 +92,7 @@ export class Process {
   }
 
   get isIdle(): boolean {
-    return this.channel.isEmpty && this.#written.length === 0
+    return this.channel.isEmpty && this.#direct.isEmpty && this.#written.length === 0
   }
 
   /** Plays one turn. Returns whether there was anything to do. */
@@ -101,10 +115,19 @@ export class Process {
   }
 
   #takeEvents(): boolean {
+    if (this.daemonHungUntilUs > this.#environment.nowUs) return false
     const most = 1 + this.#environment.random.below(eventsPerTurn)
     let count = 0
     while (count < most && !this.#ended && this.channel.take()) count += 1
     return count > 0
+  }
+
+  #takeDirect(): boolean {
+    const event = this.#direct.take()
+    if (event === undefined) return false
+    recordDirect(this.#environment, this.self, event)
+    this.#subject.direct?.(event)
+    return true
   }
 
   #takeWritten(): boolean {
@@ -129,6 +152,9 @@ export class Process {
   #deliver(event: TransportEvent): void {
     if (this.#ended) return
     recordEvent(this.#environment, this.self, event)
+    const hasDirect = this.#environment.traits.hasDirect && this.#subject.direct !== undefined
+    if (event.type === 'view' && hasDirect) this.#direct.members = event.members
+    if (event.type === 'down') this.#direct.members = []
     this.#subject.event(event)
   }
 
@@ -144,6 +170,9 @@ export class Process {
         setTimer: (delayMs, fire) => this.#timers.set(clock.monotonicMs() + Math.max(0, delayMs), fire),
       },
       send: (bytes) => !this.#ended && this.channel.send(bytes),
+      sendTo: (member, bytes) => {
+        if (!this.#ended) this.#direct.sendTo(member, bytes)
+      },
       exit: () => {
         if (!this.#ended) this.#node.exited(this)
       },

@@ -260,13 +260,17 @@ export class World {
 
   /** Lets virtual time pass until something can happen again. */
   #idle(): void {
-    const { nowUs } = this.environment
-    const endsUs = this.#nodes.flatMap(({ process, disk, slowToSendUntilUs, slowToReceiveUntilUs }) => [
-      slowToSendUntilUs,
-      slowToReceiveUntilUs,
-      disk?.slowUntilUs ?? 0,
-      process === null ? 0 : Math.max(process.timerUs, process.hungUntilUs),
-    ])
+    const { nowUs, direct } = this.environment
+    const endsUs = this.#nodes.flatMap(
+      ({ nodeid, process, disk, slowToSendUntilUs, slowToReceiveUntilUs }) => [
+        slowToSendUntilUs,
+        slowToReceiveUntilUs,
+        direct.slowUntilUs[nodeid] ?? 0,
+        process?.daemonHungUntilUs ?? 0,
+        disk?.slowUntilUs ?? 0,
+        process === null ? 0 : Math.max(process.timerUs, process.hungUntilUs),
+      ],
+    )
     this.environment.nowUs = Math.min(nowUs + idleUsMax, ...endsUs.filter((endUs) => endUs > nowUs))
     this.environment.count('nothing to do: time passed')
   }
