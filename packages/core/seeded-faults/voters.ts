@@ -32,9 +32,17 @@ export const faultsInVoters = {
     rule: 'R5.37',
     fault: 'In a joint epoch, a majority of the new voters confirms a read.',
     file: 'protocol/reads.ts',
-    text: 'reachedByEnough(installed.install,',
+    text: 'reachedByEnough(install,',
     becomes: `reachedByEnough(
-    { ...installed.install, voters: { ...state.voters, nodeids: state.voters.next ?? state.voters.nodeids } },`,
+    { ...install, voters: { ...install.voters, nodeids: install.voters.next ?? install.voters.nodeids } },`,
+  },
+  'ask-of-new-voters': {
+    rule: 'R5.37',
+    fault: 'In a joint epoch, a majority of the new voters confirms a read on the direct channel.',
+    file: 'protocol/counting.ts',
+    text: 'reachedByEnough(install, (nodeid)',
+    becomes: `reachedByEnough(
+    { ...install, voters: { ...install.voters, nodeids: install.voters.next ?? install.voters.nodeids } }, (nodeid)`,
   },
   'round-of-old-voters': {
     rule: 'R5.37',

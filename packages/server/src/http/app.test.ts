@@ -217,4 +217,16 @@ test('metrics describe the replica and the requests', async ({ group }) => {
   match(payload, /request_duration_seconds_count\{method="GET",route="\/value",status="200"\} [1-9]/)
 })
 
+test('while the ring stalls, reads succeed, but /healthz and /time wait', async ({ group }) => {
+  const { app } = group.node(2)
+  group.network.reform([1, 2, 3], { aborted: true })
+  const statuses: number[] = []
+  const probes = ['/healthz', '/time'].map(async (url) => statuses.push((await app.inject(url)).statusCode))
+  for (let count = 0; count < 3; count++) is((await app.inject('/value')).statusCode, 200)
+  equal(statuses, [])
+  group.network.reform([1, 2, 3])
+  await Promise.all(probes)
+  equal(statuses, [200, 200])
+})
+
 test.run()
