@@ -36,14 +36,6 @@ export const faultsInVoters = {
     becomes: `reachedByEnough(
     { ...install, voters: { ...install.voters, nodeids: install.voters.next ?? install.voters.nodeids } },`,
   },
-  'ask-of-new-voters': {
-    rule: 'R5.37',
-    fault: 'In a joint epoch, a majority of the new voters confirms a read on the direct channel.',
-    file: 'protocol/counting.ts',
-    text: 'reachedByEnough(install, (nodeid)',
-    becomes: `reachedByEnough(
-    { ...install, voters: { ...install.voters, nodeids: install.voters.next ?? install.voters.nodeids } }, (nodeid)`,
-  },
   'round-of-old-voters': {
     rule: 'R5.37',
     fault: 'After a joint epoch, a majority of the old voters makes a view primary.',

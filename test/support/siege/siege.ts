@@ -256,8 +256,11 @@ export class Siege implements AsyncDisposable {
       }
       // The stream receives the error, too.
       const call = session.on('error', () => {}).request({ ...headers, token: 'bob' })
+      const status = {}
+      for (const event of ['response', 'trailers']) call.on(event, (fields) => Object.assign(status, fields))
       const answer = await text(call.end('\0\0\0\0\x05\x0a\x03own'))
-      if (!answer.includes('value')) throw new Error('KV/Range was refused')
+      if (!answer.includes('value'))
+        throw new Error(`KV/Range has failed: ${JSON.stringify({ status, rstCode: call.rstCode })}`)
     } finally {
       session.destroy()
     }

@@ -20,7 +20,9 @@ for (const front of fronts)
     let rounds = 0
     for await (const { title, name, attack } of siege.listRounds(front)) {
       rounds += 1
-      const { growthMb, statuses } = await siege.run(attack)
+      const { growthMb, statuses } = await siege.run(attack).catch((error: Error) => {
+        throw new Error(`${title}, ${name}: ${error.message}`, { cause: error })
+      })
       ok(growthMb < growthMbMax[front], `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
       if (name === 'unread' && /^(GET |POST \/(queries|watches))\//.test(title) && !statuses.has(200))
         refused.push(title)

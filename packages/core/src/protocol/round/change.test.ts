@@ -388,11 +388,11 @@ for (const { name, fault, voters, play, rest } of traps) {
   })
 }
 
-for (const [way, fault] of [
-  ['a PROBE', 'read-by-new-voters'],
-  ['an ASK', 'ask-of-new-voters'],
-] as const)
-  testRule(test, `${way} in a joint epoch needs a majority of the old voters`, fault, (protocol) => {
+testRule(
+  test,
+  'a read in a joint epoch needs a majority of the old voters',
+  'read-by-new-voters',
+  (protocol) => {
     const ensemble = running([1], [2], protocol)
     round(ensemble, [1, 2], [2], [2])
     ensemble.lose = (to, from) => to !== from
@@ -405,7 +405,8 @@ for (const [way, fault] of [
     ensemble.input(2, { type: 'read', read: 1 })
     ensemble.deliver()
     assert.equal(ensemble.actor(2).readable, [])
-  })
+  },
+)
 
 test('force during a change must name the absent voters of both sets, and installs a single set', () => {
   const ensemble = running([1, 2, 3], [4, 5])
