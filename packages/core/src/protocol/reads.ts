@@ -135,7 +135,10 @@ function noteIndex(
   if (!isEnough(installed.install, (nodeid) => ask.indexes.has(nodeid))) return
   // Later reads need not wait for this commit before they send their ASK.
   installed.ask = null
-  installed.confirmed.push({ end: ask.end, index: Math.max(...ask.indexes.values()) })
+  installed.confirmed.push({
+    end: ask.end,
+    index: Math.max(installed.install.base + 1, ...ask.indexes.values()),
+  })
   serveReads(state)
 }
 

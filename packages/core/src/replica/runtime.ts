@@ -158,7 +158,8 @@ export class ReplicaRuntime {
       clock,
       state: () => this.loop.engine.state,
       isPrimary: () => this.participation.primary,
-      barrier: (call) => this.read(() => undefined, call),
+      // Only the ring's ACKs show which nodes have caught up, so the barrier must follow them there.
+      barrier: (call) => this.read(() => undefined, call, true),
       checkBounds: (voters) => changeBounds({}, options.machine, voters, this.bounds),
       order: (change) => this.loop.input({ type: 'change', change }),
     })

@@ -102,7 +102,7 @@ test('every single flipped bit after the magic bytes is detected', () => {
 
 test('an unknown version and an unknown kind are reported as such, not as damage', () => {
   assert.is(faultOf(repairChecksum(encoded('ack').with(8, 2))), 'version')
-  for (const kind of [0, 15, 255]) assert.is(faultOf(repairChecksum(encoded('ack').with(9, kind))), 'kind')
+  for (const kind of [0, 17, 255]) assert.is(faultOf(repairChecksum(encoded('ack').with(9, kind))), 'kind')
 })
 
 test('a header without incarnation, or with numbers above 53 bits, is damaged', () => {
