@@ -2,7 +2,7 @@
 // events.
 
 import { type MemberLog, messageKey } from '@quorate/core/contracts'
-import type { StorageRecord, StorageWrite, TransportEvent } from '@quorate/core/ports'
+import type { DirectEvent, StorageRecord, StorageWrite, TransportEvent } from '@quorate/core/ports'
 import { type RunOptions, type RunResult, runPlan, wholePlan } from './run.ts'
 import type { Place, Subject } from './world/process.ts'
 import type { World } from './world/world.ts'
@@ -70,6 +70,12 @@ class Numbered implements Subject {
     if (random.oneIn(event.type === 'message' ? 8 : 2)) this.say()
     if (event.type === 'view' && random.oneIn(2)) clock.setTimer(random.below(300), () => this.say())
     if (random.oneIn(4)) this.#write()
+  }
+
+  /** Greets each connected member. */
+  direct(event: DirectEvent): void {
+    if (event.type !== 'connections' || !this.isTalkative) return
+    for (const member of event.members) this.place.sendTo(member, new Uint8Array([this.place.nodeid]))
   }
 
   settle(): void {}
