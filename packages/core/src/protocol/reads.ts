@@ -135,10 +135,8 @@ function noteIndex(
   if (!isEnough(installed.install, (nodeid) => ask.indexes.has(nodeid))) return
   // Later reads need not wait for this commit before they send their ASK.
   installed.ask = null
-  installed.confirmed.push({
-    end: ask.end,
-    index: Math.max(installed.install.base + 1, ...ask.indexes.values()),
-  })
+  const k = Math.max(installed.install.base + 1, ...ask.indexes.values())
+  installed.confirmed.push({ end: ask.end, index: k })
   serveReads(state)
 }
 
