@@ -161,6 +161,28 @@ test('a read that waits for slow disks is served by the ring', () => {
   assert.equal([readable(ensemble, 3), ensemble.actor(3).wordsRead], [[7], []])
 })
 
+test('a read does not ask a voter that is catching up', () => {
+  const ensemble = Ensemble.running({ voters: all }, ...all)
+  ensemble.restartBlank(1)
+  ensemble.connect(all)
+  ensemble.view(all)
+  ensemble.deliver()
+  ensemble.takeTranscript()
+  read(ensemble, 3, 7)
+  assert.equal([ensemble.actor(1).state.active, ensemble.takeTranscript()], [false, ['3 > 2: ask']])
+})
+
+test('after an idle time, one read also checks the clock with a PROBE', () => {
+  const ensemble = connected()
+  ensemble.pass(60_000)
+  for (const number of [1, 2]) {
+    read(ensemble, 3, number)
+    ensemble.deliverDirect()
+    ensemble.deliver()
+  }
+  assert.equal([readable(ensemble, 3), count(ensemble.takeTranscript(), '3: probe')], [[1, 2], 1])
+})
+
 test('only the ring serves a read with `viaRing`', () => {
   const ensemble = connected()
   ensemble.input(3, { type: 'read', read: 1, viaRing: true })

@@ -11,7 +11,7 @@ import type { InputOf } from './input.ts'
 import { send } from './output.ts'
 import { waitsForTime } from './proposals.ts'
 import type { AskState, InstalledState, State } from './state.ts'
-import { estimateTime, followVoters, noteVoterTime, toMessageTime } from './time.ts'
+import { estimateTime, followVoters, isTimely, noteVoterTime, toMessageTime } from './time.ts'
 
 /** A read that the direct channel has not served within this time also uses the ring (R12.8). */
 export const askTimeoutMs = 25
@@ -68,8 +68,9 @@ export function serveReads(state: State): void {
 function askVoters(state: State, installed: InstalledState): void {
   const { reads } = state
   if (Math.max(installed.askedEnd, reads.start) === reads.end) return
-  const responsive = enoughVoters(state, installed, isResponsive)
-  if (responsive === null) installed.ringEnd = reads.end
+  const responsive = enoughVoters(state, installed, willRespond)
+  // Only a PROBE shows whether this member's clock has leapt (R11.9).
+  if (responsive === null || !isTimely(state, installed)) installed.ringEnd = reads.end
   if (installed.ask !== null || enoughVoters(state, installed, isConnected) === null) return
   const ask: AskState = { number: ++state.lastAsk, end: reads.end, asked: new Set(), indexes: new Map() }
   installed.ask = ask
@@ -78,6 +79,10 @@ function askVoters(state: State, installed: InstalledState): void {
   if (participantOf(installed, state.self)?.role === 'voter')
     noteIndex(state, installed, ask, state.self.nodeid, installed.sentAck)
 }
+
+/** A voter that has not acked in the epoch may still be catching up, and then responds to no ASK. */
+const willRespond = (state: State, voter: Process): boolean =>
+  isResponsive(state, voter) && state.installed?.upToDate.has(voter.nodeid) === true
 
 const otherVoters = ({ self }: State, { install }: InstalledState): Participant[] =>
   install.participants.filter(({ role, incarnation }) => role === 'voter' && incarnation !== self.incarnation)

@@ -11,6 +11,7 @@ const superseding: ReadonlySet<Message['type']> = new Set([
   'probe',
   'seen',
   'fetch',
+  'mismatch',
 ])
 
 export class Outbox {

@@ -45,7 +45,8 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
   return {
     Alarm: {
       async answer({ action, alarm }: { readonly action: number; readonly alarm: number }, call) {
-        const wasFull = await node.read(isFull)
+        // `etcdctl endpoint health` lists the alarms, and must notice a hung Corosync.
+        const [wasFull] = await Promise.all([node.read(isFull), node.probe()])
         const isChange = action !== actions.list && alarm !== alarms.none
         if (isChange && alarm !== alarms.noSpace)
           throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
