@@ -57,11 +57,15 @@ export function boundClients(
       if (!(isRead && request.raw.socket.destroyed)) step()
     })
 
-  app.addHook('preHandler', (request, { raw: response }, done) => {
+  // The body already counts for the identity. Otherwise, it could displace other clients that have the same address.
+  app.addHook('preParsing', (request, _, payload, done) => {
     const connection = connections.get(request.raw.socket)
     // Public routes have no identity.
     const identity = request.identity as Identity | undefined
     if (connection !== undefined && identity?.isProven) connection.client = `identity ${identity.name}`
+    done(null, payload)
+  })
+  app.addHook('preHandler', (request, { raw: response }, done) => {
     const handle = (): void => runUnlessLeft(request, 'handle', done)
     // A response gets the socket when the one before it has been sent, and that one closes in the next tick.
     if (response.socket === null) response.once('socket', () => process.nextTick(handle))
