@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
+import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LockClient } from '@quorate/client'
 import { listen } from '@quorate/server'
@@ -167,7 +168,16 @@ test('if a client cannot find out whether it was granted a lock, it gives the lo
 
 /** Refuses the first `max` releases or closes, and adds their paths to `refused`. Forwards all other requests. */
 function refusingProxy(url: string, max: number, refused: string[] = []): Server {
-  return proxyOf(url, ({ url: path = '' }, response) => {
+  return proxyOf(url, (incoming, response) => {
+    const { url: path = '' } = incoming
+    // The client then sends each call separately, so that its path shows the command.
+    if (path === '/batch') {
+      void text(incoming).then((body) => {
+        const answers = JSON.parse(body).calls.map(() => 'not-run')
+        response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ answers }))
+      })
+      return true
+    }
     if (!/\/(release|closeSession)$/.test(path) || refused.length === max) return false
     refused.push(path)
     response.writeHead(401).end('{"error": {"code": "unauthorized", "message": ""}}')
