@@ -30,7 +30,7 @@ export interface Node {
   readonly channels: Set<MemoryChannel>
 }
 
-/** What a channel needs from its network. */
+/** The functions of the network that a channel calls. */
 export interface ChannelNetwork {
   /** Notifies the network that it has something to do. */
   wake(): void

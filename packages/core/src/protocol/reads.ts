@@ -71,7 +71,8 @@ function askVoters(state: State, installed: InstalledState): void {
   const responsive = enoughVoters(state, installed, willRespond)
   // Only a PROBE shows whether this member's clock has leapt (R11.9).
   if (responsive === null || !isTimely(state, installed)) installed.ringEnd = reads.end
-  if (installed.ask !== null || enoughVoters(state, installed, isConnected) === null) return
+  if (installed.ask !== null) return
+  if (responsive === null && enoughVoters(state, installed, isConnected) === null) return
   const ask: AskState = { number: ++state.lastAsk, end: reads.end, asked: new Set(), indexes: new Map() }
   installed.ask = ask
   installed.askedEnd = ask.end
