@@ -19,6 +19,7 @@ const unreachable: readonly ReplicaEventKind[] = ['command passed over', 'obstac
 const rare: readonly ReplicaEventKind[] = [
   'node left out: cannot run the agreed versions',
   'obstacle: version',
+  'snapshot has overtaken PROPOSEs',
   'obstacle: ambiguous',
   'log ambiguous although all voters are present: waits for the operator',
   'all voters blank, but another replica knows the group: waits for the operator',

@@ -11,10 +11,12 @@ export type DirectState = 'open' | 'cut' | 'silent'
 
 /** One end of the direct channel: the connections and unread messages of one process. */
 export class DirectEnd {
-  /** The members of the last view that the process has read. */
-  members: readonly Member[] = []
+  /** The processes to which this end tries to connect. */
+  #peers: readonly Member[] = []
   #connections: readonly Member[] = []
   readonly #inbox: DirectDelivery[] = []
+  /** Copies of delivered messages. Each arrives again, just before a later message. */
+  readonly #duplicates: DirectDelivery[] = []
   readonly #self: Member
   readonly #environment: Environment
   readonly #network: DirectNetwork
@@ -30,6 +32,12 @@ export class DirectEnd {
     return this.#inbox.length === 0
   }
 
+  /** Connects to the members of a view. In some runs, the connections to nodes that have left stay open. */
+  view(members: readonly Member[]): void {
+    const hasLeft = ({ nodeid }: Member): boolean => members.every((member) => member.nodeid !== nodeid)
+    this.#peers = [...members, ...(this.#environment.traits.keepsDirect ? this.#peers.filter(hasLeft) : [])]
+  }
+
   sendTo(to: Member, bytes: Uint8Array): void {
     const { states, ends } = this.#network
     const end = ends[to.nodeid]
@@ -43,7 +51,7 @@ export class DirectEnd {
 
   /** Returns the next event for the process; `undefined` if there is none. */
   take(): DirectEvent | undefined {
-    const reachable = this.members.filter((member) => this.#network.connects(this.#self, member))
+    const reachable = this.#peers.filter((member) => this.#network.connects(this.#self, member))
     if (
       reachable.length !== this.#connections.length ||
       !reachable.every((each) => this.#isConnected(each))
@@ -53,13 +61,14 @@ export class DirectEnd {
     }
     const { random, traits, calm, nowUs } = this.#environment
     if (this.isEmpty || (this.#network.slowUntilUs[this.#self.nodeid] ?? 0) > nowUs) return undefined
-    const isDisordered = !calm && random.oneIn(traits.directDisorderOneIn)
-    const place = isDisordered ? random.below(this.#inbox.length) : 0
-    const delivery = this.#inbox.splice(place, 1)[0] as DirectDelivery
-    if (place > 0) this.#environment.count('direct messages reordered')
-    if (isDisordered && random.oneIn(2)) {
-      this.#environment.count('direct message duplicated')
-      this.#inbox.push(delivery)
+    const isDisordered = (): boolean => !calm && random.oneIn(traits.directDisorderOneIn)
+    let delivery = isDisordered() ? this.#duplicates.shift() : undefined
+    if (delivery !== undefined) this.#environment.count('direct message duplicated')
+    else {
+      const place = isDisordered() ? random.below(this.#inbox.length) : 0
+      if (place > 0) this.#environment.count('direct messages reordered')
+      delivery = this.#inbox.splice(place, 1)[0] as DirectDelivery
+      if (isDisordered()) this.#duplicates.push(delivery)
     }
     return { ...delivery, bytes: new Uint8Array(delivery.bytes) }
   }

@@ -83,8 +83,10 @@ export interface FaultPlan {
   readonly pidReuseOneIn: number
   /** How often the direct channel loses a message. */
   readonly directLossOneIn: number
-  /** How often a process reads any direct message instead of the oldest. Half of these messages come again. */
+  /** How often a process reads any direct message instead of the oldest. As often, a message comes again later. */
   readonly directDisorderOneIn: number
+  /** How often a process that sends a direct message gets no events of the ring for a while. */
+  readonly ringLagOneIn: number
   /** True if each run leaves some kinds of faults out and makes others more frequent. */
   readonly swarm: boolean
 }
@@ -101,7 +103,8 @@ export const denseFaults: FaultPlan = {
   diskLossOneIn: 6,
   pidReuseOneIn: 4,
   directLossOneIn: 16,
-  directDisorderOneIn: 4,
+  directDisorderOneIn: 3,
+  ringLagOneIn: 4,
   swarm: true,
 }
 
@@ -112,6 +115,8 @@ export interface Traits extends Omit<FaultPlan, 'stepsPerFault' | 'stepUs' | 'qu
   readonly queueMessagesMax: number
   /** False if the nodes have only the ring. */
   readonly hasDirect: boolean
+  /** True if a direct connection stays open after its peer has left the view. R4.10 allows both. */
+  readonly keepsDirect: boolean
 }
 
 /** With `swarm`, a run multiplies the weight of each kind of fault by one of these. */
@@ -134,6 +139,8 @@ export function drawTraits(plan: FaultPlan, seed: number): Traits {
     hasDirect: factor() !== 0,
     directLossOneIn: factor() === 0 ? 0 : plan.directLossOneIn,
     directDisorderOneIn: factor() === 0 ? 0 : plan.directDisorderOneIn,
+    keepsDirect: random.oneIn(2),
+    ringLagOneIn: factor() > 1 ? plan.ringLagOneIn : 0,
   }
 }
 
@@ -158,7 +165,7 @@ const clockRates = [0.5, 0.99, 1, 1.01, 2]
 const slowStepsLeast = 30
 const slowStepsMore = 400
 /** A daemon hangs this many times as long, so that the others can commit in a new epoch meanwhile. */
-const daemonHangFactor = 2
+const daemonHangFactor = 4
 /** One node in this many keeps its power when most nodes lose it. */
 const keepsPowerOneIn = 4
 

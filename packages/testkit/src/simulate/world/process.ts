@@ -43,6 +43,7 @@ export interface Place {
 export type StartSubject = (place: Place) => Subject
 
 const eventsPerTurn = 8
+const ringLagStepsMax = 600
 
 export class Process {
   readonly self: Member
@@ -153,9 +154,19 @@ export class Process {
     if (this.#ended) return
     recordEvent(this.#environment, this.self, event)
     const hasDirect = this.#environment.traits.hasDirect && this.#subject.direct !== undefined
-    if (event.type === 'view' && hasDirect) this.#direct.members = event.members
-    if (event.type === 'down') this.#direct.members = []
+    if (event.type === 'view' && hasDirect) this.#direct.view(event.members)
+    if (event.type === 'down') this.#direct.view([])
     this.#subject.event(event)
+  }
+
+  /** Sometimes delays a direct message, and the ring's events for longer. The response then overtakes these events. */
+  #maybeLagBehind({ nodeid }: Member): void {
+    const { random, traits, calm, nowUs, direct } = this.#environment
+    if (calm || !random.oneIn(traits.ringLagOneIn)) return
+    const lagUs = traits.stepUs * random.below(ringLagStepsMax)
+    this.daemonHungUntilUs = Math.max(this.daemonHungUntilUs, nowUs + lagUs)
+    direct.slowUntilUs[nodeid] = nowUs + random.below(1 + Math.floor(lagUs / 2))
+    this.#environment.count('ring lags behind the direct channel', this.self.nodeid)
   }
 
   #place(random: Random): Place {
@@ -171,7 +182,9 @@ export class Process {
       },
       send: (bytes) => !this.#ended && this.channel.send(bytes),
       sendTo: (member, bytes) => {
-        if (!this.#ended) this.#direct.sendTo(member, bytes)
+        if (this.#ended) return
+        this.#direct.sendTo(member, bytes)
+        this.#maybeLagBehind(member)
       },
       exit: () => {
         if (!this.#ended) this.#node.exited(this)

@@ -41,6 +41,7 @@ const ownKinds = [
   'direct channel cut',
   'direct channel silent',
   'direct channel slow',
+  'ring lags behind the direct channel',
   'disk slow',
   'disk full',
   'disk lost',
