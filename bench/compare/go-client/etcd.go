@@ -113,9 +113,11 @@ type promptWatcher struct {
 	kv clientv3.KV
 }
 
-func (w promptWatcher) Watch(ctx context.Context, key string, _ ...clientv3.OpOption) clientv3.WatchChan {
+func (w promptWatcher) Watch(ctx context.Context, key string, options ...clientv3.OpOption) clientv3.WatchChan {
 	changes := w.Watcher.Watch(ctx, key)
-	if must(w.kv.Get(ctx, key, clientv3.WithSerializable())).Count > 0 {
+	// The predecessor may have released the lock and queued again, with the same key.
+	found := must(w.kv.Get(ctx, key, clientv3.WithSerializable())).Kvs
+	if len(found) > 0 && found[0].CreateRevision <= clientv3.OpGet(key, options...).Rev() {
 		return changes
 	}
 	deleted := make(chan clientv3.WatchResponse, 1)
