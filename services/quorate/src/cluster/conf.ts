@@ -76,7 +76,7 @@ export const totemSettings = {
   token_coefficient: 125,
   // The token rests after this many rotations without a message. With Corosync's 30, it would keep a processor busy
   // while the replicas apply and sync.
-  seqno_unchanged_const: 2,
+  seqno_unchanged_const: 1,
 }
 
 /**
