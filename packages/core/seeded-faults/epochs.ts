@@ -164,6 +164,12 @@ export const faultsInEpochs = {
     text: 'isResponsive(state, donor)',
     becomes: 'isConnected(state, donor)',
   },
+  'takeover-during-direct-fetch': {
+    rule: 'R8.13',
+    fault: 'A joiner starts a round before its direct FETCH has timed out.',
+    file: 'protocol/joiner.ts',
+    text: 'if (joiner.isDirect) resetTakeover(state)',
+  },
   'snapshot-dropped-early': {
     rule: 'R8.8',
     fault: 'A donor drops its snapshot before a joiner on a slow network can ask for the next chunk.',

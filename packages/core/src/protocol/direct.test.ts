@@ -291,6 +291,26 @@ testRule(
   },
 )
 
+testRule(
+  test,
+  'a direct FETCH times out before a takeover, also after stalls in the ring',
+  'takeover-during-direct-fetch',
+  (protocol) => {
+    for (let ringOnlyMs = 0; ringOnlyMs < 1000; ringOnlyMs += 100) {
+      const ensemble = withNode3Behind({}, protocol)
+      ensemble.lose = (_, __, { type }) => type === 'entries'
+      ensemble.view(all)
+      ensemble.pass(ringOnlyMs)
+      ensemble.connect(all)
+      for (let step = 0; step < 20; step++) {
+        ensemble.pass(25)
+        const { joiner, takeoverMs } = ensemble.actor(3).state
+        if (joiner?.isDirect) assert.ok(joiner.askAgainAtMs < takeoverMs)
+      }
+    }
+  },
+)
+
 test('a transfer returns to the direct channel if the donor was only slow', () => {
   const ensemble = joining(bySnapshot)
   ensemble.lose = (_, __, { type }) => type === 'fetch'

@@ -115,6 +115,8 @@ function fetch(state: State, joiner: JoinerState): void {
     partial: state.partial === null ? null : { ...state.partial.at, bytes: state.partial.bytes },
     machineVersionMin: state.machineVersions.lowest,
   }
+  // The channel may be silent, and the ring must still get its turn before a takeover (R8.13).
+  if (joiner.isDirect) resetTakeover(state)
   if (joiner.isDirect) sendTo(state, donor, request)
   else send(state, request)
 }
