@@ -49,13 +49,15 @@ function untilPeers(remote: Remote<Event>, count: number): Promise<void> {
 async function deliver(from: Remote<Event>, to: Remote<Event>, length = 100): Promise<void> {
   const bytes = randomBytes(length)
   const arrived = () => ofType(to, 'direct').find((event) => bytes.equals(event.bytes))
+  const calls: Promise<unknown>[] = []
   const send = (): void => {
     const peer = peersOf(from).find(({ pid }) => pid === to.pid)
-    if (peer !== undefined) void from.call('sendTo', peer, bytes)
+    if (peer !== undefined) calls.push(from.call('sendTo', peer, bytes))
   }
   const timer = setInterval(send, 500)
   send()
   await to.waitFor('a direct message', () => arrived() !== undefined).finally(() => clearInterval(timer))
+  await Promise.all(calls)
   assert.is(arrived()?.from.pid, from.pid)
 }
 
