@@ -305,7 +305,7 @@ testRule(
       for (let step = 0; step < 20; step++) {
         ensemble.pass(25)
         const { joiner, takeoverMs } = ensemble.actor(3).state
-        if (joiner?.isDirect) assert.ok(joiner.askAgainAtMs < takeoverMs)
+        if (joiner?.isDirect) assert.ok(takeoverMs !== null && joiner.askAgainAtMs < takeoverMs)
       }
     }
   },
