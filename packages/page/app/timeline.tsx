@@ -147,6 +147,8 @@ function RunBar({ run, at }: { readonly run: RunInfo; at(ms: number): string }):
   )
 }
 
+const hasFailed = ({ status }: RunInfo): boolean => ['failed', 'timed-out', 'lost', 'missed'].includes(status)
+
 function lanesOf(schedule: Schedule | undefined): readonly Lane[] {
   const lanes = new Map<string, Lane>()
   const laneOf = (job: string): Lane => {
@@ -154,7 +156,9 @@ function lanesOf(schedule: Schedule | undefined): readonly Lane[] {
     lanes.set(job, lane)
     return lane
   }
-  for (const run of schedule?.past ?? []) laneOf(run.job).past.push(run)
+  // Later bars cover earlier ones. A failure must stay visible among the runs of other nodes, and among frequent runs.
+  const past = schedule?.past.toSorted((a, b) => Number(hasFailed(a)) - Number(hasFailed(b))) ?? []
+  for (const run of past) laneOf(run.job).past.push(run)
   for (const { job, dueMs } of schedule?.next ?? []) laneOf(job).next.push(dueMs)
   return [...lanes.values()].sort((a, b) => (a.job < b.job ? -1 : 1))
 }

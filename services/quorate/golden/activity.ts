@@ -85,6 +85,7 @@ async function exerciseJobs({ nodes, jobs }: Group, prefix: string, signal: Abor
   await submit.configure({ jobsMax: 5_000 })
   await jobs.put(`${prefix}paused`, { cron: '0 2 * * *', timeZone: 'Europe/Berlin', handler })
   await jobs.pause(`${prefix}paused`)
+  await jobs.resumeRestored()
   const spec = { cron: '0 2 1 * *', handler }
   await submit.put({ name: `${prefix}monthly`, spec, condition: 'any', by: 'bob', hasShare: true })
   await jobs.put(`${prefix}deleted`, { every: '1h', handler })

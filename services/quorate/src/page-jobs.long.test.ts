@@ -209,4 +209,13 @@ test('readers see why they cannot start or change a job', async (context) => {
   }
 })
 
+test('in the timeline, a failure on one node covers the successes of the others', async (context) => {
+  await put(context, 'fleet', { nodes: 'every', command: '[ $((QUORATE_RUN % 3)) = 0 ] && exit 1; true' })
+  await context.group.node(2).replica.part('jobs').submit.run({ name: 'fleet', by: 'ann' })
+  const row = (await context.show('timeline')).getByRole('option', { name: 'fleet' })
+  await row.locator('a.succeeded').nth(1).waitFor()
+  await row.locator('a.failed').waitFor()
+  is(await row.getByRole('link').last().getAttribute('class'), 'failed')
+})
+
 suite.run()

@@ -17,6 +17,11 @@ import type {
 import { type Handler, type JobCalls, performWork } from './work.ts'
 
 /** `text` is a string that the output or the message must contain. */
+export interface PutJobOptions extends ChangeOptions {
+  /** Also pauses or resumes the job. Default: a new job is not paused, and an existing one stays as it is. */
+  readonly paused?: boolean | undefined
+}
+
 export type RunFilter = Omit<InputOf<JobsOperations['queries']['runs']>, 'cursor' | 'limit'>
 
 /** By default, the period is from an hour ago to an hour from now, with at most 500 past runs and 500 due times. */
@@ -69,9 +74,10 @@ export class JobClient implements AsyncDisposable {
    * @throws {ServiceError} `revision-mismatch`: the condition does not hold; `identity-needed`: the job has a command
    *   or request, and the client has not proven who it is
    */
-  async put(job: string, spec: JobSpec, { condition }: ChangeOptions = {}): Promise<JobChange> {
+  async put(job: string, spec: JobSpec, { condition, paused }: PutJobOptions = {}): Promise<JobChange> {
     // A spec is stored as JSON. So a Date in its `input` becomes a string, and NaN is rejected.
-    return await this.#calls.submit('put', { job, spec: JSON.parse(encodeJson(spec) ?? 'null'), condition })
+    const json = JSON.parse(encodeJson(spec) ?? 'null')
+    return await this.#calls.submit('put', { job, spec: json, condition, paused })
   }
 
   /**
@@ -91,6 +97,11 @@ export class JobClient implements AsyncDisposable {
   /** Ends a pause. @throws {ServiceError} `not-found` */
   async resume(job: string): Promise<void> {
     await this.#calls.submit('pause', { job, paused: false })
+  }
+
+  /** Lets a group that was restored from a backup run jobs. Returns false if they were not on hold. */
+  async resumeRestored(): Promise<boolean> {
+    return (await this.#calls.submit('resumeRestored', undefined)).resumed
   }
 
   /**

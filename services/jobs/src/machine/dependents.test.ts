@@ -264,4 +264,20 @@ test('a cycle of 51 jobs is refused as a cycle, but a cycle of 151 jobs is refus
   )
 })
 
+test('a paused job does not become overdue, and gets its full time when it is resumed', () => {
+  const jobs = new Jobs()
+  jobs.put('backup', { overdueAfter: '1h' })
+  jobs.put('alert', { after: 'backup', on: 'overdue' })
+  jobs.pause('backup')
+  jobs.pass('2h')
+  jobs.pause('backup', false)
+  jobs.pass('59m')
+  equal(jobs.history('alert'), [])
+  jobs.pass('2m')
+  equal(jobs.history('alert'), ['03:00 waiting'])
+  jobs.put('backup', { overdueAfter: '60m' })
+  jobs.pass('2h')
+  equal(jobs.history('alert'), ['03:00 waiting'])
+})
+
 test.run()

@@ -5,7 +5,7 @@ import type { Context } from '@quorate/core'
 import { lastLinesOf } from './output.ts'
 import { policyOf } from './policy.ts'
 import { reject } from './rejections.ts'
-import { changeJob, type Draft, type Job, type JobCause, runKey } from './state.ts'
+import { changeJob, type Draft, type Job, type JobCause, type ReadonlyJobsState, runKey } from './state.ts'
 
 /** Any job, as the value of `after`. */
 const any = '*'
@@ -70,16 +70,31 @@ export function scheduleDependents(ctx: Context, start: StartAfter): void {
 
 /** Restarts the timer that fires when the job is overdue. */
 export function watchOverdue(state: Draft, ctx: Context, name: string): void {
-  const { spec, lastSuccessMs, isOverdue } = state.jobs.get(name) as Job
+  const { lastSuccessMs, isOverdue } = state.jobs.get(name) as Job
   if (isOverdue) changeJob(state, name, { isOverdue: false })
+  scheduleOverdue(state, ctx, name, lastSuccessMs ?? ctx.timeOfDay)
+}
+
+/** Lets a job become overdue `overdueAfter` after `sinceMs`, unless it is paused or already overdue. */
+export function scheduleOverdue(state: Draft, ctx: Context, name: string, sinceMs: number): void {
+  const { spec, isPaused, isOverdue } = state.jobs.get(name) as Job
   const { overdueAfterMs } = policyOf(spec)
   const timer = `overdue ${name}`
-  if (overdueAfterMs === null) ctx.cancel(timer)
-  else {
-    // Clocks may have been set back since the last success.
-    const passedMs = Math.max(0, ctx.timeOfDay - (lastSuccessMs ?? ctx.timeOfDay))
-    ctx.schedule(timer, { afterMs: overdueAfterMs - passedMs }, 'overdue', name)
-  }
+  // Clocks may have been set back since then.
+  const passedMs = Math.max(0, ctx.timeOfDay - sinceMs)
+  if (overdueAfterMs === null || isPaused || isOverdue) ctx.cancel(timer)
+  else ctx.schedule(timer, { afterMs: overdueAfterMs - passedMs }, 'overdue', name)
+}
+
+/** Returns why the event that a job waits for cannot occur; `null` if it can, or if the job waits for none. */
+export function findMissingCause(
+  { jobs }: Pick<ReadonlyJobsState, 'jobs'>,
+  { after, on }: JobSpec,
+): string | null {
+  if (after === undefined || after === any) return null
+  const parent = jobs.get(after)
+  if (parent === undefined) return `there is no job '${after}'`
+  return on === 'overdue' && parent.spec.overdueAfter === undefined ? `'${after}' has no overdueAfter` : null
 }
 
 export function overdue(state: Draft, name: string, ctx: Context): void {

@@ -35,7 +35,7 @@ test('the run that has ended last is kept, even if newer runs have ended before 
   const jobs = new Jobs()
   jobs.put('a', { keepRuns: 1, overlap: 'allow' })
   const [first, second] = [...jobs.run('a'), ...jobs.run('a')] as [number, number]
-  jobs.end(second)
+  jobs.fail(second)
   jobs.fail(first)
   equal(
     jobs.runs().map(({ id, status }) => [id, status]),
@@ -142,6 +142,17 @@ test('the output of the oldest runs is dropped when all outputs together are too
   equal(jobs.get(1).output, { start: outputSizeMax, end: outputSizeMax })
   is(jobs.output(2).length, outputSizeMax)
   is(jobs.stage.state.outputSize, 64 * 1024 * 1024)
+})
+
+test('successes do not displace the last failures', () => {
+  const jobs = new Jobs()
+  jobs.put('a', { cron: '0 * * * *', keepRuns: 1 })
+  for (let run = 1; run <= 4; run++) {
+    jobs.pass('1h')
+    if (run <= 2) jobs.fail(run)
+    else jobs.end(run)
+  }
+  equal(jobs.history('a'), ['02:00 failed', '04:00 succeeded'])
 })
 
 test.run()

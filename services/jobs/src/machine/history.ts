@@ -120,14 +120,19 @@ function eventOf({ runs }: Draft, { job, status, target, dueMs }: Run): EndEvent
   return sameTime.every(([, run]) => run.status === 'succeeded') ? event : null
 }
 
+export const isFailure = ({ status }: Pick<Run, 'status'>): boolean => events[status] === 'failure'
+
 /**
- * Deletes the oldest runs of a job beyond `keepRuns`, and a few runs of any job that were kept long enough. Keeps the
- * run that has just ended, even if it is the oldest, because clients may wait for its result.
+ * Deletes the oldest runs of a job beyond `keepRuns`, and a few runs of any job that were kept long enough. Failures
+ * count separately, so that successes do not displace them. Keeps the run that has just ended, even if it is the
+ * oldest, because clients may wait for its result.
  */
-function forgetOld(state: Draft, { id, job, target, endedMs, account }: Run, keepRuns: number): void {
+function forgetOld(state: Draft, ended: Run, keepRuns: number): void {
+  const { id, job, target, endedMs, account } = ended
+  const isAlike = (run: Run): boolean => run.target === target && isFailure(run) === isFailure(ended)
   let kept = 1
   for (const [, run] of state.runs.where('job', job, { reverse: true }))
-    if (run.id !== id && !isOpen(run) && run.target === target && ++kept > keepRuns) forget(state, run)
+    if (run.id !== id && !isOpen(run) && isAlike(run) && ++kept > keepRuns) forget(state, run)
   for (const [, run] of state.runs.where('keepUntilMs', { below: endedMs as number, limit: 10 }))
     forget(state, run)
   // A client that exceeds its share loses its own oldest runs, and not those of others.

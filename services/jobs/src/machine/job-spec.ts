@@ -1,8 +1,8 @@
 // A job as its author writes it: in a file, in the shell, on the page or over HTTP.
 
 import type { JobSpec } from '@quorate/client'
-import { durationForm, parseDuration } from '@quorate/client/base'
-import { cronProblem } from '@quorate/core/cron'
+import { durationForm, formatElapsed, parseDuration } from '@quorate/client/base'
+import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import { lockName } from '@quorate/locks/names'
 import { z } from 'zod'
 
@@ -100,6 +100,16 @@ const secretFile = commandText.max(4_000).regex(/^\//, 'must be an absolute path
 
 export const httpUrl = z.url({ protocol: /^https?$/ }).max(2_000)
 
+/** See RFC 9110, section 5. Node.js rejects other names and values only when it sends the request. */
+const headerName = z
+  .string()
+  .regex(/^[\w!#$%&'*+.^`|~-]{1,200}$/, 'must be the name of a header, without spaces or a colon')
+
+const headerValue = z
+  .string()
+  .max(4_000)
+  .regex(/^[\t\x20-\x7e\x80-\xff]*$/, 'must be one line of Latin-1 characters')
+
 const request = z
   .strictObject({
     url: httpUrl.optional().describe('A request has exactly one of `url` and `urlFile`'),
@@ -109,9 +119,9 @@ const request = z
         "Path of a file on the node that contains a secret URL. The job's `user` must be able to read it",
       ),
     method: z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']).optional().describe('Default: POST'),
-    headers: z.record(z.string().max(200), z.string().max(4_000)).optional(),
+    headers: z.record(headerName, headerValue).optional(),
     headerFiles: z
-      .record(z.string().max(200), secretFile)
+      .record(headerName, secretFile)
       .optional()
       .describe('Secret headers. Each value is the path of a file on the node, as for `urlFile`'),
     body: z.string().max(30_000).optional(),
@@ -263,13 +273,16 @@ export const jobFields = z.strictObject({
     .min(1)
     .max(1_000)
     .optional()
-    .describe('Number of ended runs to keep, for each node if the job runs on every node. Default: 20'),
+    .describe(
+      'Number of ended runs to keep, and as many failed ones besides. With `nodes: every`, it counts for each node. Default: 20',
+    ),
   keepFor: aboveZero.optional().describe('How long to keep ended runs. Default: 30d'),
 })
 
 export const jobSpec = jobFields
   .superRefine((spec, context) => {
     for (const message of problemsOf(spec)) context.addIssue(message)
+    if (context.issues.length === 0) for (const message of timingProblemsOf(spec)) context.addIssue(message)
   })
   .meta({
     title: 'JobSpec',
@@ -278,7 +291,7 @@ export const jobSpec = jobFields
   })
 
 /** Jobs by name, as a file has them. */
-export const jobSpecs = z.record(jobName, jobSpec)
+export const jobSpecs = z.record(jobName, jobSpec.safeExtend({ paused: z.boolean().optional() }))
 
 /** Returns the contradictions within a job, as sentences. */
 function* problemsOf(spec: Readonly<Record<string, unknown>>): Iterable<string> {
@@ -304,4 +317,27 @@ function* problemsOf(spec: Readonly<Record<string, unknown>>): Iterable<string> 
   const { cron, timeZone } = spec as { cron?: string; timeZone?: string }
   const problem = cron === undefined ? undefined : cronProblem(cron, timeZone)
   if (problem !== undefined) yield problem
+}
+
+/** Returns the times of a valid job that do not fit its schedule, as sentences. */
+function* timingProblemsOf(spec: z.output<typeof jobFields>): Iterable<string> {
+  const { at, expires, delay, overlap, overdueAfter } = spec
+  if (at !== undefined && expires !== undefined && Date.parse(expires) < Date.parse(at))
+    yield "'expires' is before 'at', so the job would never run"
+  if (delay === undefined && overdueAfter === undefined) return
+  const intervals = listIntervals(spec)
+  if (intervals.length === 0) return
+  const shortestMs = Math.min(...intervals)
+  const interval = `the time between two runs (${formatElapsed(shortestMs)})`
+  if (delay !== undefined && overlap !== 'allow' && parseDuration(delay) > shortestMs)
+    yield `'delay' must not be longer than ${interval}, or runs would be skipped (got ${delay})`
+  if (overdueAfter !== undefined && parseDuration(overdueAfter) < shortestMs)
+    yield `'overdueAfter' must not be shorter than ${interval}, or each run would be overdue (got ${overdueAfter})`
+}
+
+/** Returns some intervals of a schedule in milliseconds. They depend neither on today nor on daylight saving time. */
+function listIntervals({ cron, every }: Pick<z.output<typeof jobFields>, 'cron' | 'every'>): number[] {
+  if (cron === undefined) return every === undefined ? [] : [parseDuration(every)]
+  const times = timesOfCron(cron, { after: Date.UTC(2026, 0), max: 25 })
+  return times.slice(1).map((timeMs, place) => timeMs - (times[place] as number))
 }

@@ -3,7 +3,13 @@
 import type { Condition, JobSpec } from '@quorate/client'
 import type { Context } from '@quorate/core'
 import { restartWaiting, stop } from './attempts.ts'
-import { checkAfter, type StartAfter, scheduleDependents, watchOverdue } from './dependents.ts'
+import {
+  checkAfter,
+  type StartAfter,
+  scheduleDependents,
+  scheduleOverdue,
+  watchOverdue,
+} from './dependents.ts'
 import { forget, recordNotBegun } from './history.ts'
 import { isDeeper, jobName, levelsMax } from './job-spec.ts'
 import { checkLabels, labelsOf } from './nodes.ts'
@@ -19,6 +25,8 @@ const clockErrorMs = 3 * 3_600_000
 export interface PutInput extends StartInput {
   readonly spec: JobSpec
   readonly condition: Condition
+  /** Default: a new job is not paused, and an existing one stays as it is. */
+  readonly isPaused?: boolean | undefined
 }
 
 /** Shortens the name of a client, because commands in the log may bypass the limits of the HTTP interface. */
@@ -31,6 +39,14 @@ export const dueTimer = (name: string): string => `due ${name}`
 
 /** Creates or changes a job. Its runs continue, and their next attempts follow the new spec. */
 export function put(state: Draft, input: PutInput, ctx: Context) {
+  const result = putSpec(state, input, ctx)
+  const { isPaused } = input
+  if (isPaused === undefined || isPaused === state.jobs.get(input.name)?.isPaused) return result
+  setPaused(state, { ...input, isPaused }, ctx)
+  return { ...result, changed: true }
+}
+
+function putSpec(state: Draft, input: PutInput, ctx: Context) {
   const { name, spec: given, condition, by } = input
   if (!jobName.safeParse(name).success) reject('invalid', `'${name}' cannot be the name of a job`)
   const before = findJob(state, name, condition)
@@ -86,7 +102,8 @@ export function put(state: Draft, input: PutInput, ctx: Context) {
   }
   // If the job had expired, the timer of `overdueAfter` may have fired without effect. So set the timer again.
   const hadExpired = before?.isOverdue === false && ctx.timeOfDay > policyOf(before.spec).expiresMs
-  if (before?.spec.overdueAfter !== spec.overdueAfter || hadExpired) watchOverdue(state, ctx, name)
+  const hasOtherLimit = (before && policyOf(before.spec).overdueAfterMs) !== policyOf(spec).overdueAfterMs
+  if (hasOtherLimit || hadExpired) watchOverdue(state, ctx, name)
   return { revision: job.revision, created: before === undefined, changed: true }
 }
 
@@ -101,9 +118,12 @@ function chargeJob(state: Draft, { account, spec }: Job, sign: 1 | -1): void {
     )
 }
 
-/** The part of a spec that says when the job runs. */
-const scheduleOf = ({ cron, timeZone, every, at }: JobSpec): string =>
-  JSON.stringify([cron, timeZone, every, at])
+/** The meaning of a schedule. Writing `1h` as `60m` must neither restart an interval nor repeat a run. */
+function scheduleOf(spec: JobSpec): string {
+  const { cron, timeZone = 'UTC' } = spec
+  const { everyMs, atMs } = policyOf(spec)
+  return JSON.stringify([cron?.toLowerCase().match(/\S+/g), timeZone, everyMs, atMs])
+}
 
 /** Fields that an attempt uses, or that decide how long it waits for a node. */
 const workFields = [
@@ -111,6 +131,7 @@ const workFields = [
   'user',
   'directory',
   'env',
+  'envFiles',
   'limits',
   'request',
   'handler',
@@ -205,11 +226,13 @@ export interface PauseInput extends RunInput {
   readonly isPaused: boolean
 }
 
-/** A paused job begins no runs, except by hand. Runs that have begun continue, with their retries. */
+/** A paused job starts only by hand, and does not become overdue. Runs that have started continue, with their retries. */
 export function setPaused(state: Draft, { name, isPaused, by }: PauseInput, ctx: Context): void {
   const job = findJob(state, name, 'present') as Job
-  if (job.isPaused !== isPaused)
-    changeJob(state, name, { isPaused: isPaused === true, by: clientName(by), changedMs: ctx.timeOfDay })
+  if (job.isPaused === isPaused) return
+  changeJob(state, name, { isPaused: isPaused === true, by: clientName(by), changedMs: ctx.timeOfDay })
+  // A resumed job gets the full time to succeed.
+  scheduleOverdue(state, ctx, name, ctx.timeOfDay)
 }
 
 export interface RemoveInput extends RunInput {

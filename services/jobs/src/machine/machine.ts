@@ -14,7 +14,7 @@ import { attemptEnded, type Begun, beginAttempt, giveUp, lockAwaited, noteBegun,
 import { type Config, config, timersMax } from './config.ts'
 import { overdue } from './dependents.ts'
 import { clientName, due, put, remove, run, setPaused, startAfter } from './jobs.ts'
-import { announce, labelsOf, noteMembers } from './nodes.ts'
+import { announce, labelsOf, noteMembers, resumeRestored } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { reject, rejections } from './rejections.ts'
 import { startNext, startNextFor } from './runs.ts'
@@ -92,6 +92,7 @@ export const jobs = defineMachine({
     setPaused,
     run,
     announce,
+    resumeRestored,
 
     /** Changes settings. A lower limit ends no run and deletes no job. Old runs and output go when new ones come. */
     configure(state, changes: Partial<Config>) {

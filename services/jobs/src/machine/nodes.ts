@@ -69,18 +69,26 @@ export function checkLabels(labels: readonly string[]): void {
 
 /** Replaces the labels and the host name of the node that submits the command. */
 export function announce(
-  { nodes }: Draft,
-  { labels, host }: Pick<JobNode, 'labels' | 'host'>,
+  state: Draft,
+  { labels, host, groupId }: Pick<JobNode, 'labels' | 'host'> & { readonly groupId?: number | null },
   { origin }: Context,
 ): void {
   checkLabels(labels)
+  if (typeof groupId === 'number') state.groupId ??= groupId
   if (origin !== null)
-    nodes.set(`${origin.nodeid}`, {
+    state.nodes.set(`${origin.nodeid}`, {
       nodeid: origin.nodeid,
       host: `${host}`.slice(0, 255),
       labels: [...labels],
       leftAt: null,
     })
+}
+
+/** Lets the group with this id run the jobs. Returns false if it already may. */
+export function resumeRestored(state: Draft, groupId: number | null): boolean {
+  if (typeof groupId !== 'number' || groupId === (state.groupId ?? groupId)) return false
+  state.groupId = groupId
+  return true
 }
 
 export function noteMembers({ nodes }: Draft, { members }: MembershipChange, { now }: Context): void {

@@ -183,4 +183,16 @@ test('a run begins at a random time within its delay', () => {
   is(jobs.attempted.length, 50)
 })
 
+test('writing the same schedule in another way neither repeats nor shifts a run', () => {
+  const jobs = new Jobs()
+  jobs.put('once', { at: '2026-01-01T00:30:00Z' })
+  jobs.put('hourly', { every: '1h' })
+  jobs.pass('30m 10s')
+  jobs.end(1)
+  jobs.put('once', { at: '2026-01-01T00:30:00+00:00' })
+  jobs.put('hourly', { every: '60m' })
+  jobs.pass('31m')
+  equal([jobs.history('once'), jobs.history('hourly')], [['00:30 succeeded'], ['01:00 waiting']])
+})
+
 test.run()

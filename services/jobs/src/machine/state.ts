@@ -33,6 +33,8 @@ export interface JobsState {
   readonly nodes: Table<JobNode>
   /** Usage by the name of the client: see shares.ts. */
   readonly accounts: Table<Usage>
+  /** Id of the group that may run the jobs; `null` before the first node. A restored group has another id. */
+  readonly groupId: number | null
   /** Grows by one with each change of a spec. */
   readonly revision: number
   readonly lastRun: number
@@ -232,6 +234,7 @@ export const initialState = (): JobsState => ({
   outputs: new Table<string>(),
   nodes: new Table<JobNode>(),
   accounts: new Table<Usage>(),
+  groupId: null,
   revision: 0,
   lastRun: 0,
   openRuns: 0,

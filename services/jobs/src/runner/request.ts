@@ -45,14 +45,23 @@ export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Prom
   request.on('error', () => {})
   request.end(sent)
   const [answer]: IncomingMessage[] = await Promise.race([once(request, 'response'), closed(request)])
-  const { statusCode = 0 } = answer as IncomingMessage
+  const { statusCode = 0, headers: received } = answer as IncomingMessage
   try {
     for await (const data of answer as IncomingMessage) output.write(data)
   } catch (error) {
     throw new Error(`The answer with the status ${statusCode} broke off: ${reasonOf(error as Error)}`)
   }
   const ok = statusCode >= 200 && statusCode < 300
-  return { ok, exitCode: null, message: ok ? '' : `The answer has the status ${statusCode}` }
+  const target = statusCode >= 300 && statusCode < 400 ? received.location : undefined
+  const redirect = describeRedirect(target, url, given.url === undefined)
+  return { ok, exitCode: null, message: ok ? '' : `The response has the status ${statusCode}${redirect}` }
+}
+
+/** @param isSecret true if the URL is from a file. The target may repeat its path, so only its origin is shown */
+function describeRedirect(location: string | undefined, url: string, isSecret: boolean): string {
+  if (location === undefined || !URL.canParse(location, url)) return ''
+  const { origin, pathname, search } = new URL(location, url)
+  return `, and redirects to ${origin}${isSecret ? '/…' : pathname + search}. Jobs follow no redirects, so change the URL`
 }
 
 async function readUrl(path: string, attempt: RunAttempt, launcher: Launcher): Promise<string> {

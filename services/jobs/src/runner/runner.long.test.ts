@@ -333,7 +333,7 @@ test('a request fails if the server answers with an error, or cannot be reached'
   let gone = ''
   await withServer(503, async (url) => {
     const { status, text, message } = await runOnce(context, { request: { url } })
-    equal([status, text, message], ['failed', 'thanks', 'The answer has the status 503'])
+    equal([status, text, message], ['failed', 'thanks', 'The response has the status 503'])
     gone = url
   })
   const { status, message } = await runOnce(context, { request: { url: gone, method: 'GET' } })
@@ -585,6 +585,12 @@ test('a run is not lost if its application leaves before the run begins', async 
   context.applications.end(claim(id, token), { ok: true })
   is((await ended(context, id)).status, 'succeeded')
   leave()
+})
+
+test('a redirect fails the run, and names its target', async (context) => {
+  const redirect: RequestListener = (_, response) =>
+    response.writeHead(301, { location: 'https://new.example/a?b' }).end()
+  match((await requestTo(context, redirect)).message, 'status 301, and redirects to https://new.example/a?b.')
 })
 
 test.run()

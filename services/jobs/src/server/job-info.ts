@@ -1,6 +1,7 @@
 // Jobs as clients see them.
 
 import type { JobDetails, JobInfo, JobSpec } from '@quorate/client'
+import { findMissingCause } from '../machine/dependents.ts'
 import { nodesFor } from '../machine/nodes.ts'
 import type { Job } from '../machine/state.ts'
 import type { JobsNode } from './define.ts'
@@ -27,6 +28,8 @@ export function infoOf({ replica, state }: JobsNode, job: Job): JobInfo {
     ...findLastRuns(state, job),
     running: [...state.runs.where('open', job.name)].length,
     nodes: nodesFor(state, job.spec),
+    missingCause: findMissingCause(state, job.spec),
+    isOverdue: job.isOverdue && !job.isPaused,
   }
 }
 
@@ -44,7 +47,7 @@ export function isIn(
   { state }: JobsNode,
 ): boolean {
   if (wanted === 'paused') return isPaused
-  if (wanted === 'overdue') return isOverdue
+  if (wanted === 'overdue') return isOverdue && !isPaused
   if (wanted === 'failed') return isBroken
   return !state.runs.where('open', name, { limit: 1 }).next().done
 }

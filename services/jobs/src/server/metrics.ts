@@ -32,7 +32,7 @@ export function measure(node: JobsNode): () => void {
 
 function countJobs({ state }: JobsNode, flag: 'isBroken' | 'isOverdue'): number {
   let count = 0
-  for (const [, job] of state.jobs) if (job[flag]) count++
+  for (const [, job] of state.jobs) if (job[flag] && !job.isPaused) count++
   return count
 }
 

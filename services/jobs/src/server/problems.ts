@@ -1,20 +1,30 @@
 // Tells operators about jobs that need attention, and about runs that have not succeeded.
 
 import type { FoundProblem } from '@quorate/server'
+import { findMissingCause } from '../machine/dependents.ts'
+import { isFailure } from '../machine/history.ts'
 import { labelsOf, nodesFor } from '../machine/nodes.ts'
 import type { Job, ReadonlyJobsState, Run } from '../machine/state.ts'
+import { isOnHold } from '../runner/labels.ts'
 import type { JobsNode } from './define.ts'
 
 /** Reports the problems of jobs, and records failed runs. Returns a function that ends the records. */
 export function reportProblems(node: JobsNode): () => void {
   // Each kind has a list of its own, so that many failing jobs do not hide one that cannot run.
   for (const find of [findUnrunnable, findFailing, findOverdue]) node.addProblems(() => find(node.state))
+  node.addProblems(() => (isOnHold(node.replica) ? [onHold] : []))
   return followEndedRuns(node, (run) => {
     if (!isFailure(run)) return
     const { id, job, status, node: nodeid } = run
     const message = `Run ${id} of the job '${job}' ${describeEnd(run)}`
     node.record({ kind: 'run', level: 'warn', message, facts: { job, run: id, status, node: nodeid } })
   })
+}
+
+const onHold: FoundProblem = {
+  code: 'restored',
+  message: 'No jobs run, because the group was restored from a backup',
+  remedy: 'Make sure that the old group runs nowhere, and then run "quorate cluster resume"',
 }
 
 /** Calls `ended` for each run that ends from now on. Returns a function that stops this. */
@@ -36,8 +46,6 @@ const failures: Readonly<Partial<Record<Run['status'], string>>> = {
   lost: 'was lost',
   missed: 'was missed',
 }
-
-const isFailure = ({ status }: Run): boolean => status in failures
 
 function describeEnd({ status, node, message, exitCode }: Run): string {
   const why = message || (exitCode === null ? '' : `exit code ${exitCode}`)
@@ -74,7 +82,7 @@ function* findFailing({ jobs, runs }: ReadonlyJobsState): Iterable<FoundProblem>
 
 function* findOverdue({ jobs }: ReadonlyJobsState): Iterable<FoundProblem> {
   for (const [, job] of jobs) {
-    if (!job.isOverdue) continue
+    if (!job.isOverdue || job.isPaused) continue
     const what = 'is overdue: it has not succeeded in the expected time'
     yield describeJob('job-overdue', job, what, 'See why with "quorate job history"')
   }
@@ -85,6 +93,14 @@ function* findUnrunnable(state: ReadonlyJobsState): Iterable<FoundProblem> {
   const isOffered = new Map<string, boolean>()
   for (const [, job] of state.jobs) {
     if (job.isPaused) continue
+    const missing = findMissingCause(state, job.spec)
+    if (missing !== null)
+      yield describeJob(
+        'job-unrunnable',
+        job,
+        `never starts, because ${missing}`,
+        'Change, pause or delete it',
+      )
     const labels = labelsOf(job.spec).join(', ')
     if (!isOffered.has(labels)) isOffered.set(labels, nodesFor(state, job.spec).length > 0)
     if (isOffered.get(labels)) continue

@@ -133,7 +133,11 @@ export const jobInfo = z
     changedMs: time,
     isPaused: z.boolean(),
     isBroken: z.boolean().describe('Whether a run has failed since the last success, on any node'),
-    isOverdue: z.boolean().describe('Whether the time `overdueAfter` has passed without a successful run'),
+    isOverdue: z
+      .boolean()
+      .describe(
+        'Whether the time `overdueAfter` has passed without a successful run. False while it is paused',
+      ),
     lastSuccessMs: time.nullable(),
     nextMs: time.nullable().describe('When it is due next; `null` if it is paused or has no such time'),
     last: runInfo
@@ -149,6 +153,12 @@ export const jobInfo = z
       ),
     running: z.number().describe('Number of runs that have not ended'),
     nodes: z.array(z.number()).describe('Present nodes that can run it'),
+    missingCause: z
+      .string()
+      .nullable()
+      .describe(
+        "Why the event in `after` and `on` cannot occur, such as `there is no job 'dump'`; otherwise `null`",
+      ),
   })
   .meta({ title: 'JobInfo', description: 'A job in a list' })
 

@@ -29,6 +29,8 @@ function scheduledTimes(
   if (cron !== undefined) return timesOfCron(cron, { timeZone, max })
   if (at !== undefined) return [Date.parse(at)].filter((timeMs) => timeMs > Date.now())
   if (every === undefined) return null
-  const firstMs = (before?.spec.every === every ? before.nextMs : null) ?? Date.now() + parseDuration(every)
-  return Array.from({ length: max }, (_, place) => firstMs + place * parseDuration(every))
+  const everyMs = parseDuration(every)
+  const isSame = before?.spec.every !== undefined && parseDuration(before.spec.every) === everyMs
+  const firstMs = (isSame ? before.nextMs : null) ?? Date.now() + everyMs
+  return Array.from({ length: max }, (_, place) => firstMs + place * everyMs)
 }

@@ -7,13 +7,13 @@ import { ProgramError, plain } from '@quorate/server/command-line'
 import { structuredPatch } from 'diff'
 import type { Io } from '../io.ts'
 import { nextTimesText } from './output.ts'
-import { type Jobs, yamlOf } from './yaml.ts'
+import { type FileJob, type Jobs, yamlOf } from './yaml.ts'
 
 export interface Change {
   readonly job: string
   readonly before: JobInfo | undefined
   /** `undefined` deletes the job. */
-  readonly spec: JobSpec | undefined
+  readonly spec: FileJob | undefined
 }
 
 /** Returns the changes that turn the present jobs into the wanted ones. */
@@ -26,8 +26,12 @@ export function changesTo(present: readonly JobInfo[], wanted: Jobs, isPruned: b
   ]
   return names
     .map((job) => ({ job, before: before.get(job), spec: specs.get(job) }))
-    .filter(({ before, spec }) => !isDeepStrictEqual(before?.spec, spec))
+    .filter(({ before, spec }) => !isDeepStrictEqual(comparable(before, spec), spec))
 }
+
+/** Returns an existing job with the fields that the file decides about. */
+const comparable = (before: JobInfo | undefined, wanted: FileJob | undefined): FileJob | undefined =>
+  before && { ...before.spec, ...(wanted?.paused !== undefined && { paused: before.isPaused }) }
 
 /**
  * Returns the names of the jobs in the order in which to change them. If A runs after B, B is changed first. In another
@@ -50,7 +54,9 @@ function inOrder(specs: ReadonlyMap<string, JobSpec>): Set<string> {
 
 /** Shows a change like `diff -u`, followed by a comment with the next times of the job. */
 export function differenceOf({ job, before, spec }: Change): string {
-  const [old, now] = [before?.spec, spec].map((each) => (each === undefined ? '' : yamlOf({ [job]: each })))
+  const [old, now] = [comparable(before, spec), spec].map((each) =>
+    each === undefined ? '' : yamlOf({ [job]: each }),
+  )
   const { hunks } = structuredPatch('', '', old ?? '', now ?? '', '', '', {
     context: Number.POSITIVE_INFINITY,
   })
@@ -103,7 +109,10 @@ async function make(client: JobClient, { job, before, spec }: Change): Promise<v
   const condition = before?.revision ?? 'absent'
   try {
     if (spec === undefined) await client.delete(job, { condition })
-    else await client.put(job, spec, { condition })
+    else {
+      const { paused, ...fields } = spec
+      await client.put(job, fields, { condition, paused })
+    }
   } catch (error) {
     if (!(error instanceof ServiceError && error.code === 'revision-mismatch')) throw error
     throw new ProgramError(4, `Somebody else has just changed '${job}'. Apply the file again`)

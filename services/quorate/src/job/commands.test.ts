@@ -94,7 +94,7 @@ test('a warning is printed at once if no node can run a job', async () => {
   await until(() => run.problems.length > 1)
   match(run.problems[0] ?? '', /^Run \d+: waiting\. Begins as soon as .* command, user daemon$/)
   match(run.problems[1] ?? '', /job-users/)
-  equal((await finish('job', 'logs', 'foreign')).problems, ["No run of 'foreign' has begun"])
+  equal((await finish('job', 'logs', 'foreign')).problems, ["No run of 'foreign' has started"])
   await done('stop', 'foreign')
   is(await run.code, 1)
 })

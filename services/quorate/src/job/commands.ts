@@ -104,7 +104,7 @@ export function jobCommands(program: Command, io: Io): void {
         const job = (await client.get(name)) ?? missing(name)
         await io.out(json ? JSON.stringify(job) : jobsText([job]))
         if (!json && job.next.length > 0) await io.out(nextTimesText(job.next))
-        await warnAbout([job], client, io)
+        warnAbout([job], io)
       })
     })
   for (const option of fieldOptions) add.addOption(option)
@@ -137,14 +137,20 @@ export function jobCommands(program: Command, io: Io): void {
       ).conflicts('json'),
     )
     .action((name, { json, wait }, self) =>
-      withClient(JobClient, self, io, async (client) => {
-        const runs = await client.run(name)
-        if (!wait)
-          return io.out(json ? JSON.stringify({ job: name, runs }) : `${name}: run ${runs.join(', ')}`)
-        const codes = []
-        for (const run of runs) codes.push(await follow(client, run, io))
-        if (codes.some((code) => code !== 0)) throw new ProgramError(Math.max(...codes))
-      }),
+      withClient(
+        JobClient,
+        self,
+        io,
+        async (client) => {
+          const runs = await client.run(name)
+          if (!wait)
+            return io.out(json ? JSON.stringify({ job: name, runs }) : `${name}: run ${runs.join(', ')}`)
+          const codes = []
+          for (const run of runs) codes.push(await follow(client, run, io))
+          if (codes.some((code) => code !== 0)) throw new ProgramError(Math.max(...codes))
+        },
+        wait && { role: 'client', prefixes: { jobs: [name] } },
+      ),
     )
 
   command('history', 'list the runs of a job, or of all jobs, the newest first')
@@ -168,16 +174,26 @@ export function jobCommands(program: Command, io: Io): void {
     .command('logs')
     .description('print the output of a run')
     .argument('<job>')
-    .argument('[run]', 'number of the run; default: the last that has begun', wholeNumber())
+    .argument(
+      '[run]',
+      'number of the run; default: the last that has started. Of several nodes, one that failed',
+      wholeNumber(),
+    )
     .option('-f, --follow', 'go on until the run ends')
     .action((job, id, { follow: isFollowed }, self) =>
-      withClient(JobClient, self, io, async (client) => {
-        const run = await findRun(client, job, id)
-        if (isFollowed) return void (await follow(client, run.id, io))
-        if (run.output.start > 0) io.problem('Only the end of the output was kept')
-        const text = await client.output(run.id)
-        if (text !== '') await io.write(text)
-      }),
+      withClient(
+        JobClient,
+        self,
+        io,
+        async (client) => {
+          const run = await (id === undefined ? findLastRun(client, job, io) : findRun(client, job, id))
+          if (isFollowed) return void (await follow(client, run.id, io))
+          if (run.output.start > 0) io.problem('Only the end of the output was kept')
+          const text = await client.output(run.id)
+          if (text !== '') await io.write(text)
+        },
+        isFollowed && { role: 'reader', prefixes: { jobs: [job] } },
+      ),
     )
 
   const change = (name: string, description: string, make: Change): void => {
@@ -211,6 +227,8 @@ export function jobCommands(program: Command, io: Io): void {
   })
   change('rm', 'delete a job and its history, and end its runs', async (client, job) => {
     if (!(await client.delete(job))) missing(job)
+    const dependents = (await collect(client.list())).filter(({ spec }) => spec.after === job)
+    warnAbout(dependents, io)
     return 'deleted'
   })
 
@@ -226,11 +244,21 @@ const missing = (job: string): never => {
   throw new ProgramError(3, `There is no job '${job}'`)
 }
 
-/** Returns the run with this number. Without a number, returns the job's latest run that has begun. */
-async function findRun(client: JobClient, job: string, id: number | undefined): Promise<RunInfo> {
-  const runs = id === undefined ? client.runs({ job }) : [await client.getRun(id)]
-  for await (const run of runs)
-    if (run?.job === job && (id !== undefined || run.startedMs !== null)) return run
+async function findRun(client: JobClient, job: string, id: number): Promise<RunInfo> {
+  const run = await client.getRun(id)
+  if (run?.job === job) return run
   if ((await client.get(job)) === null) missing(job)
-  throw new ProgramError(3, id === undefined ? `No run of '${job}' has begun` : `'${job}' has no run ${id}`)
+  throw new ProgramError(3, `'${job}' has no run ${id}`)
+}
+
+/** Returns the job's latest run that has started. If the job runs on every node, prefers the worst, and names it. */
+async function findLastRun(client: JobClient, job: string, io: Io): Promise<RunInfo> {
+  const { spec, last, runs } = (await client.get(job)) ?? missing(job)
+  const run = [...(last === null ? [] : [last]), ...runs].find(({ startedMs }) => startedMs !== null)
+  if (run === undefined) throw new ProgramError(3, `No run of '${job}' has started`)
+  if (spec.nodes === 'every')
+    io.problem(
+      `Run ${run.id} on node ${run.node}: ${run.status}. "quorate job history" lists those of the other nodes`,
+    )
+  return run
 }

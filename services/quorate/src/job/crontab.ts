@@ -17,12 +17,19 @@ export interface CrontabOptions {
 
 const assignment = /^([A-Za-z_]\w*)\s*=\s*(.*)$/
 
-/** Returns a file of jobs. Comments in it say what could not be translated. */
-export function translateCrontab(crontab: string, { hasUsers, user, timeZone }: CrontabOptions): string {
+/**
+ * Returns a file of jobs. Comments in it say what could not be translated.
+ *
+ * @param names job names that are taken. The new ones are added
+ */
+export function translateCrontab(
+  crontab: string,
+  { hasUsers, user, timeZone }: CrontabOptions,
+  names: Set<string> = new Set(),
+): string {
   const userField = hasUsers ? String.raw`(?<user>\S+)\s+` : ''
   const entry = new RegExp(String.raw`^(?<cron>@\w+|(?:\S+\s+){4}\S+)\s+${userField}(?<command>.+)$`)
   const variables: Variables = { CRON_TZ: timeZone }
-  const names = new Set<string>()
 
   const translate = (line: string): string => {
     if (line === '' || line.startsWith('#')) return line

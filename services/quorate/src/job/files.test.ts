@@ -1,13 +1,14 @@
 // `quorate job apply` and `export`, with three nodes in this process.
 
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
-import { finish, type Nodes, openTerminal, start } from '../program.test-support.ts'
+import { finish, type Nodes, openTerminal, start, until } from '../program.test-support.ts'
 import { openJobNodes } from './nodes.test-support.ts'
+import { readJobs } from './yaml.ts'
 
 const test = suite<{ nodes: Nodes }>('files of jobs')
 
@@ -178,6 +179,80 @@ test('import warns about a password, without repeating it', async () => {
   const { code, problems } = start(['job', 'import', 'crontab', '-'], { input })
   equal([await code, problems.length], [0, 1])
   match(problems[0] ?? '', /^PGPASSWORD looks like a password(?!.*hunter2).*envFiles/)
+})
+
+test('a file exports, sets and keeps the paused state', async () => {
+  const show = async (): Promise<string> => (await finish('job', 'export', 'nap')).out.join('\n')
+  await apply('nap: { command: sleep, paused: true }', '--yes')
+  is(await show(), 'nap:\n  command: sleep\n  paused: true')
+  for (const file of [await show(), 'nap: { command: sleep }'])
+    match((await apply(file, '--yes')).text, 'up to date')
+  match(
+    (await apply('nap: { command: sleep, paused: false }', '--yes')).text,
+    '-  paused: true\n+  paused: false',
+  )
+  is(await show(), 'nap:\n  command: sleep')
+})
+
+test('a file may have merge keys, and unquoted numbers where a job needs strings', async () => {
+  const file = `web-a: &web { command: true, retries: 2, env: { PORT: 8080, VERSION: 1.10, DEBUG: true } }
+web-b: { <<: *web, retries: 3 }`
+  is((await apply(file, '--yes')).problems, '')
+  const { spec } = JSON.parse((await finish('job', 'show', 'web-b', '--json')).out[0] ?? '')
+  equal(spec, { command: 'true', env: { PORT: '8080', VERSION: '1.10', DEBUG: 'true' }, retries: 3 })
+})
+
+test('a definition that cannot work is rejected', async () => {
+  const request = (headers: string): string => `request: { url: 'http://a', ${headers} }`
+  for (const [fields, problem] of [
+    ['command: a, every: 1m, delay: 2m', /'delay' must not be longer/],
+    ["command: a, cron: '0,5 * * * *', delay: 10m", /'delay' must not be longer/],
+    ["command: a, cron: '@daily', overdueAfter: 1h", /'overdueAfter' must not be shorter/],
+    ['command: a, at: 2030-01-02T00:00:00Z, expires: 2030-01-01T00:00:00Z', /would never run/],
+    [request("headers: { 'X Key': a }"), /name of a header/],
+    [request("headerFiles: { 'X-Key:': /a }"), /name of a header/],
+    [request('headers: { X-Key: "a\\nb" }'), /one line/],
+  ] as const)
+    match((await apply(`wrong: { ${fields} }`, '--dry-run')).problems, problem)
+  is((await apply('spread: { command: a, every: 1m, delay: 2m, overlap: allow }', '--dry-run')).code, 0)
+})
+
+test('a job whose cause cannot occur is reported', async () => {
+  const file = `cause: { command: a }
+cause-next: { command: a, after: cause }
+cause-late: { command: a, after: cause, on: overdue }`
+  match((await apply(file, '--yes')).problems, /'cause-late' .* 'cause' has no overdueAfter/)
+  match((await finish('job', 'rm', 'cause')).problems.join(), /'cause-next' .* there is no job 'cause'/)
+  match((await finish('job', 'ls', 'cause-next')).out.join(), "but there is no job 'cause'")
+  await until(async () => (await finish('status')).out.join().includes("'cause-next' never starts"))
+})
+
+test('import reads the files of a directory that cron reads', async () => {
+  const directory = join(temporaryFolder('cron'), 'etc/cron.d')
+  mkdirSync(directory, { recursive: true })
+  writeFileSync(join(directory, 'one'), 'MODE=fast\n0 1 * * * ann backup\n')
+  for (const name of ['two', 'two.dpkg-old']) writeFileSync(join(directory, name), '0 2 * * * bob backup\n')
+  const { out, problems } = await finish('job', 'import', 'crontab', directory, '--time-zone', 'UTC')
+  equal(readJobs(out.join('\n'), 'imported'), {
+    backup: { cron: '0 1 * * *', command: 'backup', user: 'ann', env: { MODE: 'fast' } },
+    'backup-2': { cron: '0 2 * * *', command: 'backup', user: 'bob' },
+  })
+  match(problems.join(), /Skipped .*two\.dpkg-old/)
+  match((await finish('job', 'apply', directory)).problems.join(), /is a directory/)
+})
+
+test('logs prints the run that has failed, of a job that runs on every node', async () => {
+  const marker = join(temporaryFolder('every'), 'first')
+  const command = `echo run $QUORATE_RUN; [ $((QUORATE_RUN % 3)) != $(cat ${marker}) ]`
+  await apply(JSON.stringify({ fleet: { nodes: 'every', command } }), '--yes')
+  // Another run fails each time, so the newest is not always the failed one.
+  for (const remainder of [0, 1]) {
+    writeFileSync(marker, `${remainder}`)
+    await finish('job', 'run', 'fleet', '--wait')
+    const { out, problems } = await finish('job', 'logs', 'fleet')
+    is(Number(out[0]?.slice(4)) % 3, remainder)
+    match(problems.join(), /on node \d: failed/)
+  }
 })
 
 test.run()

@@ -1,9 +1,11 @@
 // `quorate job export`, `apply` and `import`: jobs as files.
 
-import { readFile } from 'node:fs/promises'
+import { statSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
 import { JobClient } from '@quorate/client'
 import { jobSpec } from '@quorate/jobs/spec'
-import { Argument, type Command, ProgramError, UsageError } from '@quorate/server/command-line'
+import { Argument, type Command, ProgramError, plain, UsageError } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { decodeText, describeFile, readFileOrInput } from '../text.ts'
@@ -16,7 +18,7 @@ import {
   translateCrontab,
 } from './crontab.ts'
 import { warnAbout } from './output.ts'
-import { readJobs, yamlOf } from './yaml.ts'
+import { readJobs, toFileJob, yamlOf } from './yaml.ts'
 
 const fileNotes = `
 A file looks like this:
@@ -26,7 +28,8 @@ A file looks like this:
     command: pg_dump -f /backup/db.sql
     retries: 3
 
-A job can have these fields: ${Object.keys(jobSpec.shape).join(' ')}`
+A job can have these fields: ${Object.keys(jobSpec.shape).join(' ')}
+"paused: true" or "paused: false" also pauses or resumes a job. Anchors and merge keys (<<) share fields.`
 
 const importNotes = `# Each run takes place on only one node. If every host needs a job, such as cron.daily,
 # add this line to the job:
@@ -44,7 +47,7 @@ export function exportAndApply(group: Command, io: Io): void {
     .action((prefix, _, self) =>
       withClient(JobClient, self, io, async (client) => {
         const jobs = await collect(client.list(prefix))
-        await io.write(yamlOf(Object.fromEntries(jobs.map(({ name, spec }) => [name, spec]))))
+        await io.write(yamlOf(Object.fromEntries(jobs.map((job) => [job.name, toFileJob(job)]))))
       }),
     )
 
@@ -78,9 +81,8 @@ export function exportAndApply(group: Command, io: Io): void {
         await io.out(`${count} changed`)
         const present = await collect(client.list())
         const changed = new Set(changes.map(({ job }) => job))
-        await warnAbout(
+        warnAbout(
           present.filter(({ name, spec }) => changed.has(name) || changed.has(spec.after ?? '')),
-          client,
           io,
         )
       })
@@ -92,26 +94,47 @@ export function importCommand(group: Command, io: Io): void {
     .command('import')
     .description('print the jobs of a crontab as a file for "quorate job apply"')
     .addArgument(new Argument('<format>').choices(['crontab'] as const))
-    .argument('<file>', 'the crontab; - is the standard input')
+    .argument('<file>', 'the crontab, or a directory such as /etc/cron.d; - is the standard input')
     .option('--system', 'each line names a user; default for /etc/crontab and /etc/cron.d')
     .option('--user <name>', 'user whose crontab it is; default for files in /var/spool/cron: the file name')
     .option('--time-zone <zone>', 'time zone of the crontab; default: that of this host')
-    .action(async (_, file, { system = isSystemCrontab(file), user = ownerOfCrontab(file), timeZone }) => {
-      const crontab = await readInput(file, io)
-      if (!system && user === undefined && seemsToNameUsers(crontab, await readFile('/etc/passwd', 'utf8')))
-        throw new UsageError(
-          `Each line of ${file === '-' ? 'the crontab' : file} seems to name a user before its command, as in /etc/crontab. ` +
-            'If so, add --system. Otherwise, add --user with the name of the user whose crontab it is.',
-        )
-      const hostZone = new Intl.DateTimeFormat().resolvedOptions().timeZone
-      const options = { hasUsers: system, user, timeZone: timeZone ?? hostZone }
-      const jobs = translateCrontab(crontab, options)
-      await io.out(`${importNotes}\n${jobs.trimEnd()}`)
-      for (const name of findSecrets(crontab))
-        io.problem(
-          `${name} looks like a password, and every reader of the jobs would see it. Put its value into a file on the nodes, and name that file in envFiles`,
-        )
-      if (!/^[^#\s]/m.test(jobs))
-        throw new ProgramError(1, `${describeFile(file)} has no line that can become a job`)
-    })
+    .action(
+      async (_, given, { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone, ...options }) => {
+        const [parts, names] = [[] as string[], new Set<string>()]
+        for (const file of await listCrontabs(given, io)) {
+          const { system = isSystemCrontab(file), user = ownerOfCrontab(file) } = options
+          const crontab = await readInput(file, io)
+          if (
+            !system &&
+            user === undefined &&
+            seemsToNameUsers(crontab, await readFile('/etc/passwd', 'utf8'))
+          )
+            throw new UsageError(
+              `Each line of ${file === '-' ? 'the crontab' : file} seems to name a user before its command, as in /etc/crontab. ` +
+                'If so, add --system. Otherwise, add --user with the name of the user whose crontab it is.',
+            )
+          const heading = file === given ? '' : `# From ${plain(file)}\n`
+          parts.push(heading + translateCrontab(crontab, { hasUsers: system, user, timeZone }, names))
+          for (const name of findSecrets(crontab))
+            io.problem(
+              `${name} looks like a password, and every reader of the jobs would see it. Put its value into a file on the nodes, and name that file in envFiles`,
+            )
+        }
+        await io.out([importNotes, ...parts].join('\n').trimEnd())
+        if (names.size === 0)
+          throw new ProgramError(1, `${describeFile(given)} has no line that can become a job`)
+      },
+    )
+}
+
+/** Returns the files of a directory that cron reads. Returns any other path unchanged. */
+async function listCrontabs(path: string, io: Io): Promise<string[]> {
+  if (path === '-' || !statSync(path, { throwIfNoEntry: false })?.isDirectory()) return [path]
+  const files = (await readdir(path)).sort().map((name) => join(path, name))
+  // Debian's cron skips names with a dot in /etc/cron.d, such as backup.dpkg-old. The name of a user may have one.
+  const isRead = (file: string): boolean =>
+    statSync(file, { throwIfNoEntry: false })?.isFile() === true &&
+    (/^[\w-]+$/.test(basename(file)) || ownerOfCrontab(file) !== undefined)
+  for (const file of files) if (!isRead(file)) io.problem(plain(`Skipped ${file}, as cron does`))
+  return files.filter(isRead)
 }

@@ -2,6 +2,7 @@
 
 import type { JobClient, RunInfo } from '@quorate/client'
 import { plain } from '@quorate/server/command-line'
+import { announceWait } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { messageOf, warnAbout } from './output.ts'
 
@@ -16,15 +17,17 @@ export async function follow(client: JobClient, id: number, io: Io): Promise<num
     if (run?.status !== 'waiting') return
     printStatus(run)
     const job = await client.get(run.job)
-    if (job !== null) await warnAbout([job], client, io)
+    if (job !== null) warnAbout([job], io)
   }
   // Ignore errors of `explain`: if no node answers, `client.follow` below fails as well.
   const timer = setTimeout(() => void explain().catch(() => {}), patienceMs)
+  using silence = announceWait(io, () => `the first output or the end of run ${id}`)
   try {
     let ended: RunInfo | undefined
     // Beginning of a line whose rest has not arrived. `out` adds a line feed, which would split the line.
     let line = ''
     for await (const event of client.follow(id, io.signal)) {
+      silence[Symbol.dispose]()
       if (event.type === 'end') {
         ended = event.run
         continue

@@ -1,20 +1,20 @@
 // Jobs and their runs as text.
 
-import type { JobClient, JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
+import type { JobDetails, JobInfo, JobSpec, RunInfo } from '@quorate/client'
 import { formatElapsed } from '@quorate/client/base'
 import { plain, table } from '@quorate/server/command-line'
 import type { Io } from '../io.ts'
 import { brief } from '../text.ts'
-import { yamlOf } from './yaml.ts'
+import { toFileJob, yamlOf } from './yaml.ts'
 
 export function jobsText(jobs: readonly JobInfo[]): string {
   const head = ['JOB', 'WHEN', 'NEXT', 'LAST', 'STATUS']
-  const rows = jobs.map(({ name, spec, isPaused, isOverdue, nextMs, last }) => [
+  const rows = jobs.map(({ name, spec, isPaused, isOverdue, nextMs, last, missingCause }) => [
     name,
     whenText(spec),
     isPaused ? 'paused' : timeText(nextMs),
     timeText(last?.dueMs ?? null),
-    `${lastText(spec, last)}${isOverdue ? ', overdue' : ''}`,
+    `${lastText(spec, last)}${isOverdue ? ', overdue' : ''}${missingCause === null ? '' : `, but ${missingCause}`}`,
   ])
   return table([head, ...rows])
 }
@@ -31,16 +31,13 @@ export const nextTimesText = (times: readonly number[]): string =>
   `Next times: ${times.slice(0, 3).map(timeText).join(', ') || 'none'}`
 
 /** Warns about each job that will not run as its author may expect. */
-export async function warnAbout(jobs: readonly JobInfo[], client: JobClient, io: Io): Promise<void> {
+export function warnAbout(jobs: readonly JobInfo[], io: Io): void {
   const warn = (line: string): void => io.problem(plain(line))
-  const names = new Set(['*', ...jobs.map(({ name }) => name)])
-  for (const { name, spec, nodes, nextMs } of jobs) {
-    const { at, after = '*' } = spec
+  for (const { name, spec, nodes, nextMs, missingCause } of jobs) {
     if (nodes.length === 0) warn(`No node can run '${name}' at present. ${howToPermit}`)
-    if (nextMs === null && at !== undefined && Date.parse(at) < Date.now())
+    if (nextMs === null && spec.at !== undefined && Date.parse(spec.at) < Date.now())
       warn(`'${name}' runs only by hand now, because its time has passed`)
-    if (!names.has(after) && (await client.get(after)) === null)
-      warn(`'${name}' runs only by hand now, because there is no job '${after}'`)
+    if (missingCause !== null) warn(`'${name}' runs only by hand now, because ${missingCause}`)
   }
 }
 
@@ -67,7 +64,7 @@ export function runsText(runs: readonly RunInfo[]): string {
 export function detailsText(job: JobDetails): string {
   const { name, spec, by, changedMs, isPaused, isOverdue, next, nodes, runs } = job
   const lines = [
-    ...yamlOf({ [name]: spec })
+    ...yamlOf({ [name]: toFileJob(job) })
       .trimEnd()
       .split('\n'),
     '',

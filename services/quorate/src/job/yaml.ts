@@ -1,15 +1,22 @@
 // Jobs as a YAML file.
 
-import type { JobSpec } from '@quorate/client'
+import type { JobInfo, JobSpec } from '@quorate/client'
 import { encodeJson } from '@quorate/client/base'
 import { type jobSpec, jobSpecs } from '@quorate/jobs/spec'
 import { ProgramError } from '@quorate/server/command-line'
 import { parse, stringify, type YAMLParseError } from 'yaml'
 
-export type Jobs = Readonly<Record<string, JobSpec>>
+/** A job in a file. Without `paused`, applying the file neither pauses nor resumes it. */
+export type FileJob = JobSpec & { readonly paused?: boolean | undefined }
+
+export type Jobs = Readonly<Record<string, FileJob>>
 
 /** Returns jobs as text that {@link readJobs} accepts. */
 export const yamlOf = (jobs: Jobs): string => stringify(jobs, { lineWidth: 0 })
+
+/** Returns a job as a file has it. */
+export const toFileJob = ({ spec, isPaused }: JobInfo): FileJob =>
+  isPaused ? { ...spec, paused: true } : spec
 
 const whereToSeeFile = 'quorate job apply --help shows a valid file, and lists all fields'
 
@@ -21,6 +28,7 @@ export function readJobs(text: string, file: string): Jobs {
       1,
       `${file} is empty, so nothing was changed. Has the program that writes it failed?`,
     )
+  keepStrings(parsed, () => parseYaml(text, file, 'failsafe'))
   const { data, error } = jobSpecs.safeParse(parsed)
   if (data !== undefined) return data
   throw new ProgramError(
@@ -29,14 +37,33 @@ export function readJobs(text: string, file: string): Jobs {
   )
 }
 
+/**
+ * Replaces each number and boolean by its text where a job needs a string, as in `PORT: 8080`. `1.10` keeps its zero.
+ *
+ * @param parseAsStrings parses the same file, but reads all values as strings
+ */
+function keepStrings(parsed: unknown, parseAsStrings: () => unknown): void {
+  let strings: unknown
+  const find = (root: unknown, keys: readonly PropertyKey[]): unknown =>
+    keys.reduce((part, key) => Reflect.get(Object(part), key), root)
+  for (const issue of jobSpecs.safeParse(parsed).error?.issues ?? []) {
+    const { path } = issue
+    const needsString =
+      issue.code === 'invalid_type' ? issue.expected === 'string' : issue.code === 'invalid_union'
+    if (!needsString || !['number', 'boolean'].includes(typeof find(parsed, path))) continue
+    strings ??= parseAsStrings()
+    Reflect.set(Object(find(parsed, path.slice(0, -1))), path.at(-1) ?? '', find(strings, path))
+  }
+}
+
 /** Errors that a value without the necessary quotes can cause. */
 const quotesMissing = ['BAD_ALIAS', 'BAD_SCALAR_START', 'BLOCK_AS_IMPLICIT_KEY', 'UNEXPECTED_TOKEN']
 
-function parseYaml(text: string, file: string): unknown {
+function parseYaml(text: string, file: string, schema: 'core' | 'failsafe' = 'core'): unknown {
   try {
     // Jobs are stored as JSON, which turns -0 into 0, for example. Without the same conversion here, `quorate job apply`
     // would always find a difference.
-    return JSON.parse(encodeJson(parse(text, { maxAliasCount: -1 })))
+    return JSON.parse(encodeJson(parse(text, { schema, merge: true, maxAliasCount: -1 })))
   } catch (error) {
     const { code, message } = error as YAMLParseError
     // For an alias without an anchor, such as *.log, `parse` throws a ReferenceError.

@@ -74,8 +74,13 @@ export const jobOperations = {
     summary: 'Creates or replaces a job',
     role: 'operator',
     names,
-    audit: ['job', ...auditedFields.map((field) => `spec.${field}`)],
-    input: strict({ job: jobName, spec: jobSpec, condition: condition.default('any') }),
+    audit: ['job', 'paused', ...auditedFields.map((field) => `spec.${field}`)],
+    input: strict({
+      job: jobName,
+      spec: jobSpec,
+      condition: condition.default('any'),
+      paused: z.boolean().optional().describe('Also pauses or resumes the job'),
+    }),
     result: z
       .object({
         revision: z.number(),
@@ -83,9 +88,9 @@ export const jobOperations = {
         changed: z.boolean().describe('False if the job was the same already'),
       })
       .meta({ title: 'JobChange', description: 'The result of creating or replacing a job' }),
-    run({ job: name, spec, condition }, { identity, submit }) {
+    run({ job: name, spec, condition, paused: isPaused }, { identity, submit }) {
       checkReach(identity, spec)
-      const input = { name, spec, condition, by: identity.name, hasShare: hasShare(identity) }
+      const input = { name, spec, condition, isPaused, by: identity.name, hasShare: hasShare(identity) }
       return submit.put(input).catch((error) => {
         // The machine's message names all jobs of the cycle, and some of them may be foreign.
         const isCycle = error instanceof Rejection && error.code === 'cycle' && identity.prefixes !== null
@@ -114,6 +119,19 @@ export const jobOperations = {
     result: z.void(),
     run: ({ job, paused }, { identity, submit }) =>
       submit.setPaused({ name: job, isPaused: paused, by: identity.name }),
+  }),
+
+  resumeRestored: define.command({
+    summary: 'Lets a group that was restored from a backup run jobs',
+    role: 'operator',
+    audit: [],
+    input: z.void(),
+    result: z.object({ resumed: z.boolean().describe('False if the jobs were not on hold') }),
+    async run(_, call) {
+      // Only after a read does a node that has just joined know its group.
+      const groupId = await call.read(() => call.node.replica.status.groupId)
+      return { resumed: await call.submit.resumeRestored(groupId) }
+    },
   }),
 
   run: define.command({
