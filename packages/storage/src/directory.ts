@@ -1,4 +1,4 @@
-// The directory of a replica. It contains `storage`, the folder `lock` (directory-lock.ts), and nothing else. A new
+// The directory of a replica. It contains `storage` and the folder `lock` (directory-lock.ts). A new
 // storage is built under another name, and renamed once it is complete. So a crash at any moment leaves a directory
 // that can be opened.
 
@@ -27,6 +27,10 @@ const names: readonly string[] = ['storage', unfinishedName, 'lock']
 
 export const lockFolder = (path: string): string => join(path, 'lock')
 
+/** Lists a directory. Leaves out `lost+found`, which a dedicated disk has from the start. */
+export const listContents = (path: string): string[] =>
+  readdirSync(path).filter((name) => name !== 'lost+found')
+
 export const isStorage = (path: string): boolean => existsSync(join(storageFolder(path), formatName))
 
 /**
@@ -38,8 +42,13 @@ export const isStorage = (path: string): boolean => existsSync(join(storageFolde
 export async function checkDirectory(path: string): Promise<void> {
   await makeDirectory(path)
   checkAccess(path)
-  const foreign = readdirSync(path).find((name) => !names.includes(name))
-  if (foreign !== undefined)
+  const foreign = listContents(path).find((name) => !names.includes(name))
+  // A new directory with other files is probably the wrong one. But no stray file may keep a replica from starting.
+  if (foreign !== undefined && isStorage(path))
+    process.emitWarning(`${path} holds '${foreign}', which is not part of its data. Move it elsewhere`, {
+      code: 'QUORATE_UNKNOWN_FILE',
+    })
+  else if (foreign !== undefined)
     throw unusable(
       path,
       `holds '${foreign}', which is not part of a storage`,

@@ -3,6 +3,7 @@ export { restore } from './backup/restore.ts'
 export {
   type BackupSummary,
   backUp,
+  checkBlocks,
   encodeBackup,
   type LongWork,
   writeBackup,

@@ -149,6 +149,17 @@ test('a directory with other files is refused and not changed', async ({ folder:
   assert.equal(readdirSync(path), ['data.db'])
 })
 
+test('a new directory may have lost+found, and an unknown file beside data causes only a warning', async ({
+  folder: { path },
+}) => {
+  mkdirSync(join(path, 'lost+found'), { recursive: true })
+  await (await openStorage({ path })).close()
+  writeFileSync(join(path, 'notes'), '')
+  const warned = once(process, 'warning')
+  await (await openStorage({ path })).close()
+  assert.match((await warned)[0].message, "holds 'notes'")
+})
+
 test('a path below a file is refused', async ({ folder: { path } }) => {
   writeFileSync(path, 'mine')
   await failure({ path: join(path, 'below') }, 'BadOption', /cannot be created \(ENOTDIR/)

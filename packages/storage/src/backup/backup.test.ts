@@ -245,7 +245,7 @@ test('bytes that are not a complete backup leave no file', async () => {
   equal(readdirSync(path), [])
 })
 
-test('a backup leaves no file if its folder cannot be synced', async () => {
+test('a backup fails, but keeps the finished file, if its folder cannot be synced', async () => {
   const { stored, close } = await openBackup(file('whole'))
   const { open } = fsPromises
   fsPromises.open = async (path, ...all) => {
@@ -256,12 +256,12 @@ test('a backup leaves no file if its folder cannot be synced', async () => {
   const error = await writeBackup(file('unsynced'), encodeBackup(stored)).catch(String)
   fsPromises.open = open
   syncBuiltinESMExports()
-  match(String(error), /unsynced.backup could not be written: EACCES. No file was left/)
-  ok(!existsSync(file('unsynced')))
+  match(String(error), /unsynced.backup is complete, but .*: EACCES/)
+  await (await openBackup(file('unsynced'))).close()
   await close()
 })
 
-test('a backup leaves no file if the first attempt to remove its temporary file fails', async () => {
+test('a backup keeps the finished file if the first attempt to remove its temporary file fails', async () => {
   const { stored, close } = await openBackup(file('whole'))
   const { rm } = fsPromises
   fsPromises.rm = async () => {
@@ -271,8 +271,8 @@ test('a backup leaves no file if the first attempt to remove its temporary file 
   }
   syncBuiltinESMExports()
   const error = await writeBackup(file('unremoved'), encodeBackup(stored)).catch(String)
-  match(String(error), /unremoved.backup could not be written: EIO. No file was left/)
-  ok(!existsSync(file('unremoved')))
+  match(String(error), /unremoved.backup is complete, but .*: EIO/)
+  ok(existsSync(file('unremoved')))
   await close()
 })
 

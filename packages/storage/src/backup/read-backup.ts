@@ -1,8 +1,11 @@
 // Reads a backup. All bytes are checked against the digest, and all entries against their chain, before anything is
 // returned.
 
-import { createHash } from 'node:crypto'
-import { type FileHandle, open } from 'node:fs/promises'
+import { createHash, randomUUID } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { type FileHandle, open, rm, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { addAbortSignal } from 'node:stream'
 import { types } from 'node:util'
 import { QuorateError } from '@quorate/core'
 import {
@@ -29,14 +32,16 @@ interface Backup {
 }
 
 /**
- * Opens and checks a backup.
+ * Opens and checks a backup. A pipe is first copied into a nameless file in `$TMPDIR` or /var/tmp.
  *
+ * @param file path of a file or a pipe, or `-` for the standard input
  * @throws {QuorateError} `Malformed`: it is damaged, or not a backup; `VersionTooNew`: it has a newer format;
  * `StorageFailed`: it cannot be read
  * @throws the signal's reason, if the signal fires
  */
 export async function openBackup(file: string, work: LongWork = {}): Promise<Backup> {
-  const handle = await open(file, 'r').catch((cause: Error) => {
+  const handle = await openSeekable(file, work).catch((cause: Error) => {
+    work.signal?.throwIfAborted()
     throw unreadable(file, cause)
   })
   try {
@@ -54,6 +59,21 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
       throw new QuorateError('Malformed', `The backup ${file} cannot be used: ${error.message}`)
     // Only errors of the operating system name a system call.
     throw types.isNativeError(error) && 'syscall' in error ? unreadable(file, error) : error
+  }
+}
+
+async function openSeekable(file: string, { signal }: LongWork): Promise<FileHandle> {
+  if (file !== '-' && !(await stat(file)).isFIFO()) return open(file, 'r')
+  const path = join(process.env['TMPDIR'] || '/var/tmp', `quorate-${randomUUID()}`)
+  const copy = await open(path, 'wx+', 0o600)
+  try {
+    await rm(path)
+    const input = file === '-' ? process.stdin : createReadStream(file)
+    await writeFile(copy, signal === undefined ? input : addAbortSignal(signal, input))
+    return copy
+  } catch (error) {
+    await copy.close()
+    throw error
   }
 }
 

@@ -18,6 +18,7 @@ import { promisify, types } from 'node:util'
 import { QuorateError, type Storage } from '@quorate/core'
 import type { Entry, StorageWrite, Stored } from '@quorate/core/ports'
 import { type NewGroup, type NewGroupOptions, newGroup } from '@quorate/core/tools'
+import { listContents } from '../directory.ts'
 import { syncFile } from '../disk.ts'
 import { openStorage } from '../open-storage.ts'
 import type { LongWork } from './write-backup.ts'
@@ -80,7 +81,7 @@ function reworded(path: string, error: unknown): unknown {
 /** Returns the names in a directory, or `null` if it does not exist. */
 function namesIn(path: string): string[] | null {
   if (!existsSync(path)) return null
-  return statSync(path).isDirectory() ? readdirSync(path) : refuse(`${path} is not a directory`)
+  return statSync(path).isDirectory() ? listContents(path) : refuse(`${path} is not a directory`)
 }
 
 /**

@@ -10,7 +10,7 @@ import { encodeRecord, type Stored } from '@quorate/core/ports'
 import { endOf } from '@quorate/core/tools'
 import { isStorage } from '../directory.ts'
 import { syncFile } from '../disk.ts'
-import { endHead, frameHead, frameHeadBytes, type Header, kinds, prefix } from './format.ts'
+import { digestBytes, endHead, frameHead, frameHeadBytes, type Header, kinds, prefix } from './format.ts'
 import { checkBackup, Damage } from './read-backup.ts'
 
 /**
@@ -21,7 +21,7 @@ import { checkBackup, Damage } from './read-backup.ts'
  * await backUp(replica, `/var/backups/service-${Date.now()}.backup`)
  * ```
  *
- * If the backup fails, no file is left.
+ * If the backup fails, no file is left, unless only the sync of its directory has failed.
  *
  * @param file path of the new file
  * @throws {QuorateError} as `Replica.read`, for example `NoQuorum`; `BadOption`: the file exists, or its folder belongs
@@ -52,7 +52,7 @@ export interface BackupSummary {
 
 /**
  * Saves a backup in a new file with mode 0600. The file gets its name only after it has passed the checks of
- * `openBackup`. If anything fails, no file is left.
+ * `openBackup`. If anything fails before that, no file is left.
  *
  * @param file absolute path of the new file
  * @param blocks the bytes from {@link encodeBackup} or `GET /backup`. They are read only if the file can be created
@@ -88,15 +88,15 @@ export async function writeBackup(
       await handle.sync()
       await handle.close()
       await nameFile(unfinished, file)
-      try {
-        // `force` ignores a missing file: `nameFile` may have renamed it.
-        await rm(unfinished, { force: true })
-        await syncFile(dirname(file))
-      } catch (error) {
-        await rm(file)
-        throw error
-      }
     })
+    try {
+      // `force` ignores a missing file: `nameFile` may have renamed it.
+      await rm(unfinished, { force: true })
+      await syncFile(dirname(file))
+    } catch (cause) {
+      const message = `The backup ${file} is complete, but a power failure could still delete it: ${(cause as Error).message}. Copy it to another disk`
+      throw new QuorateError('StorageFailed', message, { cause })
+    }
     return { file, bytes, digest, index: endOf(stored).index }
   } catch (error) {
     await handle.close().catch(() => {})
@@ -105,7 +105,24 @@ export async function writeBackup(
   }
 }
 
-/** Refuses a folder of a storage. A replica would not open a storage that contains other files. */
+/**
+ * Passes the bytes of a backup on, for example to a pipe.
+ *
+ * @throws {QuorateError} `Malformed`, after the last block: the bytes do not match the digest at their end
+ */
+export async function* checkBlocks(blocks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256')
+  let tail = Buffer.alloc(0)
+  for await (const block of blocks) {
+    const bytes = Buffer.concat([tail, block])
+    hash.update(bytes.subarray(0, -digestBytes))
+    tail = bytes.subarray(-digestBytes)
+    yield block
+  }
+  if (!hash.digest().equals(tail)) throw new QuorateError('Malformed', 'The backup is incomplete or damaged')
+}
+
+/** Rejects a folder of a storage. A backup there would be lost together with the data. */
 function checkFolder(folder: string): void {
   const storage = [folder, dirname(folder)].find(isStorage)
   if (storage === undefined) return

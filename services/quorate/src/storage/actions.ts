@@ -4,13 +4,22 @@
 import { resolve } from 'node:path'
 import { downloadBackup } from '@quorate/client'
 import { endOf, type NewGroupOptions, upTo } from '@quorate/core/tools'
+import { defaultVotersMax } from '@quorate/server'
 import type { AnyCommand } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
-import { encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
-import { forShell } from '../connection.ts'
+import { checkBlocks, encodeBackup, type LongWork, openBackup, restore, writeBackup } from '@quorate/storage'
+import { findOwnEntry, readNodeList } from '../cluster/conf.ts'
+import { announceWait, forShell } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { logLines } from './log-lines.ts'
-import { backupText, inspection, inspectionText, replayText, restoreText } from './output.ts'
+import {
+  backupText,
+  inspection,
+  inspectionText,
+  type RestoredStorage,
+  replayText,
+  restoreText,
+} from './output.ts'
 import { replayed } from './replay.ts'
 import { openSource, type Source } from './source.ts'
 
@@ -57,7 +66,7 @@ export async function backUpGroup(
   options: ReadOptions,
   io: Io,
 ): Promise<void> {
-  const blocks = downloadBackup({ ...readNodeOptions(command), signal: io.signal })
+  const blocks = downloadBackup({ ...readNodeOptions(command), onWait: io.problem, signal: io.signal })
   await save(file, blocks, options, io).catch((error: unknown) => {
     throw forShell(error)
   })
@@ -76,6 +85,10 @@ async function save(
   { json }: ReadOptions,
   io: Io,
 ): Promise<void> {
+  if (file === '-') {
+    for await (const block of checkBlocks(blocks)) await io.write(block)
+    return
+  }
   const summary = await withProgress(io, 'written', (work) => writeBackup(resolve(file), blocks, work))
   await io.out(json ? JSON.stringify(summary) : backupText(summary))
 }
@@ -86,15 +99,36 @@ export async function restoreBackup(
   { json, ...options }: NewGroupOptions & Pick<ReadOptions, 'json'>,
   io: Io,
 ): Promise<void> {
-  const opened = await withProgress(io, 'read', (work) => openBackup(resolve(file), work))
+  const found = await restoreFile(file, dir, options, io)
+  await io.out(json ? JSON.stringify(found) : restoreText(found))
+}
+
+/** Creates a data directory from a backup. By default, the node and the voters are those of this host's corosync.conf. */
+export async function restoreFile(
+  file: string,
+  dir: string,
+  given: NewGroupOptions,
+  io: Io,
+): Promise<RestoredStorage> {
+  const opened = await withProgress(io, 'read', (work) =>
+    openBackup(file === '-' ? file : resolve(file), work),
+  )
   try {
     const { stored } = opened
     const path = resolve(dir)
+    const nodes = await readNodeList()
+    const nodeids = nodes.map(({ nodeid }) => nodeid)
+    const nodeid = given.nodeid ?? findOwnEntry(nodes)?.nodeid ?? stored.owner.nodeid
+    // The backup's `voters.max` applies once the group runs, and may then add further voters.
+    const votersMax = Math.max(defaultVotersMax, stored.record.voters.nodeids.length)
+    const listed = nodeids.includes(nodeid)
+      ? [...new Set([nodeid, ...nodeids])].slice(0, votersMax)
+      : undefined
+    const options = { ...given, nodeid, voters: given.voters ?? listed }
     const { owner, record } = await withProgress(io, 'written', (work) =>
       restore(stored, path, options, work),
     )
-    const found = { path, owner, voters: record.voters, group: record.group, index: endOf(stored).index }
-    await io.out(json ? JSON.stringify(found) : restoreText(found))
+    return { path, owner, voters: record.voters, group: record.group, index: endOf(stored).index }
   } finally {
     await opened.close()
   }
@@ -122,12 +156,12 @@ const intervalMs = 200
  *
  * @param done word after the number of bytes: `read` or `written`
  */
-async function withProgress<T>(
-  { progress, signal }: Io,
-  done: string,
-  work: (work: LongWork) => Promise<T>,
-): Promise<T> {
-  if (progress === undefined) return work({ signal })
+async function withProgress<T>(io: Io, done: string, work: (work: LongWork) => Promise<T>): Promise<T> {
+  const { progress, signal } = io
+  if (progress === undefined) {
+    using _ = announceWait(io, () => `the data to be ${done}`)
+    return await work({ signal })
+  }
   let shownMs = performance.now()
   const show = (bytes: number): void => {
     const nowMs = performance.now()

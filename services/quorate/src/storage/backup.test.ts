@@ -1,7 +1,7 @@
 // `quorate backup` of a running group. test/storage/backup.long.test.ts restores such a backup on real daemons.
 
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -77,6 +77,16 @@ test('a download shows its progress under another name, and Ctrl-C removes it', 
   match(readdirSync(empty).join(), /^\.file\.[\w-]+\.unfinished$/)
   interrupt()
   equal([await code, problems, shown.at(-1), readdirSync(empty)], [130, [], '', []])
+})
+
+test('`-` streams a backup, and fails if it is incomplete', async () => {
+  const piped = start(['backup', '-', '--url', nodes.url(1), '--token', token])
+  equal([await piped.code, piped.problems], [0, []])
+  const file = join(folder, 'piped')
+  writeFileSync(file, piped.bytes())
+  match((await finish('replay', file)).out.join(), 'greeting')
+  using proxy = await openProxy((_, response) => response.end(piped.bytes().subarray(0, -1)))
+  is((await finish('backup', '-', '--url', proxy.url)).code, 1)
 })
 
 test.run()

@@ -1,6 +1,7 @@
 // The commands for the storage of a stopped replica: inspect, log, replay and restore. Also `backup`, which reads such a
 // storage or asks a running group.
 
+import { isatty } from 'node:tty'
 import { type Command, nodeids, Option, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { addConnectionOptions } from '../connection.ts'
 import type { Io } from '../io.ts'
@@ -21,7 +22,7 @@ export function backupCommand(program: Command, io: Io): void {
   const command = program
     .command('backup')
     .description('write a backup of the running group')
-    .argument('<file>', 'the new file')
+    .argument('<file>', 'the new file; - is the standard output')
     .option('--json', 'print one JSON object')
     .optionsGroup('Without a running group:')
     .option('--storage <dir>', 'read the storage of a stopped node, or another backup')
@@ -35,6 +36,9 @@ export function backupCommand(program: Command, io: Io): void {
         )
       if (storage !== undefined && self.getOptionValueSource('url') === 'cli')
         throw new UsageError('Give either --url for a running group, or --storage for a stopped node.')
+      if (file === '-' && options.json)
+        throw new UsageError('--json needs a file, because - prints the backup.')
+      if (file === '-' && isatty(1)) throw new UsageError('A backup is binary. Redirect it, or name a file.')
       const { backUpGroup, backUpStorage } = await loadTools()
       await (storage === undefined
         ? backUpGroup(self, file, options, io)
@@ -81,15 +85,19 @@ export function storageCommands(program: Command, io: Io): void {
   program
     .command('restore')
     .description('make a storage for a new group')
-    .argument('<file>', 'the backup')
+    .argument('<file>', 'the backup; - is the standard input')
     .argument('<dir>', 'the new storage')
     .option('--json', 'print one JSON object')
     .option(
       '--node <id>',
-      'node that gets the storage; default: the node that the backup came from',
+      'node that gets the storage; default: this host in corosync.conf, or the node that the backup came from',
       wholeNumber({ min: 1 }),
     )
-    .option('--voters <list>', 'voters, such as 1,2,3; default: those of the backup', nodeids)
+    .option(
+      '--voters <list>',
+      'voters, such as 1,2,3; default: the node list of corosync.conf, or those of the backup',
+      nodeids,
+    )
     .addOption(
       new Option(
         '--policy <policy>',

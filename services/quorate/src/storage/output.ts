@@ -82,7 +82,7 @@ export function inspectionText({ owner, record, snapshot, log, ...rest }: Inspec
 export const backupText = ({ file, bytes, digest, index }: BackupSummary): string =>
   `${file}: ${count(bytes)} bytes, with the state after entry ${count(index)}\nsha256 ${digest}`
 
-interface RestoredStorage {
+export interface RestoredStorage {
   readonly path: string
   readonly owner: StorageOwner
   readonly voters: StorageRecord['voters']

@@ -24,7 +24,7 @@ export interface Source {
  * @throws {QuorateError} as `readStorage` and `openBackup`; `BadOption`: there is no such archive
  */
 export async function openSource(given: string, archive?: number, work: LongWork = {}): Promise<Source> {
-  const path = resolve(given)
+  const path = given === '-' ? given : resolve(given)
   const source = await (isFile(path) ? fromBackup(path, work) : fromDirectory(path))
   try {
     return { ...source, stored: await chosen(path, source, archive) }
@@ -36,7 +36,7 @@ export async function openSource(given: string, archive?: number, work: LongWork
 
 function isFile(path: string): boolean {
   try {
-    return statSync(path, { throwIfNoEntry: false })?.isFile() === true
+    return path === '-' || statSync(path, { throwIfNoEntry: false })?.isDirectory() === false
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     const todo =
