@@ -17,6 +17,7 @@ export const managedMark = '# Managed by "quorate cluster"'
 /** The text of the editor. */
 export const nodeListProgram: string = String.raw`
 use strict;
+use Errno;
 use Fcntl ':flock';
 use IO::Handle;
 use POSIX 'strftime';
@@ -63,15 +64,41 @@ sub save {
   $parent->sync or die "Cannot sync $folder: $!\n";
 }
 
+sub archive {
+  my $archive = $storage . strftime('.removed-%Y%m%dT%H%M%SZ', gmtime);
+  return $archive if rename $storage, $archive;
+  $!{EBUSY} or die "Cannot move $storage to $archive: $!\n";
+  # A mount point cannot be renamed. Neither cp -R nor rm -r follows a link that the service may have made.
+  opendir(my $directory, $storage) or die "Cannot read $storage: $!\n";
+  my @paths = map { "$storage/$_" } grep { !/\A(\.\.?|lost\+found)\z/ } readdir $directory;
+  mkdir $archive, 0700 or die "Cannot create $archive: $!\n";
+  if (@paths && (system('cp', '-R', '--', @paths, $archive) || system('sync', '-f', $archive))) {
+    system('rm', '-rf', $archive);
+    die "Cannot copy $storage to $archive. Is that disk full?\n";
+  }
+  system('rm', '-rf', '--', @paths) == 0 or die "Cannot empty $storage\n";
+  return $archive;
+}
+
+# Corosync stops last, so the other hosts can take its end as proof of success.
 sub leave {
+  # After a failure, the service is started again. It repeats its request, and then reports this response.
+  my $failure = "$private/failure";
+  if (open(my $file, '<', $failure)) { unlink $failure; die scalar <$file> }
   # The service drains while Corosync still runs.
   system('systemctl', 'stop', 'quorate') == 0 or die "Cannot stop the service\n";
-  system('systemctl', 'disable', '--now', '--quiet', 'corosync') == 0 or die "Cannot stop Corosync\n";
-  # Without the key, the service does not start again.
-  unlink "$folder/authkey", $path;
-  my $archive = $storage . strftime('.removed-%Y%m%dT%H%M%SZ', gmtime);
-  rename $storage, $archive or die "Cannot move $storage to $archive: $!\n";
-  warn "This host has left its cluster. Its data is in $archive\n";
+  my $archive = eval {
+    my $archive = archive();
+    system('systemctl', 'disable', '--now', '--quiet', 'corosync') == 0 or die "Cannot stop Corosync\n";
+    # Without the key, the service does not start again.
+    unlink $_ or $!{ENOENT} or die "Cannot delete $_: $!\n" for "$folder/authkey", $path;
+    $archive;
+  };
+  return warn "This host has left its cluster. Its data is in $archive\n" if $archive;
+  my $problem = $@;
+  if (open(my $file, '>', $failure)) { print $file $problem }
+  system('systemctl', 'start', '--no-block', 'quorate');
+  die $problem;
 }
 
 sub obey {

@@ -1,7 +1,7 @@
 // `quorate cluster`: creates a Corosync cluster, and adds and removes its hosts.
 
 import { isIPv6 } from 'node:net'
-import { ServiceError } from '@quorate/client'
+import { JobClient, ServiceError } from '@quorate/client'
 import { pause, type Request } from '@quorate/client/base'
 import {
   type Command,
@@ -17,7 +17,8 @@ import type { Io } from '../io.ts'
 import { describeTolerance } from '../members.ts'
 import { findNode } from '../node.ts'
 import { GroupClient } from '../status.ts'
-import { hostPaths, totemSettings } from './conf.ts'
+import { hostPaths, leavingMs, totemSettings } from './conf.ts'
+import { readOwnClusterId } from './host.ts'
 import { type JoinToken, parseToken } from './invitation.ts'
 import { refreshNodeList } from './peers.ts'
 import type { Removal, TokenInfo } from './routes.ts'
@@ -44,9 +45,14 @@ address of a dead one takes its place. Other users can see the arguments of a co
 leave out --token, and paste the token when asked.`
 
 const removeNotes = `
-The host gives up its vote, lets its jobs finish, and stops Quorate and Corosync. It deletes Corosync's
-configuration and key, and keeps its data in /var/lib/quorate.removed-TIME. A host that is down does all
-this at its next start.`
+The command drains the node, and waits for its jobs without a timeout. After Ctrl-C, the node stays drained
+until "quorate node resume". The host then gives up its vote, and stops Quorate and Corosync. It deletes
+Corosync's configuration and key, and keeps its data in /var/lib/quorate.removed-TIME. A host that is down
+does all this at its next start.`
+
+const resumeNotes = `
+A group that was restored from a backup runs no jobs, because the old one may still be running them. First
+make sure that it is not. Jobs that have become due since the backup then follow their "missed" rule.`
 
 /** Corosync's token timeout in milliseconds. A dead host blocks two others for 2.5 s, or else for 11 s. */
 const tokenMs = { usual: totemSettings.token, patient: 5_000 }
@@ -74,10 +80,11 @@ export function clusterCommands(program: Command, io: Io): void {
     .description('create a cluster of this host, with TLS, and print the command for the next host')
     .option('--address <ip>', `${addressHelp}. Default: its only address`, collect)
     .option('--patient', 'for virtual machines: wait 11 s instead of 2.5 s before a silent host is excluded')
+    .option('--from-backup <file>', 'start with the data of a backup; - is the standard input')
     .option('--json', 'print the result as JSON')
     .addHelpText('after', notes)
-    .action(({ address = [], patient, json }) =>
-      report(json, () => init(address, tokenMs[patient ? 'patient' : 'usual'], io)),
+    .action(({ address: addresses = [], patient, fromBackup: backup, json }) =>
+      report(json, () => init({ addresses, tokenMs: tokenMs[patient ? 'patient' : 'usual'], backup }, io)),
     )
 
   group
@@ -102,7 +109,7 @@ export function clusterCommands(program: Command, io: Io): void {
     .command('create')
     .description('print a command with which one more host can join')
     .option('--json', 'print the result as JSON')
-    .action(({ json }) => report(json, createJoinToken))
+    .action(({ json }) => report(json, () => createJoinToken(io)))
 
   addConnectionOptions(
     tokens
@@ -143,15 +150,31 @@ export function clusterCommands(program: Command, io: Io): void {
       .command('remove')
       .description('take a host out of the cluster; it may be down')
       .argument('<node>', 'node id or host name')
+      .option('--kill-jobs', 'do not wait for its jobs. Those that still run when it stops are killed')
       .option('--json', 'print the result as JSON')
       .addHelpText('after', removeNotes)
-      .action((given, { json }, self) =>
+      .action((given, { killJobs = false, json }, self) =>
         withClient(GroupClient, self, io, async (client) => {
           const node = Number(await findNode(client, given))
-          const { voters } = await remove(client, node, io)
+          const { voters } = await remove(client, node, killJobs, io)
           await io.out(
             json ? JSON.stringify({ node, voters }) : `Node ${node} is removed. ${describeVoters(voters)}`,
           )
+        }),
+      ),
+  )
+
+  addConnectionOptions(
+    group
+      .command('resume')
+      .description('let a group that was restored from a backup run jobs')
+      .option('--json', 'print the result as JSON')
+      .addHelpText('after', resumeNotes)
+      .action(({ json }, self) =>
+        withClient(JobClient, self, io, async (client) => {
+          const resumed = await client.resumeRestored()
+          const text = resumed ? 'The group now runs jobs' : 'Nothing to resume: the jobs were not on hold'
+          await io.out(json ? JSON.stringify({ resumed }) : text)
         }),
       ),
   )
@@ -201,30 +224,62 @@ const ask = <T>(
     throw new ProgramError(1, `"quorate cluster" does not manage the corosync.conf of this node. ${advice}`)
   })
 
-/** Removes a node, and waits until the present nodes no longer list it. The group completes this by itself. */
-async function remove(client: GroupClient, nodeid: number, io: Io): Promise<Removal> {
-  const isOwn = (await client.status()).node === nodeid
-  const request = { method: 'DELETE', path: `/cluster/nodes/${nodeid}`, answerMs } as const
+/**
+ * Removes a node, and waits until its host has left. The group completes this even without this command.
+ *
+ * @throws {ProgramError} a host that was reachable has not left
+ */
+async function remove(client: GroupClient, nodeid: number, killJobs: boolean, io: Io): Promise<Removal> {
+  const before = await client.status()
+  const wasPresent = before.nodes.some(({ node, state }) => node === nodeid && state !== 'silent')
+  const request = {
+    method: 'DELETE',
+    path: `/cluster/nodes/${nodeid}?killJobs=${killJobs}`,
+    answerMs,
+  } as const
   const advice = 'Run "quorate members remove", and then delete the host from the node list yourself'
   const removal = await ask<Removal>(client, request, io, advice)
-  const say = sayWaiting(io)
-  for (;;) {
-    const status = await client.status().catch((error) => {
-      if (isOwn && error instanceof ServiceError && error.code === 'unavailable') return null
-      throw error
-    })
-    const listing = (status?.nodes ?? [])
-      .filter(({ state, nodeList }) => state !== 'silent' && nodeList?.includes(nodeid))
-      .map(({ node }) => node)
-    if (listing.length === 0) return removal
-    say(
-      listing.includes(nodeid)
-        ? `node ${nodeid} to finish its jobs, and to stop`
-        : `node ${listing[0]} to reload its node list`,
-    )
-    await pause(lookMs, io.signal)
+  // The others give up on a host after this time, and drop it from their lists.
+  const endMs = wasPresent ? performance.now() + leavingMs - 2 * lookMs : Number.POSITIVE_INFINITY
+  for (const say = sayWaiting(io); ; await pause(lookMs, io.signal)) {
     io.signal.throwIfAborted()
+    const step = await findRemovalStep(client, nodeid, before.node === nodeid, io)
+    if (step === null) return removal
+    if (performance.now() > endMs)
+      throw new ProgramError(
+        1,
+        `Node ${nodeid} has lost its vote, but its host has not confirmed that it has left. There, see "journalctl --unit='quorate*'"`,
+      )
+    say(step)
   }
+}
+
+/**
+ * Returns what a removal still waits for; `null` if it is complete.
+ *
+ * @param isOwn whether the client talks to the removed node
+ */
+async function findRemovalStep(
+  client: GroupClient,
+  nodeid: number,
+  isOwn: boolean,
+  io: Io,
+): Promise<string | null> {
+  const leaving = `node ${nodeid} to stop, and to archive its data`
+  const status = await client.status().catch((error) => {
+    if (isOwn && error instanceof ServiceError && error.code === 'unavailable') return null
+    throw error
+  })
+  if (status === null) {
+    if (client.nodes.current.url.startsWith('unix:')) return readOwnClusterId() === null ? null : leaving
+    io.problem(`Node ${nodeid} has stopped, so it cannot confirm that its host has archived its data`)
+    return null
+  }
+  const failure = status.problems.find(({ code, node }) => code === 'leave-failed' && node === nodeid)
+  if (failure !== undefined) throw new ProgramError(1, plain(`${failure.message}. ${failure.remedy}`))
+  const lister = status.nodes.find(({ state, nodeList }) => state !== 'silent' && nodeList?.includes(nodeid))
+  if (lister === undefined) return null
+  return status.ring?.nodeids.includes(nodeid) ? leaving : `node ${lister.node} to reload its node list`
 }
 
 const describeVoters = (voters: readonly number[]): string =>

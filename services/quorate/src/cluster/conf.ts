@@ -1,6 +1,9 @@
 // The files of a cluster that `quorate cluster` manages, and the corosync.conf with which it begins.
 
-import { chmodSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { lookup } from 'node:dns/promises'
+import { chmodSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { networkInterfaces } from 'node:os'
 import { managedMark, type NodeEntry } from '@quorate/privileged'
 
 /** Places on a host with the Debian package. Tests provide others. */
@@ -31,6 +34,12 @@ export const nodeNamePattern: RegExp = /^\w[\w.-]{0,63}$/
 
 /** Corosync supports this many networks between the nodes. */
 export const linksMax = 8
+
+/**
+ * How long a removed node stays in the list while it still runs, in milliseconds. It may drain for 60 s. If its
+ * Corosync were cut off instead of stopped, the group would stand still for a token timeout.
+ */
+export const leavingMs = 90_000
 
 export const formatClusterName = (clusterId: string): string => `quorate-${clusterId}`
 
@@ -67,6 +76,42 @@ export const listLinks = (conf: string): string[] =>
   Array.from({ length: linksMax }, (_, link) =>
     listValues(conf, new RegExp(`ring${link}_addr`)).slice(0, 1),
   ).flat()
+
+/** A node in a corosync.conf. */
+export interface ListedNode {
+  readonly nodeid: number
+  /** The addresses of its links. pcs and Proxmox may write host names. */
+  readonly addresses: readonly string[]
+  /** Those that this host does not have. */
+  readonly foreign: readonly string[]
+}
+
+/** Returns the nodes in this host's corosync.conf. Empty if the host is not part of a cluster, or this user cannot read it. */
+export async function readNodeList(): Promise<ListedNode[]> {
+  const conf = await readFile(hostPaths.conf, 'utf8').catch(() => '')
+  if (!existsSync(hostPaths.key)) return []
+  const own = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address))
+  const isOwn = async (host: string): Promise<boolean> =>
+    (await lookup(host, { all: true }).catch(() => [])).some(({ address }) =>
+      own.some((each) => normalize(each) === normalize(address)),
+    )
+  const blocks = conf.replaceAll(/^\s*#.*/gm, '').match(/^\s*node\s*\{[^}]*/gm) ?? []
+  const readNode = async (block: string): Promise<ListedNode> => {
+    const addresses = listLinks(block)
+    const areOwn = await Promise.all(addresses.map(isOwn))
+    const foreign = addresses.filter((_, link) => !areOwn[link])
+    return { nodeid: Number(listValues(block, /nodeid/)[0]), addresses, foreign }
+  }
+  return (await Promise.all(blocks.map(readNode))).sort((a, b) => a.nodeid - b.nodeid)
+}
+
+/** An IPv6 address can be written in several ways. */
+const normalize = (address: string): string =>
+  URL.canParse(`http://[${address}]`) ? new URL(`http://[${address}]`).hostname : address
+
+/** Returns the node of this host: the one that has at least one of its addresses. */
+export const findOwnEntry = (nodes: readonly ListedNode[]): ListedNode | undefined =>
+  nodes.find(({ addresses, foreign }) => foreign.length < addresses.length)
 
 /** Settings of the section `totem` in a new cluster: see corosync.conf(5). A dead host blocks two others for 2.5 s. */
 export const totemSettings = {

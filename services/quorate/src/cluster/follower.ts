@@ -5,8 +5,8 @@ import { promisify } from 'node:util'
 import { pause } from '@quorate/client/base'
 import { findDaemon } from '@quorate/corosync-ffi'
 import { editNodeList, leaveCluster, type NodeListChanges } from '@quorate/privileged'
-import { findAuthority, type Routes, type ServiceNode } from '@quorate/server'
-import { type HostPaths, replaceFile } from './conf.ts'
+import { type FoundProblem, findAuthority, type Routes, type ServiceNode } from '@quorate/server'
+import { type HostPaths, leavingMs, replaceFile } from './conf.ts'
 import { fetchRosters, mergeRosters, type PeerAccess } from './peers.ts'
 import { findPending, isEmpty, listEntries, readRoster } from './roster.ts'
 import { derivePeerToken } from './routes.ts'
@@ -23,12 +23,6 @@ const intervalMs = 500
 /** Pause after a failure, and after a reload, which all hosts have to carry out. In milliseconds. */
 const retryMs = 5_000
 
-/**
- * How long a removed node stays in the list while it still runs, in milliseconds. It may drain for 60 s. If its
- * Corosync were cut off instead of stopped, the group would stand still for a token timeout.
- */
-const leavingMs = 90_000
-
 /** Follows the roster until the signal fires. Logs its failures, and tries again. */
 export async function followRoster(
   node: ServiceNode,
@@ -36,6 +30,7 @@ export async function followRoster(
   signal: AbortSignal,
 ): Promise<void> {
   const follower = new Follower(node, options, signal)
+  node.addProblems(() => follower.problems, { scope: 'node' })
   let problem = ''
   while (!signal.aborted) {
     try {
@@ -52,6 +47,8 @@ export async function followRoster(
 }
 
 class Follower {
+  /** Says why this host could not leave its cluster, if it could not. */
+  readonly problems: FoundProblem[] = []
   readonly #node: ServiceNode
   readonly #options: FollowerOptions
   readonly #signal: AbortSignal
@@ -76,8 +73,20 @@ class Follower {
   async #apply(changes: NodeListChanges): Promise<void> {
     const { paths, log } = this.#options
     if (changes.removed.includes(this.#node.nodeid)) {
+      // Each attempt stops the service, so only an operator may cause another one.
+      if (this.problems.length > 0) return
       log.info('This host was removed from its cluster. It now stops, and archives its data')
-      return leaveCluster(paths.editor, this.#signal)
+      return leaveCluster(paths.editor, this.#signal).catch((error: Error) => {
+        // A stop of the service is the usual way that this call ends. An editor that was not reached has done nothing.
+        if (this.#signal.aborted || 'code' in error) throw error
+        const { message } = error
+        const remedy = 'Fix this, and run "systemctl restart quorate" on that host'
+        this.problems.push({
+          code: 'leave-failed',
+          message: `This host cannot leave its cluster: ${message}`,
+          remedy,
+        })
+      })
     }
     const findDue = (): NodeListChanges => {
       const { added, removed } = findPending(changes, this.#listed)

@@ -57,8 +57,9 @@ export async function checkHost(): Promise<void> {
 /** Returns the id of this host's cluster; `null` unless `quorate cluster` manages its corosync.conf. */
 export const readOwnClusterId = (): string | null => findClusterId(`${readIfExists(hostPaths.conf)}`)
 
+/** A dedicated disk has `lost+found` from the start. */
 export const hasData = (): boolean =>
-  existsSync(hostPaths.storage) && readdirSync(hostPaths.storage).length > 0
+  existsSync(hostPaths.storage) && readdirSync(hostPaths.storage).some((name) => name !== 'lost+found')
 
 /** @throws {ProgramError} somebody has configured Corosync, or the service has data */
 export async function checkUnused(): Promise<void> {
@@ -87,7 +88,7 @@ export function readHostName(): string {
 }
 
 /** Returns the addresses at which other hosts may reach this one. */
-const listAddresses = (): string[] => [
+export const listAddresses = (): string[] => [
   ...new Set(
     Object.values(networkInterfaces())
       .flatMap((each) => each ?? [])

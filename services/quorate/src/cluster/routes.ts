@@ -240,13 +240,16 @@ export function clusterRoutes(app: Routes, node: ServiceNode, clusterId: string,
     {
       schema: {
         summary:
-          'Takes the vote from a node. It then stops, and leaves the node list. After 202, send it again',
+          'Drains a node, and takes its vote. It then stops, and leaves the node list. After 202, send it again',
         params: strict({ nodeid: z.coerce.number().int().min(1).describe('Node id') }),
+        querystring: strict({
+          killJobs: z.stringbool().optional().describe('Do not wait for the jobs of the node'),
+        }),
         response: { 200: removal, 202: waiting, ...failures },
       },
       ...allow('operator', 'unrestricted'),
     },
-    async ({ params: { nodeid } }, reply) => {
+    async ({ params: { nodeid }, query: { killJobs } }, reply) => {
       await node.barrier()
       const roster = readRoster(node)
       const listed = applyChanges(listEntries(node), roster).map((each) => each.nodeid)
@@ -258,6 +261,11 @@ export function clusterRoutes(app: Routes, node: ServiceNode, clusterId: string,
         )
       // The last node ends the group, and needs no successor.
       const remove = listed.some((each) => each !== nodeid) ? [nodeid] : []
+      // A removal that the group would reject must not leave the node drained.
+      await changeVoters(node, { remove, dryRun: true })
+      const runs = await drain(node, nodeid)
+      if (runs.length > 0 && !killJobs)
+        return reply.code(202).send({ waitingFor: `node ${nodeid} to finish ${runs.join(', ')}` })
       const { to, waitingFor, isDone } = await changeVoters(node, { remove })
       if (!isDone) return reply.code(202).send({ waitingFor: `node ${waitingFor.join(' and ')} to catch up` })
       await updateRoster(node, (old) => ({
@@ -268,6 +276,16 @@ export function clusterRoutes(app: Routes, node: ServiceNode, clusterId: string,
       return { voters: to.filter((each) => each !== nodeid) }
     },
   )
+}
+
+/** Drains a node if it is present. Returns the runs that it has not finished. */
+async function drain(node: ServiceNode, nodeid: number): Promise<string[]> {
+  const { replica, limits } = node
+  const findDrain = () => replica.status.drains.find((each) => each.nodeid === nodeid)
+  if (!replica.status.members.some((member) => member.nodeid === nodeid)) return []
+  if (findDrain()?.until !== 'resume')
+    await replica.drain({ nodeid, wait: false, deadlineMs: limits.deadlineMs })
+  return findDrain()?.effects.map((key) => key.replace(/^jobs\//, '')) ?? []
 }
 
 /**

@@ -2,14 +2,16 @@
 
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, readFileSync } from 'node:fs'
+import { chownSync, existsSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { type NodeReport, ServiceError, type Status } from '@quorate/client'
-import { type Nodes, pause, type Request, resultOf } from '@quorate/client/base'
+import { longWaitMs, type Nodes, pause, type Request, resultOf } from '@quorate/client/base'
 import { editNodeList, leaveCluster } from '@quorate/privileged'
 import { ProgramError, plain } from '@quorate/server/command-line'
-import { defaultPort, operatorSocket } from '../connection.ts'
+import { announceWait, defaultPort, operatorSocket, withoutRepeats } from '../connection.ts'
 import type { Io } from '../io.ts'
+import { namesOwnRun } from '../node.ts'
+import { findServiceProblem, unresponsive } from '../service-unit.ts'
 import { GroupClient } from '../status.ts'
 import { formatFirstConf, hostPaths, listLinks, listValues, readIfExists, replaceFile } from './conf.ts'
 import {
@@ -60,25 +62,50 @@ const hintMs = 15_000
 /** A new node that has no vote after this time remains a standby, in milliseconds. */
 const voteMs = 5_000
 
-export async function init(given: readonly string[], tokenMs: number, io: Io): Promise<Outcome> {
+export interface InitOptions {
+  readonly addresses: readonly string[]
+  /** Corosync's token timeout. */
+  readonly tokenMs: number
+  /** Path of a backup whose data the cluster starts with. */
+  readonly backup: string | undefined
+}
+
+export async function init({ addresses: given, tokenMs, backup }: InitOptions, io: Io): Promise<Outcome> {
   await checkHost()
   let clusterId = readOwnClusterId()
+  const lacksKey = !existsSync(hostPaths.key)
   if (clusterId === null) {
     await checkUnused()
     clusterId = randomBytes(4).toString('hex')
     const entry = { nodeid: 1, name: readHostName(), addresses: await chooseAddresses(given) }
     replaceFile(hostPaths.conf, formatFirstConf(clusterId, entry, tokenMs), 0o644)
-  } else io.problem('This host is part of a cluster already, and keeps its configuration')
-  const lacksKey = !existsSync(hostPaths.key)
+  } else if (backup !== undefined && hasData())
+    throw new ProgramError(
+      1,
+      'This host already has the data of a cluster, so nothing was restored. To complete an interrupted command, repeat it without --from-backup',
+    )
+  else if (!lacksKey) io.problem('This host is part of a cluster already, and keeps its configuration')
   if (lacksKey && `${listValues(readFileSync(hostPaths.conf, 'utf8'), /name/)}` !== readHostName())
     throw new ProgramError(1, 'This host lacks the key of its cluster. Run "quorate cluster join" again')
+  if (backup !== undefined) await restoreFirstNode(backup, lacksKey, io)
   if (lacksKey) replaceFile(hostPaths.key, randomBytes(256), 0o400)
   io.problem('Starting Corosync and Quorate ...')
-  await startUnits(clusterId, lacksKey)
-  await using client = connectLocally()
+  await whileWaiting(io, 'systemd', startUnits(clusterId, lacksKey))
+  await using client = connectLocally(io)
   await untilReady(client, io)
   resultOf(await client.nodes.ask(() => ({ method: 'PUT', path: '/tls', answerMs })))
   return await invite(client, clusterId)
+}
+
+/** Restores a backup as the only voter. The hosts that join then become voters as usual. */
+async function restoreFirstNode(backup: string, isNew: boolean, io: Io): Promise<void> {
+  if (!isNew) throw new ProgramError(1, 'This host is part of a cluster already, so nothing was restored')
+  const { storage } = hostPaths
+  // Root restores only into its own directories. systemd gives this one back to the service.
+  if (existsSync(storage)) chownSync(storage, 0, 0)
+  const { restoreFile } = await import('../storage/actions.ts')
+  await restoreFile(backup, storage, { nodeid: 1, voters: [1], policy: 'majority', group: 'quorate' }, io)
+  io.problem('Restored the backup. No jobs run until "quorate cluster resume"')
 }
 
 export interface JoinOptions {
@@ -100,8 +127,13 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
       plain(`This host is part of another cluster. First run "quorate cluster remove ${readHostName()}"`),
     )
   const name = readHostName()
-  const authority = await fetchAuthority(url, token)
-  await using inviter = new GroupClient({ urls: [url.origin], ca: ca ?? authority, answerMs })
+  const authority = await whileWaiting(io, url.origin, fetchAuthority(url, token))
+  await using inviter = new GroupClient({
+    urls: [url.origin],
+    ca: ca ?? authority,
+    answerMs,
+    onWait: io.problem,
+  })
   const credentials = { proof: proveToken(token), secret: await ensureHostSecret() }
   const post = <T>(path: string, fields?: object): Promise<T> =>
     repeatWhileWaiting(inviter.nodes, { method: 'POST', path, body: { ...credentials, ...fields } }, io)
@@ -113,7 +145,7 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   const listed = listValues(`${readIfExists(hostPaths.conf)}`, /nodeid/).map(Number)
   if (hasData() && !listed.includes(node) && listed.some((each) => changes.removed.includes(each))) {
     io.problem('This host was removed from the cluster. Archiving its old data ...')
-    await leaveCluster(hostPaths.editor, io.signal)
+    await whileWaiting(io, 'the old node to stop', leaveCluster(hostPaths.editor, io.signal))
   }
 
   const readFiles = (): string =>
@@ -128,14 +160,14 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   // The key comes last, because the service starts only if it exists.
   replaceFile(hostPaths.key, Buffer.from(files.key, 'base64'), 0o400)
   io.problem(`Starting Corosync and Quorate as node ${node} ...`)
-  await startUnits(token.clusterId, readFiles() !== before)
-  await using client = connectLocally()
+  await whileWaiting(io, 'systemd', startUnits(token.clusterId, readFiles() !== before))
+  await using client = connectLocally(io)
   await untilReady(client, io)
   await untilSettled(client, io)
   return await invite(client, token.clusterId)
 }
 
-export async function createJoinToken(): Promise<Outcome> {
+export async function createJoinToken(io: Io): Promise<Outcome> {
   await checkHost()
   const clusterId = readOwnClusterId()
   if (clusterId === null)
@@ -143,19 +175,33 @@ export async function createJoinToken(): Promise<Outcome> {
       1,
       `"quorate cluster" does not manage ${hostPaths.conf}. Run this command on a host of the cluster`,
     )
-  await using client = connectLocally()
+  await using client = connectLocally(io)
   return await invite(client, clusterId)
 }
 
 /** Sends a request until its answer is not 202, and says what it waits for. @throws {ServiceError} */
 export async function repeatWhileWaiting<T>(nodes: Nodes, request: Request, io: Io): Promise<T> {
   const say = sayWaiting(io)
-  for (;;) {
-    const answer = await nodes.ask(() => request, { signal: io.signal })
+  // The audit logs each request, and a job may take hours.
+  for (let pauseMs = lookMs; ; pauseMs = Math.min(1.05 * pauseMs, longWaitMs)) {
+    // Once the wait has started, an outage only prolongs it.
+    const patience = pauseMs > lookMs && { untilMs: Number.POSITIVE_INFINITY }
+    const answer = await nodes.ask(() => request, { signal: io.signal, ...patience })
     if (answer.status !== 202) return resultOf(answer)
-    say(resultOf<Waiting>(answer).waitingFor)
-    await pause(lookMs, io.signal)
+    const { waitingFor } = resultOf<Waiting>(answer)
+    if (namesOwnRun(waitingFor))
+      throw new ProgramError(
+        1,
+        plain(`This command would wait for its own job: ${waitingFor}. Add --kill-jobs`),
+      )
+    say(waitingFor)
+    await pause(pauseMs, io.signal)
   }
+}
+
+async function whileWaiting<T>(io: Io, what: string, work: Promise<T>): Promise<T> {
+  using _ = announceWait(io, () => what)
+  return await work
 }
 
 /** Returns a function that says what a command waits for, unless that is unchanged. A long wait gets one hint. */
@@ -174,14 +220,15 @@ export function sayWaiting(io: Io): (what: string) => void {
   }
 }
 
-const connectLocally = (): GroupClient =>
-  new GroupClient({ urls: [`unix:${operatorSocket}`], deadlineMs: 1_000 })
+const connectLocally = ({ problem }: Io): GroupClient =>
+  new GroupClient({ urls: [`unix:${operatorSocket}`], deadlineMs: 1_000, onWait: withoutRepeats(problem) })
 
 const findOwn = ({ node, nodes }: Status): NodeReport | undefined => nodes.find((each) => each.node === node)
 
 /** Waits until this host's node is up to date. @throws {ProgramError} it makes no progress */
 async function untilReady(client: GroupClient, io: Io): Promise<void> {
   let isAnnounced = false
+  const [say, sayFromMs] = [withoutRepeats(io.problem), performance.now() + longWaitMs]
   for (let endMs = performance.now() + patienceMs; ; ) {
     const status = await client.status().catch((error) => {
       if (error instanceof ServiceError && error.code === 'unavailable') return null
@@ -194,7 +241,7 @@ async function untilReady(client: GroupClient, io: Io): Promise<void> {
       isAnnounced = true
       io.progress?.(plain(own.problems[0]?.message ?? ''))
       endMs = performance.now() + patienceMs
-    }
+    } else if (performance.now() > sayFromMs) say(`Waiting for this node. ${explainStandstill(status)}`)
     if (performance.now() > endMs)
       throw new ProgramError(1, plain(`${explainStandstill(status)}. Then repeat this command`))
     await pause(lookMs, io.signal)
@@ -203,7 +250,10 @@ async function untilReady(client: GroupClient, io: Io): Promise<void> {
 }
 
 function explainStandstill(status: Status | null): string {
-  if (status === null) return 'The service does not start. See why with "journalctl --unit=quorate"'
+  if (status === null) {
+    const { message, remedy } = findServiceProblem() ?? unresponsive
+    return `${message}. ${remedy}`
+  }
   if (status.ring?.nodeids.length === 1)
     return 'Corosync reaches no other host. Allow port 5405, UDP and TCP, between all hosts'
   return status.standing.message

@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import { type Command, Option, ProgramError, plain, readEnvironment } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { hostPaths } from '../cluster/conf.ts'
-import { addConnectionOptions, unlessAborted } from '../connection.ts'
+import { addConnectionOptions, announceWait, unlessAborted } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { checkSynchronized } from './clocks.ts'
 import { checkCorosync } from './corosync.ts'
@@ -27,12 +27,13 @@ export function doctorCommand(program: Command, io: Io): void {
   const storageOption = new Option('--storage <dir>', 'folder in which the storage is, or will be')
   const command = program
     .command('doctor')
-    .description('check Corosync, the clock, /dev/shm and the disk of this host')
+    .description('check Corosync, the service, the clock, /dev/shm and the disk of this host')
     .addOption(readEnvironment(storageOption.default(hostPaths.storage)))
     .option('--json', 'print the findings as JSON')
     .addHelpText('after', notes)
     .action(async ({ storage, json }, self) => {
       const connection = readNodeOptions(self)
+      using _ = announceWait(io, () => 'Corosync, the service or the disk to respond')
       const verdicts = await unlessAborted(io.signal, async (): Promise<Verdicts> => {
         const [corosync, clock, group, shm, disk] = await Promise.all([
           checkCorosync(io.signal),

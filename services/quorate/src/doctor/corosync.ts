@@ -2,7 +2,15 @@
 
 import { existsSync, statSync } from 'node:fs'
 import { CorosyncError, corosyncServices, findDaemon } from '@quorate/corosync-ffi'
-import { hostPaths, listValues, readIfExists, sandboxCommand } from '../cluster/conf.ts'
+import {
+  findOwnEntry,
+  hostPaths,
+  listValues,
+  readIfExists,
+  readNodeList,
+  sandboxCommand,
+} from '../cluster/conf.ts'
+import { listAddresses } from '../cluster/host.ts'
 import {
   failed,
   ok,
@@ -109,6 +117,13 @@ async function checkFiles(signal: AbortSignal): Promise<Files> {
 async function checkConf(nodes: number, signal: AbortSignal): Promise<Verdict> {
   const { conf } = hostPaths
   const lists = `${conf} lists ${nodes} ${nodes === 1 ? 'node' : 'nodes'}`
+  const listed = await readNodeList()
+  const { foreign = ['any of the listed addresses'] } = findOwnEntry(listed) ?? {}
+  if (listed.length > 0 && foreign.length > 0)
+    return failed(
+      `${lists}, but this host does not have ${foreign.join(' or ')}. It has ${listAddresses().join(', ') || 'none'}`,
+      'Restore the address, or bring its interface up. To keep a new address, run "quorate cluster remove" for this host on another one, and join again',
+    )
   if (process.getuid?.() !== 0) return skipped(`${lists}, but only root can test the file`, asRoot)
   const test = await runTool('corosync', ['-t'], { signal })
   if (test.end === 'succeeded') return ok(`${lists}, and Corosync accepts it`)
@@ -204,6 +219,6 @@ export function judgeLinks(status: ToolRun): Verdict {
   if (down.length === 0) return ok(`All links to other hosts are connected (${others.length})`)
   return failed(
     `Not connected: ${down.join(', ')}`,
-    'Start Corosync there. If it runs, check the network, that firewalls allow UDP port 5405 plus the number of the link, and that both hosts have the same key',
+    'Run "quorate doctor" there, and start Corosync. If it runs, check the network, that firewalls allow UDP port 5405 plus the number of the link, and that both hosts have the same key',
   )
 }

@@ -54,6 +54,9 @@ const slowSyncMs = 10
 /** The measurement ends at the first of these limits. */
 const measurement = { syncsMax: 100, durationMsMax: 2_000 }
 
+/** The log grows by 4 MiB at a time. */
+const diskFreeBytesMin = 8 * 2 ** 20
+
 const tmpfsType = 0x01021994
 
 /** Linux's O_TMPFILE. Such a file has no name, so it neither disturbs a storage nor outlives this process. */
@@ -90,7 +93,14 @@ const findExisting = (path: string): Promise<string> =>
   )
 
 async function measureDisk(folder: string): Promise<Verdict> {
-  if ((await statfs(folder)).type === tmpfsType)
+  const { type, bavail, bsize } = await statfs(folder)
+  // Root may still be able to write, into the blocks that are reserved for it.
+  if (bavail * bsize < diskFreeBytesMin)
+    return failed(
+      `The disk of ${folder} is full: ${formatBytes(bavail * bsize)} are free`,
+      'Delete files there, or enlarge it',
+    )
+  if (type === tmpfsType)
     return warning(`${folder} is in RAM, so its data does not survive a reboot`, 'Put the storage on a disk')
   const times = (await timeSyncs(folder)).sort((a, b) => a - b)
   const [medianMs = 0, slowestMs = 0] = [times[times.length >> 1], times.at(-1)]

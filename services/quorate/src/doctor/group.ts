@@ -1,17 +1,24 @@
 // The checks that need the status of a running service.
 
+import { existsSync } from 'node:fs'
 import { type ClientOptions, ServiceError, type Status } from '@quorate/client'
-import { explain } from '../connection.ts'
+import { hostPaths } from '../cluster/conf.ts'
+import { explain, operatorSocket } from '../connection.ts'
+import { findServiceProblem, hasServiceUnit, unresponsive } from '../service-unit.ts'
 import { GroupClient } from '../status.ts'
 import { judgeGroupClock } from './clocks.ts'
-import { ok, patienceMs, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
+import { failed, ok, patienceMs, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
 
 export async function checkGroup(connection: ClientOptions): Promise<Verdicts> {
   await using client = new GroupClient({ ...connection, deadlineMs: 1, answerMs: patienceMs })
   try {
     const askedMs = Date.now()
     const status = await client.status()
-    return { 'group-clock': judgeGroupClock(status, askedMs, Date.now()), direct: judgeDirectChannel(status) }
+    return {
+      service: ok(`Node ${status.node} responds`),
+      'group-clock': judgeGroupClock(status, askedMs, Date.now()),
+      direct: judgeDirectChannel(status),
+    }
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error
     const reason =
@@ -19,10 +26,20 @@ export async function checkGroup(connection: ClientOptions): Promise<Verdicts> {
         ? skipped(error.message, 'If the service runs on another host, name it with --url')
         : skipped(explain(error))
     return {
+      service:
+        error.code === 'unavailable' ? (judgeSilence(connection) ?? reason) : ok('The service responds'),
       'group-clock': reason,
       direct: skipped('The direct channel is checked only if the service responds'),
     }
   }
+}
+
+/** Returns `null` unless this host should have a running service. */
+function judgeSilence({ urls }: ClientOptions): Verdict | null {
+  if (!existsSync(hostPaths.key) || !hasServiceUnit()) return null
+  // A user without the socket may not know the port.
+  const problem = findServiceProblem() ?? (urls.includes(`unix:${operatorSocket}`) ? unresponsive : null)
+  return problem && failed(problem.message, problem.remedy)
 }
 
 function judgeDirectChannel({ node, problems }: Status): Verdict {
