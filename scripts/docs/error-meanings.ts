@@ -17,6 +17,8 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'in-view': '`quorate fenced`: the node is still a member. Report it again when Corosync has excluded it.',
   internal: 'The service has a bug. The log of the node has the details.',
   'key-reused': 'The `Idempotency-Key` was used for another command or input.',
+  'majority-elsewhere':
+    'Missing nodes report a majority, so `force` would split the group. Restore the network instead.',
   'metadata-full': "The group's identities and certificates have reached their limit.",
   'no-authority': 'TLS is not enabled, so there is no certificate authority.',
   'no-handlers': 'This node runs no jobs with handlers, because of its `--job-kinds`.',

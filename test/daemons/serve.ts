@@ -110,10 +110,10 @@ test('three services answer only clients with a known token', async () => {
 
 test('SIGTERM ends a service that still waits for the vote of its node', async () => {
   const second = cluster.node(1).spawn(process.execPath, [...quorate, 'serve'], {
-    stdio: ['ignore', 'ignore', 'pipe'],
+    stdio: ['ignore', 'pipe', 'inherit'],
   })
   const exit = once(second, 'exit')
-  for await (const line of createInterface(second.stderr as Readable)) if (/vote/.test(line)) break
+  for await (const line of createInterface(second.stdout as Readable)) if (/vote/.test(line)) break
   second.kill('SIGTERM')
   equal(await exit, [0, null])
 })

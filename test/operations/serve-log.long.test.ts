@@ -50,7 +50,7 @@ test('the log says where the service listens, and what to do when it has lost it
   )
   await waitForMessage(
     first,
-    /^Nothing can be committed here: node 2 is missing\. Start it or restore the network/,
+    /^Nothing can be committed here: node 2 is missing, .* restore the network/,
     began,
   )
 })

@@ -16,10 +16,16 @@ export {
 export type { ChangeOptions } from './base/conditions.ts'
 export { ServiceError } from './base/errors.ts'
 export type { OnceOptions } from './base/exactly-once.ts'
-export type { ClientOptions, NodesOptions } from './base/nodes.ts'
+export type { ClientOptions, Credentials, NodesOptions } from './base/nodes.ts'
 export { type Connection, type ConnectOptions, connect, type TypedService } from './connect.ts'
 export type * from './derived-types.ts'
-export { JobClient, type RunEvent, type RunFilter, type ScheduleOptions } from './jobs/client.ts'
+export {
+  JobClient,
+  type PutJobOptions,
+  type RunEvent,
+  type RunFilter,
+  type ScheduleOptions,
+} from './jobs/client.ts'
 export type { Handler, Work } from './jobs/work.ts'
 export { LockClient, type LockClientOptions } from './locks/client.ts'
 export { Fence, type Seen } from './locks/fence.ts'

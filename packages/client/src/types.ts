@@ -194,11 +194,17 @@ export interface JobsOperations {
       readonly job: string
       readonly spec: JobSpec
       readonly condition?: Condition | undefined
+      readonly paused?: boolean | undefined
     }): JobChange
     /** Deletes a job with its history, and stops its runs. */
     delete(input: { readonly job: string; readonly condition?: Condition | undefined }): undefined
     /** Pauses or resumes a job. A paused job starts only by hand. */
     pause(input: { readonly job: string; readonly paused: boolean }): undefined
+    /** Lets a group that was restored from a backup run jobs. */
+    resumeRestored(input: undefined): {
+      /** False if the jobs were not on hold. */
+      readonly resumed: boolean
+    }
     /** Starts a job now. */
     run(input: { readonly job: string }): {
       /** Ids of the new runs: several if the job runs on every node. */
@@ -321,6 +327,18 @@ export interface CredentialInfo {
   readonly createdAtMs: number
   /** Name of the identity that created it. */
   readonly createdBy: string
+}
+
+/** The response of PUT /delegations/:sha256. */
+export interface Delegation {
+  /** HTTPS URLs of all nodes. Empty without TLS, and no token was then created. */
+  readonly urls: readonly string[]
+  /** The group's CA certificate in PEM; `null` with the operator's own certificates. */
+  readonly ca: string | null
+  /** Whether the group has other nodes. */
+  readonly hasPeers: boolean
+  /** The token expires after this time, unless the request is repeated. */
+  readonly ttlMs: number
 }
 
 /** The reason why a run was started. An event of another job comes with a description for people. */
@@ -476,7 +494,7 @@ export interface JobInfo {
   readonly isPaused: boolean
   /** Whether a run has failed since the last success, on any node. */
   readonly isBroken: boolean
-  /** Whether the time `overdueAfter` has passed without a successful run. */
+  /** Whether the time `overdueAfter` has passed without a successful run. False while it is paused. */
   readonly isOverdue: boolean
   readonly lastSuccessMs: number | null
   /** When it is due next; `null` if it is paused or has no such time. */
@@ -492,6 +510,8 @@ export interface JobInfo {
   readonly running: number
   /** Present nodes that can run it. */
   readonly nodes: readonly number[]
+  /** Why the event in `after` and `on` cannot occur, such as `there is no job 'dump'`; otherwise `null`. */
+  readonly missingCause: string | null
 }
 
 /** Limits of each process of a command. */
@@ -594,7 +614,10 @@ export interface JobSpec {
   readonly expires?: string | undefined
   /** The job is overdue if no run has succeeded for this long. Minimum: 1m. */
   readonly overdueAfter?: string | undefined
-  /** Number of ended runs to keep, for each node if the job runs on every node. Default: 20. */
+  /**
+   * Number of ended runs to keep, and as many failed ones besides. With `nodes: every`, it counts for each
+   * node. Default: 20.
+   */
   readonly keepRuns?: number | undefined
   /** How long to keep ended runs. Default: 30d. */
   readonly keepFor?: string | undefined

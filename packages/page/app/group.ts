@@ -60,6 +60,7 @@ export function followGroup(): void {
     status.value = report
     nodes.use(url)
     nodes.know(otherUrls(report))
+    if (!report.quorum) void nodes.followMajority()
   }
 }
 

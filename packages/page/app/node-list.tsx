@@ -4,7 +4,7 @@ import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
 import { Since } from './components.tsx'
 import { bytes, latency, number } from './format.ts'
-import { isRestricted } from './group.ts'
+import { isRestricted, status } from './group.ts'
 
 const columns = [
   ['Node', 'Node id and host name'],
@@ -61,10 +61,12 @@ function Row({
   readonly isLeader: boolean
 }): JSX.Element {
   const { name, state, applied, stored, latencyMs, heardMs, role, version, machineVersion } = node
+  // A node without a majority cannot tell a dead node from one that works without it.
+  const isUnknown = state === 'silent' && status.value?.quorum === false
   const cells: readonly (JSX.Element | string)[] = [
     <span class={`state ${state}`}>
-      {states[state]}
-      {state === 'silent' && heardMs !== null && ` for ${Math.round(heardMs / 1000)} s`}
+      {isUnknown ? 'unknown' : states[state]}
+      {state === 'silent' && !isUnknown && heardMs !== null && ` for ${Math.round(heardMs / 1000)} s`}
     </span>,
     <Progress index={applied} first={first} newest={newest} />,
     stored === null ? 'not stored' : <Progress index={stored} first={first} newest={newest} />,

@@ -3,7 +3,7 @@
 
 import { signal } from '@preact/signals'
 import { ServiceError } from '@quorate/client'
-import { askOnce, follow, Nodes, pause, type Request, resultOf } from '@quorate/client/base'
+import { askMajority, askOnce, follow, Nodes, pause, type Request, resultOf } from '@quorate/client/base'
 
 /** The default method is GET, and POST for an operation. */
 export interface RequestOptions extends Partial<Pick<Request, 'method' | 'headers' | 'body'>> {
@@ -36,6 +36,7 @@ export class Requests {
   readonly token
   #others: readonly string[] = []
   #streams = new AbortController()
+  #isSearching = false
 
   constructor(url: string, token: string | null) {
     this.url = signal(url)
@@ -55,6 +56,16 @@ export class Requests {
     if (url === this.url.peek()) return
     this.url.value = url
     this.#restartStreams()
+  }
+
+  /** Switches to another node that is part of a majority, if there is one. */
+  async followMajority(): Promise<void> {
+    if (this.#isSearching) return
+    this.#isSearching = true
+    const first = this.url.peek()
+    const found = await askMajority(this.#openNodes())
+    this.#isSearching = false
+    if (found !== null && this.url.peek() === first) this.use(found.node.url)
   }
 
   /** Sends this token with all further requests, and restarts all streams with it. */

@@ -58,4 +58,5 @@ export { checkQuota, type FindProblems, type FoundProblem, type ProblemOptions }
 export type { NewEvent } from './status/timeline.ts'
 export { findAuthority } from './tls/authority.ts'
 export { Tls, type TlsPaths } from './tls/files.ts'
+export { defaultVotersMax } from './voters/plan.ts'
 export { changeVoters } from './voters/routes.ts'

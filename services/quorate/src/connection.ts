@@ -1,8 +1,9 @@
 // Connects the commands to the nodes: the connection options, their environment variables, and error messages.
 
 import { once } from 'node:events'
-import { type LockClientOptions, ServiceError } from '@quorate/client'
-import { type AnyCommand, ProgramError } from '@quorate/server/command-line'
+import { type LockClientOptions, type Permissions, ServiceError } from '@quorate/client'
+import { longWaitMs } from '@quorate/client/base'
+import { type AnyCommand, ProgramError, plain } from '@quorate/server/command-line'
 import {
   addNodeOptions,
   defaultSocket,
@@ -11,7 +12,9 @@ import {
   findOwnNode,
   readNodeOptions,
 } from '@quorate/server/command-line/nodes'
+import { Failover } from './failover.ts'
 import type { Io } from './io.ts'
+import { findServiceProblem } from './service-unit.ts'
 
 /** Socket file that a node of the Debian package opens. */
 export const operatorSocket: string = defaultSocket('quorate')
@@ -59,9 +62,38 @@ export async function unlessAborted<T>(signal: AbortSignal, work: () => Promise<
   }
 }
 
+/** Says what a command waits for, unless the block ends within five seconds. */
+export function announceWait(
+  { problem }: Pick<Io, 'problem'>,
+  describe: () => string | Promise<string>,
+): Disposable {
+  let isWaiting = true
+  const timer = setTimeout(async () => {
+    const what = await describe()
+    if (isWaiting) problem(plain(`Waiting for ${what}`))
+  }, longWaitMs)
+  return {
+    [Symbol.dispose]() {
+      isWaiting = false
+      clearTimeout(timer)
+    },
+  }
+}
+
+/** Returns a function that prints a line, unless it repeats the last one. */
+export function withoutRepeats(print: (line: string) => void): (line: string) => void {
+  let last = ''
+  return (line) => {
+    if (line !== last) print(plain(line))
+    last = line
+  }
+}
+
 /**
  * Calls `use` with a client, and closes the client afterwards.
  *
+ * @param needs the permissions of a command that runs for long. If it starts on the operator's socket, it then continues
+ * through the other nodes while this host's node is down
  * @throws {ProgramError} the service refuses a request, or no node answers
  * @throws the reason of `io.signal`, if it fires before `use` ends
  */
@@ -70,8 +102,12 @@ export async function withClient<Client extends Closable>(
   command: AnyCommand,
   io: Io,
   use: (client: Client) => Promise<void>,
+  needs?: Permissions,
 ): Promise<void> {
-  const client = new create({ ...readNodeOptions(command), ...patience, warn: io.problem })
+  const connection = readNodeOptions(command)
+  await using failover = await Failover.start(connection, needs, io)
+  const messages = { warn: io.problem, onWait: withoutRepeats(io.problem) }
+  const client = new create({ ...connection, ...patience, ...messages, fallbacks: failover?.fallbacks })
   await using _ = closing(client, io)
   try {
     await unlessAborted(io.signal, () => use(client))
@@ -119,5 +155,11 @@ export function explain(error: ServiceError): string {
   // The message can begin with the location of the wrong value. Shorten `body/retries` to `retries`. For a key in the
   // URL, the location is literally `params/*`: omit it.
   if (code === 'bad-request') return message.replace(/^(params|querystring|body)\/(\* )?/, '')
-  return code === 'unavailable' ? explainUnavailable(error, howToStartNodes) : message
+  if (code !== 'unavailable') return message
+  const isOwnNode =
+    error.outcome !== 'unknown' && message.includes(`${findOwnNode('quorate', defaultPort)}: connect`)
+  const problem = isOwnNode ? findServiceProblem() : null
+  return problem === null
+    ? explainUnavailable(error, howToStartNodes)
+    : `${problem.message}. ${problem.remedy}`
 }

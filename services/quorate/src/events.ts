@@ -21,11 +21,17 @@ export function eventsCommand(program: Command, io: Io): void {
     .option('--json', 'print one JSON object for each event')
     .addHelpText('after', notes)
     .action((kinds = [], { follow: isFollowing, json }, self) =>
-      withClient(GroupClient, self, io, async (client) => {
-        for await (const event of isFollowing ? followEvents(client, io.signal) : await listEvents(client))
-          if (kinds.length === 0 || kinds.includes(event.kind))
-            await io.out(json ? JSON.stringify(event) : formatEvent(event))
-      }),
+      withClient(
+        GroupClient,
+        self,
+        io,
+        async (client) => {
+          for await (const event of isFollowing ? followEvents(client, io.signal) : await listEvents(client))
+            if (kinds.length === 0 || kinds.includes(event.kind))
+              await io.out(json ? JSON.stringify(event) : formatEvent(event))
+        },
+        isFollowing && { role: 'reader', prefixes: null },
+      ),
     )
   addConnectionOptions(command)
 }

@@ -22,6 +22,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate cluster init': [
     'quorate cluster init',
     'quorate cluster init --address 10.0.0.1 --address 10.0.1.1 --patient',
+    'quorate cluster init --from-backup quorate.backup',
   ],
   'quorate cluster join': [
     'quorate cluster join 10.0.0.1 --token "$TOKEN"',
@@ -34,7 +35,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   'quorate cluster token ls': ['quorate cluster token ls'],
   'quorate cluster token revoke': ['quorate cluster token revoke 3f9a1c07be52'],
-  'quorate cluster remove': ['quorate cluster remove b', 'quorate cluster remove 2'],
+  'quorate cluster remove': ['quorate cluster remove b', 'quorate cluster remove 2 --kill-jobs'],
+  'quorate cluster resume': ['quorate cluster resume'],
   'quorate members': ['quorate members', 'quorate members add 4 5', 'quorate members replace 2 4'],
   'quorate members ls': ['quorate members', 'quorate members --json | jq -r ".nodes[].url"'],
   'quorate members add': ['quorate members add 4 5', 'quorate members add d --dry-run'],

@@ -12,7 +12,7 @@ import {
   UsageError,
   wholeNumber,
 } from '@quorate/server/command-line'
-import { operatorSocket } from './connection.ts'
+import { announceWait, operatorSocket } from './connection.ts'
 import type { Io } from './io.ts'
 import { quote } from './job/shell-words.ts'
 
@@ -21,6 +21,8 @@ CONFIRMED CHANGES CAN BE LOST if only the missing nodes have them, or if the nod
 First try to start the missing nodes, or to restore the network to them. If they are lost for good, make
 sure that they cannot continue as a group of their own. Then run this command on one of the other nodes.
 Never run it on a host that was removed from the group: if it returns, its old data replaces the group's.
+
+The node first asks the missing nodes over TLS, and stops if one has a majority. Silence proves nothing.
 
 While the group has a majority, use "quorate members" instead: it changes the voters, and loses nothing.`
 
@@ -35,6 +37,7 @@ export function forceCommand(program: Command, io: Io): void {
       nodeids,
     )
     .option('--log-of <node>', 'node whose log to use, if the logs differ', wholeNumber({ min: 1 }))
+    .option('--split', 'force even if missing nodes report a majority. There are then two groups')
     .option('--json', 'print the answer of the node as JSON')
     .addOption(
       readEnvironment(
@@ -42,10 +45,11 @@ export function forceCommand(program: Command, io: Io): void {
       ).default(operatorSocket),
     )
     .addHelpText('after', notes)
-    .action(async ({ missing, voters, logOf, operator, json: asJson }) => {
+    .action(async ({ missing, voters, logOf, split, operator, json: asJson }) => {
       if (missing === undefined && voters === undefined && logOf === undefined)
         throw new UsageError('Name the lost nodes with --missing, and the voters that remain with --voters.')
-      const answer = await send(operator, { missing, voters, logOf }, io.signal)
+      using _ = announceWait(io, () => 'the present nodes to carry out the order')
+      const answer = await send(operator, { missing, voters, logOf, split }, io.signal)
       await io.out(asJson ? JSON.stringify(answer) : describe(answer))
     })
 }
@@ -67,7 +71,11 @@ function describe({ primary, members, voters }: Forced): string {
 /** Time to wait for the answer. The node may first wait 10 s for the group to continue. */
 const answerMs = 20_000
 
-async function send(path: string, order: ForceOrder, signal: AbortSignal): Promise<Forced> {
+async function send(
+  path: string,
+  order: ForceOrder & { split: true | undefined },
+  signal: AbortSignal,
+): Promise<Forced> {
   const node = new Node(`unix:${pathToFileURL(path).pathname}`)
   const answer = await node.attempt({ method: 'POST', path: '/force', body: order, answerMs, signal })
   node.close()

@@ -138,13 +138,13 @@ export function describeTolerance({ length }: readonly number[]): string {
     : `The group survives the loss of ${spare} of them`
 }
 
-function listText({ nodes, leader, voters }: Status): string {
+function listText({ nodes, leader, voters, quorum }: Status): string {
   const head = ['NODE', 'HOST', 'ROLE', 'STATE', 'REACHES', 'VERSION', 'URL']
   const rows = nodes.map((node) => [
     `${node.node}`,
     node.name ?? '-',
     node.node === leader ? `${node.role}, leader` : node.role,
-    stateText(node),
+    stateText(node, { quorum }),
     node.reaches.join(' '),
     node.version ?? '-',
     node.url ?? '-',

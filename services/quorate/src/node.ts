@@ -34,11 +34,17 @@ export function nodeCommands(program: Command, io: Io): void {
     .option('--json', 'print one JSON object for each change')
     .addHelpText('after', drainNotes)
     .action((given, { json = false, timeout: timeoutMs = Number.POSITIVE_INFINITY }, self) =>
-      withClient(GroupClient, self, io, async (client) => {
-        const endMs = performance.now() + timeoutMs
-        const first = await client.drain('PUT', await findNode(client, given))
-        await followDrain(client, first, { json, endMs }, io)
-      }),
+      withClient(
+        GroupClient,
+        self,
+        io,
+        async (client) => {
+          const endMs = performance.now() + timeoutMs
+          const first = await client.drain('PUT', await findNode(client, given))
+          await followDrain(client, first, { json, endMs }, io)
+        },
+        { role: 'reader', prefixes: null },
+      ),
     )
 
   group
@@ -113,8 +119,15 @@ async function followDrain(
   }
 }
 
+/** Returns whether a text names the run of a job that has started this command. It would wait for itself. */
+export function namesOwnRun(text: string): boolean {
+  const { QUORATE_RUN: run, QUORATE_JOB: job } = process.env
+  return run !== undefined && text.includes(`run ${run} of ${job}`)
+}
+
 /** Names the work of a draining node; empty if there is none. */
-function describeWork({ effects, isLeading }: Drain): string {
+function describeWork({ effects: all, isLeading }: Drain): string {
+  const effects = all.filter((key) => !namesOwnRun(key))
   const runs = effects.slice(0, namedMax).map((key) => key.replace(/^jobs\//, ''))
   const more = effects.length > namedMax ? [`${effects.length - namedMax} more`] : []
   return [...runs, ...more, ...(isLeading ? ['the handover of its leadership'] : [])].join(', ')

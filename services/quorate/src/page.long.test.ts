@@ -363,6 +363,16 @@ test('the page continues with another node when its own dies', async (context) =
   await group.restart(1)
 })
 
+test('the page leaves an isolated node for one that has a majority', async ({ group, show }) => {
+  const page = await show('')
+  await page.getByText('All nodes are ready').first().waitFor()
+  const told = page.getByText(/^The page now uses node [23]\.$/).waitFor()
+  group.network.partition([[1], [2, 3]])
+  await told
+  group.network.heal()
+  await Promise.all(group.nodes.map(({ replica }) => replica.ready()))
+})
+
 test('the editor shows how long a lease lasts, even after the clocks were set', async (context) => {
   const { now } = Date
   Date.now = () => now() + 3_600_000

@@ -37,7 +37,10 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   statusCommand(program, shellOf(io))
   eventsCommand(program, io)
   if (args.includes('doctor')) (await import('./doctor/command.ts')).doctorCommand(program, io)
-  else program.command('doctor').description('check Corosync, the clock, /dev/shm and the disk of this host')
+  else
+    program
+      .command('doctor')
+      .description('check Corosync, the service, the clock, /dev/shm and the disk of this host')
   if (args.includes('cluster')) (await import('./cluster/commands.ts')).clusterCommands(program, io)
   else program.command('cluster').description('create a cluster, and add and remove its hosts')
   membersCommands(program, io)

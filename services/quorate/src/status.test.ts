@@ -37,6 +37,19 @@ test('events shows the kept events, and with --follow new ones', async ({ nodes 
   equal([await following.code, following.out.length], [130, 2])
 })
 
+test('status prefers a node with a majority, and an isolated node shows the others as unknown', async ({
+  nodes,
+}) => {
+  nodes.network.partition([[1], [2, 3]])
+  await until(async () => /^2 +unknown/m.test((await finish('status')).out.join()))
+  const all = urlsOf(nodes).flatMap((url) => ['--url', url])
+  await until(async () =>
+    /^Node 1 has not reported.*as node [23] sees it/.test((await finish('status', ...all)).out.join()),
+  )
+  nodes.network.heal()
+  await until(async () => (await finish('status')).code === 0)
+})
+
 test('status fails if something is wrong, and says what to do', async ({ nodes }) => {
   await nodes.crash(3)
   const status = async (): Promise<string> => (await finish('status')).out.join('\n')
@@ -46,7 +59,7 @@ test('status fails if something is wrong, and says what to do', async ({ nodes }
   // After its restart, node 1 receives no report from node 3, which is still down.
   await nodes.crash(1)
   await nodes.restart(1)
-  match(await status(), /^3 +silent( +-){5}$/m)
+  await until(async () => /^3 +silent( +-){5}$/m.test(await status()))
 })
 
 test.run()

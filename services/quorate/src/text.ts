@@ -13,7 +13,9 @@ export async function readFileOrInput(file: string, io: Io): Promise<Uint8Array>
   try {
     return await (file === '-' ? io.input() : readFile(file))
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'EISDIR') throw new ProgramError(1, `${resolve(file)} is a directory. Name a file`)
+    if (code !== 'ENOENT') throw error
     throw new ProgramError(1, `There is no file ${resolve(file)}`)
   }
 }

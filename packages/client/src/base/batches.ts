@@ -19,7 +19,7 @@ const refusedMs = 60_000
 /** The answer to one call of a batch. A string means that the call must be sent alone, and says what became of it. */
 export type CallAnswer = readonly [status: number, body: string] | 'not-run' | 'answer-too-long'
 
-/** The outcome of a call that must be repeated alone. It is no failure of the node. */
+/** The outcome of a call that must be repeated alone, or with new credentials. It is no failure of the node. */
 export class SendAlone extends NoAnswer {
   constructor(mayBeDone: boolean) {
     super('the call must be sent alone', mayBeDone)

@@ -58,7 +58,22 @@ export interface NodesOptions extends NodeOptions {
    * host. In milliseconds. Default: 60,000, or `deadlineMs` if that is given.
    */
   readonly standstillMs?: number
+  /**
+   * Reads the credentials again. It is called when a node rejects them or does not respond. If they have changed, the
+   * client retries with the new ones.
+   */
+  readonly reload?: (() => Credentials) | undefined
+  /** Returns further nodes, which have their own credentials. They are tried after those of `urls`. */
+  readonly fallbacks?: (() => readonly Node[]) | undefined
+  /** Called with a message for people if a request has had no response for five seconds. */
+  readonly onWait?: ((message: string) => void) | undefined
 }
+
+/** The options with which a client and the nodes authenticate each other. */
+export type Credentials = Pick<NodeOptions, 'token' | 'ca' | 'cert' | 'key'>
+
+/** A wait becomes worth a message after this time, in milliseconds. */
+export const longWaitMs = 5_000
 
 export interface ClientOptions extends NodesOptions {
   /**
@@ -73,7 +88,9 @@ export class Nodes {
   readonly deadlineMs: number
   /** Time by which a standstill extends the deadline of a request, in milliseconds. */
   readonly #extensionMs: number
-  readonly #nodes: readonly Node[]
+  #options: NodesOptions
+  /** The nodes of `urls`. */
+  #given: readonly Node[]
   readonly #problems = new Map<Node, string>()
   #place = 0
   #isClosed = false
@@ -93,7 +110,14 @@ export class Nodes {
     this.answerMs = answerMs
     this.deadlineMs = deadlineMs
     this.#extensionMs = standstillMs > deadlineMs ? standstillMs - deadlineMs : 0
-    this.#nodes = urls.map((url) => new Node(url, options))
+    this.#options = options
+    this.#given = urls.map((url) => new Node(url, options))
+  }
+
+  /** The nodes in the order in which they are tried. */
+  get all(): readonly Node[] {
+    const { fallbacks } = this.#options
+    return fallbacks === undefined ? this.#given : [...this.#given, ...fallbacks()]
   }
 
   /**
@@ -103,7 +127,21 @@ export class Nodes {
    * @throws {ServiceError} `unavailable`: no node could answer, or the client was closed. If a node has said why it
    * cannot serve the request, such as for lack of a majority, its refusal is the `cause`
    */
-  async ask(
+  ask(next: () => Request, patience?: Patience): Promise<Answer> {
+    const { onWait } = this.#options
+    if (onWait === undefined) return this.#ask(next, patience)
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const report = (): void =>
+      onWait(`Waiting for ${this.problems ? `a node. ${this.problems}` : this.current.url}`)
+    const timed = (): Request => {
+      const request = next()
+      timer ??= setTimeout(report, (request.holdMs ?? 0) + longWaitMs)
+      return request
+    }
+    return this.#ask(timed, patience).finally(() => clearTimeout(timer))
+  }
+
+  async #ask(
     next: () => Request,
     { signal, untilMs = performance.now() + this.deadlineMs }: Patience = {},
   ): Promise<Answer> {
@@ -117,7 +155,7 @@ export class Nodes {
       const request = next()
       const node = this.current
       // If all nodes are slow, each gets more time when it is asked again.
-      const patience = Math.min(Math.ceil(failures / this.#nodes.length), patienceMax)
+      const patience = Math.min(Math.ceil(failures / this.all.length), patienceMax)
       const answerMs = (request.answerMs ?? this.answerMs) * patience
       // A call that is repeated goes alone, so that nothing else in a batch can make it fail again.
       const batchable = isFirst && request.batchable
@@ -135,9 +173,9 @@ export class Nodes {
         waiting.set(node, performance.now())
       else if (!mayBeHandshake(answer, waiting.get(node))) waiting.delete(node)
       const endMs = untilMs + (waiting.size > 0 ? this.#extensionMs : 0)
-      if (failures >= this.#nodes.length && performance.now() >= endMs)
+      if (failures >= this.all.length && performance.now() >= endMs)
         throw unavailable(`No node could answer. ${this.problems}`, mayBeDone, refusal)
-      const rounds = failures++ / this.#nodes.length
+      const rounds = failures++ / this.all.length
       if (Number.isInteger(rounds))
         await pause(Math.min(pauseMs.first * 2 ** (rounds - 1), pauseMs.most), signal)
     }
@@ -151,8 +189,8 @@ export class Nodes {
     const refusal = await this.ask(next, patience)
     const code = failureOf(refusal)?.code ?? ''
     if (code !== 'too-many-streams' && !tryOthersOn.includes(code)) return refusal
-    const first = this.#nodes.indexOf(last ?? refusal.node) + 1
-    for (const node of [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]) {
+    const first = this.all.indexOf(last ?? refusal.node) + 1
+    for (const node of [...this.all.slice(first), ...this.all.slice(0, first)]) {
       const answer = await this.attempt(node, next(), patience.signal)
       patience.signal?.throwIfAborted()
       if (!(answer instanceof NoAnswer) && failureOf(answer) === null) return answer
@@ -162,7 +200,8 @@ export class Nodes {
 
   /** The node that is asked at present. */
   get current(): Node {
-    return this.#nodes[this.#place] as Node
+    const { all } = this
+    return all[this.#place % all.length] as Node
   }
 
   /** Makes one attempt. An answer after which another node should be asked also counts as `NoAnswer`. */
@@ -171,10 +210,32 @@ export class Nodes {
     const { path, holdMs = 0, answerMs = this.answerMs, ...rest } = request
     const held = holdMs === 0 ? path : `${path}${path.includes('?') ? '&' : '?'}holdMs=${holdMs}`
     const answer = await node.attempt({ ...rest, path: held, signal, answerMs: holdMs + answerMs })
-    if (answer instanceof NoAnswer) return answer
+    if (answer instanceof NoAnswer || answer.status === 401) {
+      this.#reload()
+      if (!this.all.includes(node)) return new SendAlone(answer instanceof NoAnswer && answer.mayBeDone)
+      if (answer instanceof NoAnswer) return answer
+    }
+    // The credential of a fallback may expire, or permit less. That is no reason to give up the other nodes.
+    if ([401, 403].includes(answer.status) && !this.#given.includes(node))
+      return new NoAnswer(describe(answer), false)
     if (isUnavailable(answer)) return new Unavailable(answer)
     this.#problems.delete(node)
     return answer
+  }
+
+  /** Replaces all connections if the credentials have changed. */
+  #reload(): void {
+    const before = this.#options
+    const options = { ...before, ...before.reload?.() }
+    const isSame = (['token', 'ca', 'cert', 'key'] as const).every(
+      (name) => `${options[name]}` === `${before[name]}`,
+    )
+    if (isSame || this.#isClosed) return
+    const replaced = this.#given
+    this.#given = replaced.map(({ url }) => new Node(url, options))
+    this.#options = options
+    this.#problems.clear()
+    for (const node of replaced) node.close()
   }
 
   /** Problem of each node that did not answer when it was last asked, in words. Empty if all answered. */
@@ -184,7 +245,7 @@ export class Nodes {
 
   close(): void {
     this.#isClosed = true
-    for (const node of this.#nodes) node.close()
+    for (const node of this.#given) node.close()
   }
 
   /**
@@ -194,8 +255,8 @@ export class Nodes {
   leave(node: Node, problem: string): void {
     if (this.current !== node) return
     this.#problems.set(node, problem)
-    if (this.#nodes.length === 1) return
-    this.#place = (this.#place + 1) % this.#nodes.length
+    if (this.all.length === 1) return
+    this.#place = (this.#place + 1) % this.all.length
     node.abortAttempts()
   }
 }

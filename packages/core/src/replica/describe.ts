@@ -36,8 +36,8 @@ const obstacleTexts: ObstacleTexts = {
   'no-quorum': ({ missing }, force) =>
     missing.length === 0
       ? 'the quorum service reports no quorum: see corosync-quorumtool -s'
-      : `${areMissing(missing)}: start ${them(missing)} or restore the network to ${them(missing)}. If ` +
-        `${missing.length === 1 ? 'it is' : 'they are'} lost for good, see ${force}`,
+      : `${areMissing(missing)}, or this node is cut off from ${them(missing)}: check the status there, and start ` +
+        `${them(missing)} or restore the network. Only if ${missing.length === 1 ? 'it is' : 'they are'} lost for good, see ${force}`,
   'cut-off': ({ missing }) =>
     `this node does not vote, and does not reach ${nodes(missing)}: check the group on a voter's node, and restore the ` +
     'network. If this node was removed from the cluster, stop its replica',
@@ -74,7 +74,7 @@ const obstacleTexts: ObstacleTexts = {
 }
 
 /**
- * Describes an obstacle as `CAUSE: REMEDY`, such as `nodes 2, 3 are missing: start them …`. The cause has no colon, and
+ * Describes an obstacle as `CAUSE: REMEDY`, such as `nodes 2, 3 are missing, …: check …`. The cause has no colon, and
  * the text has no full stop at its end.
  *
  * @param force what an operator uses to force the group. Default: `replica.force`

@@ -297,7 +297,7 @@ test(
 const described: readonly (readonly [Obstacle, RegExp])[] = [
   [
     { reason: 'no-quorum', missing: [2] },
-    /^node 2 is missing: start it or restore the network to it\. .* replica\.force$/,
+    /^node 2 is missing, or this node is cut off from it: .* restore the network\. .* replica\.force$/,
   ],
   [{ reason: 'no-quorum', missing: [] }, /quorum service reports no quorum: see corosync-quorumtool/],
   [

@@ -32,6 +32,11 @@ const credentialsMax = 100
 
 const keyPrefix = 'identity/'
 
+/** Each delegation is a record with this prefix. It acts under root's name, so that it can continue root's sessions. */
+export const delegationPrefix = 'operator.'
+
+const nameDelegation = (sha256: string): string => delegationPrefix + shortId({ sha256 })
+
 /** Expiry goes by this host's clock, because the group's clock stands still without a majority. */
 export const hasExpired = ({ expiresAtMs }: Pick<Credential, 'expiresAtMs'>): boolean =>
   expiresAtMs !== null && expiresAtMs <= Date.now()
@@ -58,7 +63,12 @@ export class Identities {
       this.#holders = new Map()
       for (const [name, { role, prefixes, credentials }] of this.#records())
         for (const { kind, sha256, expiresAtMs } of credentials)
-          this.#holders.set(`${kind} ${sha256}`, { name, role, prefixes, expiresAtMs })
+          this.#holders.set(`${kind} ${sha256}`, {
+            name: name.startsWith(delegationPrefix) ? 'operator' : name,
+            role,
+            prefixes,
+            expiresAtMs,
+          })
     }
     return this.#holders.get(`${kind} ${sha256}`) ?? (kind === 'token' ? this.#local.get(sha256) : undefined)
   }
@@ -121,6 +131,32 @@ export class Identities {
     await this.add(name, { role, prefixes }, credential, name)
   }
 
+  /**
+   * Creates or renews a delegation. Also deletes one that has expired, because a command that was killed leaves its own.
+   *
+   * @param permissions `null` only renews it
+   * @throws {RequestError} `not-found`
+   */
+  async delegate(sha256: string, permissions: Permissions | null, expiresAtMs: number): Promise<void> {
+    const name = nameDelegation(sha256)
+    await this.#update(name, (old): IdentityRecord => {
+      const { role, prefixes } =
+        permissions ?? old ?? refuseUnknown(name, 'Only root can create a delegation')
+      const created = old?.credentials[0] ?? { createdAtMs: Date.now(), createdBy: 'operator' }
+      return { role, prefixes, credentials: [{ ...created, kind: 'token', sha256, expiresAtMs }] }
+    })
+    const isOver = (record: IdentityRecord | undefined): boolean =>
+      record?.credentials.every(hasExpired) ?? true
+    const [over] =
+      [...this.#records()].find(([each, record]) => each.startsWith(delegationPrefix) && isOver(record)) ?? []
+    if (over !== undefined) await this.#update(over, (old) => (isOver(old) ? undefined : old))
+  }
+
+  /** Deletes a delegation, if it exists. */
+  async endDelegation(sha256: string): Promise<void> {
+    await this.#update(nameDelegation(sha256), () => undefined)
+  }
+
   /** Lets only this node accept a token. This works without a majority, so keep the token's life short. */
   addLocally(sha256: string, holder: Holder): void {
     for (const [each, old] of this.#local) if (hasExpired(old)) this.#local.delete(each)
@@ -171,7 +207,7 @@ export interface TokenOptions
     Partial<Pick<Permissions, 'prefixes'> & Pick<Credential, 'expiresAtMs'>> {}
 
 /** Names a credential for people. It is a hash of the hash, so that lists and logs show no part of the hash. */
-const shortId = ({ sha256 }: Credential): string => hashToken(sha256).slice(0, 12)
+const shortId = ({ sha256 }: Pick<Credential, 'sha256'>): string => hashToken(sha256).slice(0, 12)
 
 const describe = (name: string, { role, prefixes, credentials }: IdentityRecord): IdentityInfo => ({
   name,

@@ -7,6 +7,7 @@ import { RequestError } from '../http/failures.ts'
 import { failures, type Routes, stale, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { anybody, checkProven, operator, usesOperatorSocket } from './authenticate.ts'
+import { delegationPrefix } from './identities.ts'
 import { allow, identityRoles } from './rules.ts'
 
 // A colon is not allowed, because it ends the client's name in session ids such as `ann:backup`.
@@ -47,7 +48,7 @@ export const identityInfo = z
   .object({ name: z.string(), ...permissions, credentials: z.array(credentialInfo).readonly() })
   .meta({ title: 'IdentityInfo', description: 'An identity with its credentials' })
 
-const sha256 = z
+export const sha256 = z
   .string()
   .regex(/^[0-9a-f]{64}$/, 'must be 64 hexadecimal digits in lower case')
   .describe('SHA-256 of the token, which must be long and random')
@@ -80,7 +81,7 @@ type CredentialFields = z.output<z.ZodObject<ReturnType<typeof credentialFields>
  * @throws {RequestError} `bad-request`
  */
 export function readPermissions(name: string, { role, prefixes }: CredentialFields): Permissions | null {
-  if (name === operator.name || name === anybody.name)
+  if (name === operator.name || name === anybody.name || name.startsWith(delegationPrefix))
     throw new RequestError(400, 'bad-request', `The name '${name}' is reserved. Choose another one`)
   if (role === undefined && prefixes !== undefined)
     throw new RequestError(400, 'bad-request', 'Prefixes need a role: reader, client or operator')

@@ -2,6 +2,7 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, readFileSync, statSync } from 'node:fs'
+import type { ClientOptions, Credentials } from '@quorate/client'
 import { type AnyCommand, InvalidArgumentError, Option, readEnvironment, UsageError } from './index.ts'
 
 interface GivenOptions {
@@ -78,29 +79,37 @@ export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
 }
 
 /** The arguments of a client. */
-export interface NodeOptions {
-  readonly urls: readonly string[]
-  readonly token: string | undefined
-  /** Certificates in PEM. */
-  readonly ca: string | undefined
-  /** The client's certificate in PEM. */
-  readonly cert?: string
-  /** Private key of `cert`, in PEM. */
-  readonly key?: string
-}
+export type NodeOptions = Pick<ClientOptions, 'urls' | 'reload' | keyof Credentials>
 
 /**
- * Returns the options of a client. The command line takes precedence over the environment.
+ * Returns the options of a client. The command line takes precedence over the environment. The client reads the files
+ * again before it gives up, so a token or certificate can be replaced while a command runs.
  *
  * @throws {UsageError} a file cannot be read, the token is not a single word, or the key is not that of the certificate
  */
 export function readNodeOptions(command: AnyCommand): NodeOptions {
   const { url: urls, ca, cert, key, token, tokenFile } = command.opts() as unknown as GivenOptions
   const isInFile = tokenFile !== undefined && command.getOptionValueSource('token') !== 'cli'
-  const found = isInFile ? readGivenFile(tokenFile).trim() : token
-  if (found !== undefined && !/^[!-~]+$/.test(found))
-    throw new UsageError(`The access token${isInFile ? ` in ${tokenFile}` : ''} must be a single word.`)
-  return { urls, token: found, ca: ca === undefined ? undefined : readGivenFile(ca), ...readPair(cert, key) }
+  const read = (): Credentials => {
+    const found = isInFile ? readGivenFile(tokenFile).trim() : token
+    if (found !== undefined && !/^[!-~]+$/.test(found))
+      throw new UsageError(`The access token${isInFile ? ` in ${tokenFile}` : ''} must be a single word.`)
+    return { token: found, ca: ca === undefined ? undefined : readGivenFile(ca), ...readPair(cert, key) }
+  }
+  const reload = (): Credentials => {
+    try {
+      // A pipe or a terminal can be read only once.
+      const paths = [isInFile ? tokenFile : undefined, ca, cert, key]
+      if (!paths.every((path) => path === undefined || statSync(path).isFile())) return {}
+      const credentials = read()
+      if (credentials.ca !== undefined) new X509Certificate(credentials.ca)
+      return credentials
+    } catch {
+      // A file may be missing or incomplete while it is being replaced. The client then reports its original failure.
+      return {}
+    }
+  }
+  return { urls, ...read(), reload }
 }
 
 function readPair(cert: string | undefined, key: string | undefined): Pick<NodeOptions, 'cert' | 'key'> {

@@ -109,7 +109,7 @@ function printEach(
 
 async function withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<void>): Promise<void> {
   const { urls, ...options } = readNodeOptions(command)
-  const nodes = new Nodes(urls, options)
+  const nodes = new Nodes(urls, { ...options, onWait: (line) => void print(process.stderr, `${line}\n`) })
   try {
     await use(nodes)
   } catch (error) {

@@ -17,6 +17,7 @@ import Fastify, {
 import { jsonSchemaTransform, serializerCompiler, type ZodTypeProvider } from 'fastify-type-provider-zod'
 import { auditRoutes } from '../access/audit.ts'
 import { Admission, authenticate } from '../access/authenticate.ts'
+import { delegationRoutes } from '../access/delegations.ts'
 import { enforcePrefixes } from '../access/prefixes.ts'
 import { identityRoutes } from '../access/routes.ts'
 import { allow, describeRule } from '../access/rules.ts'
@@ -35,6 +36,7 @@ import { backupRoute } from '../operator/backup.ts'
 import { drainRoutes } from '../operator/drains.ts'
 import { fencingRoute } from '../operator/fencing.ts'
 import { forceRoute } from '../operator/operator-socket.ts'
+import { findMajority } from '../operator/other-nodes.ts'
 import { GrpcServer } from '../rpc/grpc.ts'
 import { settingRoutes } from '../settings/routes.ts'
 import type { GroupStatus } from '../status/group-status.ts'
@@ -158,7 +160,8 @@ export async function openApp<M extends Machine>(
   const refuseMethods = refuseOtherMethods(app)
   monitoringRoutes(app, node)
   identityRoutes(app, node, prefixKinds)
-  forceRoute(app, node.replica)
+  delegationRoutes(app, node, endpoint, prefixKinds)
+  forceRoute(app, node.replica, () => findMajority(node, endpoint))
   backupRoute(app, node)
   statusRoutes(app, node, status, timeline)
   batchRoute(app, { turns, audit: node.calls.audit, observe })

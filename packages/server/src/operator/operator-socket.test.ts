@@ -11,6 +11,7 @@ import { errorOf, follow, Nodes, resultOf } from '@quorate/client/base'
 import { MemoryNetwork } from '@quorate/core'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { hashToken } from '../access/tokens.ts'
 import { type CounterGroup, counter, counterRoutes, openCounters } from '../counter.test-support.ts'
 import { openNode } from '../node/node.ts'
 import { Tls } from '../tls/files.ts'
@@ -62,6 +63,32 @@ test('only the owner of the socket can use it, and needs no token to be an opera
     equal(data, { value: 5 })
     break
   }
+})
+
+test('a delegation has only the permissions that root has given it, and only its holder can renew or revoke it', async (context) => {
+  const { group, client } = context
+  const path = `/delegations/${hashToken('delegated')}`
+  const statusOf = async (
+    token: string,
+    method: 'GET' | 'PUT' | 'DELETE',
+    url: string,
+    payload?: object,
+  ): Promise<number> => {
+    const headers = { authorization: `Bearer ${token}` }
+    return (await group.node(2).app.inject({ method, url, headers, ...(payload && { payload }) })).statusCode
+  }
+  is(await statusOf('secret', 'PUT', path, { role: 'operator' }), 403)
+  await client.ask(() => ({ method: 'PUT', path, body: { role: 'reader' } }))
+  is(await statusOf('delegated', 'PUT', path, { role: 'operator' }), 200)
+  equal(
+    [await statusOf('delegated', 'GET', '/status'), await statusOf('delegated', 'GET', '/identities')],
+    [200, 403],
+  )
+  is(await statusOf('delegated', 'PUT', `/delegations/${hashToken('other')}`, { role: 'reader' }), 403)
+  is(await statusOf('secret', 'DELETE', path), 403)
+  is(await statusOf('delegated', 'DELETE', path), 204)
+  is(await statusOf('delegated', 'PUT', path, {}), 401)
+  is((await client.ask(() => ({ method: 'PUT', path, body: {} }))).status, 404)
 })
 
 test('only the socket answers POST /force', async ({ group }) => {

@@ -43,7 +43,8 @@ export async function openOperatorSocket(
 
 const nodeids = z.array(z.number())
 
-export function forceRoute(app: Routes, replica: Replica): void {
+/** @param findMajority returns the URL of a missing node that is part of a majority */
+export function forceRoute(app: Routes, replica: Replica, findMajority: () => Promise<string | null>): void {
   app.post(
     '/force',
     {
@@ -53,16 +54,22 @@ export function forceRoute(app: Routes, replica: Replica): void {
           missing: nodeids.optional().describe('All voters that are lost'),
           voters: nodeids.optional().describe('Nodes that vote from now on. Default: the same as before'),
           logOf: z.number().optional().describe('Node whose log to use, if the logs differ'),
+          split: z.boolean().optional().describe('Forces the group even if missing nodes report a majority'),
         }),
         response: { 200: z.looseObject({}), ...failures },
       },
       ...allow('operator', 'unrestricted'),
-      audit: ['missing', 'voters', 'logOf'],
+      audit: ['missing', 'voters', 'logOf', 'split'],
       onRequest: async (request) => {
         if (!usesOperatorSocket(request)) throw new RequestError(403, 'forbidden', onlySocket)
       },
     },
-    ({ body }) => force(replica, body, deadlineMs),
+    async ({ body: { split, ...order } }) => {
+      const url = split || replica.status.primary ? null : await findMajority()
+      if (url === null) return force(replica, order, deadlineMs)
+      const message = `Nothing is forced: ${url} is part of a majority, so only this node is cut off. Restore the network, or stop the other nodes. --split would create a second group`
+      throw new RequestError(409, 'majority-elsewhere', message)
+    },
   )
 }
 

@@ -6,6 +6,7 @@ import type { Command } from '../command-line/index.ts'
 import { configCommands } from '../settings/commands.ts'
 import { tlsCommands } from '../tls/commands.ts'
 
+export { generateToken, hashToken } from '../access/tokens.ts'
 export { listSettings } from '../settings/commands.ts'
 export { showStatus, stateText, statusCommand } from '../status/commands.ts'
 export type { Shell }

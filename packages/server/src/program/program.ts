@@ -7,14 +7,14 @@ import { Cmap, CorosyncError, liveConfig, nodeList } from '@quorate/cmap-config'
 import { type Machine, QuorateError, type Replica } from '@quorate/core'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
-import { destination, type Logger, pino } from 'pino'
+import type { Logger } from 'pino'
 import { limitGarbage } from '../bounds/garbage.ts'
 import {
   type Command,
   createProgram,
-  formatFor,
   main,
   Option,
+  ProgramError,
   readEnvironment,
   seconds,
   UsageError,
@@ -32,6 +32,7 @@ import { openOperatorSocket } from '../operator/operator-socket.ts'
 import { watchDisk } from '../status/disk.ts'
 import { notifySystemd } from '../systemd/index.ts'
 import { Tls } from '../tls/files.ts'
+import { isJournal, type LogFormat, openLog } from './log.ts'
 
 /** `Own` is the type of the options that only this service has. */
 export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {
@@ -74,6 +75,7 @@ interface Options extends DevOption {
   readonly policy?: 'majority' | 'votequorum' | undefined
   readonly acceptHistory?: number | undefined
   readonly insecure?: true | undefined
+  readonly logFormat?: LogFormat | undefined
   readonly advertise?: string | undefined
   /** Host names in lower case. */
   readonly allowHost?: readonly string[] | undefined
@@ -182,6 +184,14 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
         .default(60_000, '60'),
     )
     .addOption(
+      program
+        .createOption(
+          '--log-format <format>',
+          'default: text under systemd and at a terminal, and otherwise json',
+        )
+        .choices(['text', 'json'] as const),
+    )
+    .addOption(
       new Option(
         '--dev',
         'run three nodes in this process, without Corosync, at --port and the next two ports. They lose their data when they end',
@@ -203,7 +213,21 @@ async function run<M extends Machine, Own>(
   options: Options & Own,
 ): Promise<void> {
   limitGarbage()
-  const log = await openLog(options)
+  const log = await openLog(options.logFormat ?? (options.dev && 'text'))
+  process.removeAllListeners('warning').on('warning', ({ message }) => log.warn(message))
+  await start(service, options, log).catch((error: Error) => {
+    if (!isJournal()) throw error
+    // Plain output has no priority, and `doctor` looks for the last error.
+    log.error(error.message)
+    throw new ProgramError(error instanceof ProgramError ? error.exitCode : 1)
+  })
+}
+
+async function start<M extends Machine, Own>(
+  service: ServiceProgram<M, Own>,
+  options: Options & Own,
+  log: Logger,
+): Promise<void> {
   // Read the files first: errors in them must be reported before anything is opened.
   const files = openFiles(options)
   const { group, host = '127.0.0.1', dev, allowHost: allowedHosts = [] } = options
@@ -314,20 +338,6 @@ async function runThree<M extends Machine>(
   log.info(`Open ${page} in a browser. Press Ctrl-C to end these nodes, which then lose their data`)
   if (!interrupted.aborted) await once(interrupted, 'abort')
   await group.close()
-}
-
-/** Logs as text with `--dev` or if stdout is a terminal, and otherwise one JSON object per line. */
-async function openLog({ dev }: DevOption): Promise<Logger> {
-  if (!dev && !process.stdout.isTTY) return pino()
-  const { prettyFactory } = await import('pino-pretty')
-  const format = prettyFactory({
-    colorize: false,
-    ignore: 'pid,hostname,reqId,audit,event',
-    translateTime: 'SYS:HH:MM:ss',
-  })
-  const output = destination({ sync: true })
-  // Lines quote the names and messages of clients.
-  return pino({}, { write: (line) => void output.write(formatFor(process.stdout, format(line))) })
 }
 
 /** Files that are read again while the service runs. */

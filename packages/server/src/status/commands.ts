@@ -1,7 +1,7 @@
 // The command `status`: the group as one of its nodes sees it.
 
 import type { NodeReport, Status } from '@quorate/client'
-import { resultOf } from '@quorate/client/base'
+import { askMajority, type Nodes, resultOf } from '@quorate/client/base'
 import type { Shell } from '../access/commands.ts'
 import { type Command, ProgramError, plain, table } from '../command-line/index.ts'
 
@@ -18,7 +18,7 @@ export function showStatus(command: Command, shell: Shell, textOf: (status: Stat
   shell.addConnectionOptions(
     command.option('--json', 'print the answer of GET /status').action(({ json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const status = resultOf<Status>(await nodes.ask(() => ({ method: 'GET', path: '/status' })))
+        const status = await askAll(nodes, shell)
         const parts = [standingText(status), textOf(status), ...problemsText(status)]
         await shell.out(json ? JSON.stringify(status) : parts.join('\n\n'))
         if (!status.standing.ok) throw new ProgramError(1)
@@ -27,9 +27,19 @@ export function showStatus(command: Command, shell: Shell, textOf: (status: Stat
   )
 }
 
+/** Returns the status of the first node. If that has no majority, prefers the status of another node that has one. */
+async function askAll(nodes: Nodes, { problem }: Shell): Promise<Status> {
+  const first = resultOf<Status>(await nodes.ask(() => ({ method: 'GET', path: '/status' })))
+  const better = first.quorum ? null : await askMajority(nodes)
+  if (better === null) return first
+  const status = resultOf<Status>(better)
+  problem(`Node ${first.node} is not part of the majority, so this is the status of node ${status.node}`)
+  return status
+}
+
 function loadText(status: Status): string {
   const head = ['NODE', 'STATE', 'APPLIED', 'COMMITS/S', 'P99', 'MEMORY', 'STARTED']
-  const rows = status.nodes.map((node) => [`${node.node}`, stateText(node), ...valuesOf(node)])
+  const rows = status.nodes.map((node) => [`${node.node}`, stateText(node, status), ...valuesOf(node)])
   return table([head, ...rows])
 }
 
@@ -55,7 +65,9 @@ function problemsText({ problems }: Status): string[] {
   return [['Problems:', ...items].join('\n')]
 }
 
-export function stateText({ state, heardMs, drain }: NodeReport): string {
+export function stateText({ state, heardMs, drain }: NodeReport, { quorum }: Pick<Status, 'quorum'>): string {
+  // A node without a majority cannot tell a dead node from one that works without it.
+  if (state === 'silent' && !quorum) return 'unknown'
   const text = state === 'silent' && heardMs !== null ? `silent for ${Math.round(heardMs / 1000)} s` : state
   if (drain === null) return text
   return `${text}, ${drain.effects.length > 0 || drain.isLeading ? 'draining' : 'drained'}`

@@ -2,6 +2,9 @@
 
 import { z } from 'zod'
 
+/** The default of the setting `voters.max`. */
+export const defaultVotersMax = 5
+
 export const voterSettings = z.object({
   followNodeList: z
     .boolean()
@@ -10,7 +13,7 @@ export const voterSettings = z.object({
   max: z
     .int()
     .min(1)
-    .default(5)
+    .default(defaultVotersMax)
     .describe('A new group begins with at most this many voters, and no automatic change adds more'),
   replaceAfterMs: z
     .int()

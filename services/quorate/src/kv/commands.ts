@@ -80,12 +80,18 @@ export function kvCommands(program: Command, io: Io): void {
   command('watch', 'list keys, and then print each change until Ctrl-C')
     .argument('[prefix]', 'only keys that begin with this', '')
     .action((prefix, { json }, self) =>
-      withClient(StoreClient, self, io, async (client) => {
-        for await (const change of client.watch(prefix, io.signal)) {
-          if (json) await io.out(JSON.stringify(change))
-          else if (change.type !== 'current') await io.out(lineOf(change))
-        }
-      }),
+      withClient(
+        StoreClient,
+        self,
+        io,
+        async (client) => {
+          for await (const change of client.watch(prefix, io.signal)) {
+            if (json) await io.out(JSON.stringify(change))
+            else if (change.type !== 'current') await io.out(lineOf(change))
+          }
+        },
+        { role: 'reader', prefixes: { keys: [prefix] } },
+      ),
     )
 
   historyCommands(group, io)

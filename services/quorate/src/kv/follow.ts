@@ -18,18 +18,24 @@ export function followCommand(group: Command, io: Io): void {
     .option('--exec <command>', 'run this with sh after all files of a transaction have changed')
     .action((prefix, { to, exec }, self) => {
       if (!prefix.endsWith('/')) throw new UsageError('PREFIX must end with a slash, as in nginx/.')
-      return withClient(StoreClient, self, io, async (client) => {
-        const mirror = new Mirror(to, prefix)
-        let known = new Map<string, string>()
-        for await (const values of followValues(client, prefix, io)) {
-          const { changed, refusals } = mirror.update(values)
-          for (const [path, reason] of refusals)
-            if (known.get(path) !== reason) io.problem(plain(`'${prefix}${path}' gets no file: ${reason}`))
-          known = refusals
-          if (changed > 0) await io.out(`Updated ${changed} ${changed === 1 ? 'file' : 'files'}`)
-          if (mirror.isUnsettled && (exec === undefined || (await runCommand(exec, io)))) mirror.settle()
-        }
-      })
+      return withClient(
+        StoreClient,
+        self,
+        io,
+        async (client) => {
+          const mirror = new Mirror(to, prefix)
+          let known = new Map<string, string>()
+          for await (const values of followValues(client, prefix, io)) {
+            const { changed, refusals } = mirror.update(values)
+            for (const [path, reason] of refusals)
+              if (known.get(path) !== reason) io.problem(plain(`'${prefix}${path}' gets no file: ${reason}`))
+            known = refusals
+            if (changed > 0) await io.out(`Updated ${changed} ${changed === 1 ? 'file' : 'files'}`)
+            if (mirror.isUnsettled && (exec === undefined || (await runCommand(exec, io)))) mirror.settle()
+          }
+        },
+        { role: 'reader', prefixes: { keys: [prefix] } },
+      )
     })
 }
 

@@ -21,6 +21,9 @@ If a signal ends COMMAND, programs that COMMAND has started may still be running
 until they have ended, and sends them SIGKILL after the time of --grace. At a terminal, quorate instead
 releases the lock as soon as COMMAND has ended, and lets these programs continue.
 
+A lock is not reentrant. If COMMAND or a job runs "quorate lock run" for a lock that it already holds,
+that fails instead of waiting for ever.
+
 Under nohup, quorate and COMMAND continue when the terminal closes.
 
 If no node answers after a signal such as Ctrl-C, quorate exits after 2 s, or at once after another
@@ -107,10 +110,16 @@ export function lockCommands(program: Command, io: Io): void {
   command('watch', 'list the locks in use, and then print each change until Ctrl-C')
     .argument('[prefix]', 'only locks whose name begins with this', '')
     .action((prefix, { json }, self) =>
-      withClient(LockClient, self, io, async (client) => {
-        for await (const lock of client.watch(prefix, io.signal))
-          await io.out(json ? JSON.stringify(lock) : lineOf(lock))
-      }),
+      withClient(
+        LockClient,
+        self,
+        io,
+        async (client) => {
+          for await (const lock of client.watch(prefix, io.signal))
+            await io.out(json ? JSON.stringify(lock) : lineOf(lock))
+        },
+        { role: 'reader', prefixes: { locks: [prefix] } },
+      ),
     )
 
   command('release', 'take a lock away from its holders')
@@ -137,14 +146,20 @@ export function lockCommands(program: Command, io: Io): void {
       seconds,
     )
     .action((name, value, { json = false, timeout: waitMs, ttl }, self) =>
-      withClient(LockClient, self, io, async (client) => {
-        if (value !== undefined)
-          return campaign(client, { name, value, want: name, waitMs, ttlMs: ttl }, json, io)
-        if (waitMs !== undefined || ttl !== undefined)
-          throw new UsageError('elect takes --timeout and --ttl only with a VALUE.')
-        for await (const leader of client.observe(name, io.signal))
-          await io.out(json ? JSON.stringify(leader) : leaderText(leader))
-      }),
+      withClient(
+        LockClient,
+        self,
+        io,
+        async (client) => {
+          if (value !== undefined)
+            return campaign(client, { name, value, want: name, waitMs, ttlMs: ttl }, json, io)
+          if (waitMs !== undefined || ttl !== undefined)
+            throw new UsageError('elect takes --timeout and --ttl only with a VALUE.')
+          for await (const leader of client.observe(name, io.signal))
+            await io.out(json ? JSON.stringify(leader) : leaderText(leader))
+        },
+        { role: value === undefined ? 'reader' : 'client', prefixes: { locks: [name] } },
+      ),
     )
 
   for (const each of group.commands) addConnectionOptions(each)

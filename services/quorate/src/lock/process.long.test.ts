@@ -246,4 +246,54 @@ test('after a signal, quorate exits soon although its only node hangs, and at on
   await relay.close()
 })
 
+test('a `lock run` inside one of the same lock fails, also with another lock between them', async () => {
+  const nested = (lock: string, ...options: string[]) => [
+    process.execPath,
+    ...program,
+    'lock',
+    'run',
+    lock,
+    ...lasting,
+    ...options,
+    '--',
+  ]
+  const running = start(
+    ['pipe', 'pipe'],
+    'run',
+    'outer',
+    ...lasting,
+    '--',
+    ...nested('between'),
+    ...nested('outer'),
+    'true',
+  )
+  match(
+    await text(running.stderr as NodeJS.ReadableStream),
+    /runs inside another one that holds the lock 'outer'/,
+  )
+  const sharing = start(
+    ['pipe', 'pipe'],
+    'run',
+    'both',
+    '--shared',
+    ...lasting,
+    '--',
+    ...nested('both', '--shared'),
+    'true',
+  )
+  equal(await once(sharing, 'exit'), [0, null])
+})
+
+test('a `lock run` that waits for five seconds says who holds the lock', async ({ client }) => {
+  await using session = await client.openSession({ program: 'the holder', ttlMs: 60_000 })
+  await session.acquire('busy')
+  const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...lasting, '--', 'true')
+  match(
+    `${await once(waiting.stderr as NodeJS.ReadableStream, 'data')}`,
+    "Waiting for the lock 'busy': held by the holder",
+  )
+  await session.close()
+  await once(waiting, 'exit')
+})
+
 test.run()

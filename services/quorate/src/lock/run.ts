@@ -6,10 +6,11 @@ import { type Lock, LockClient, type LockClientOptions, ServiceError } from '@qu
 import { describeProgram } from '@quorate/client/base'
 import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/lease/process'
 import { ProgramError } from '@quorate/server/command-line'
-import { closing, explain, unlessAborted } from '../connection.ts'
+import { closing, explain, unlessAborted, withoutRepeats } from '../connection.ts'
+import { Failover } from '../failover.ts'
 import type { Io } from '../io.ts'
 import { forwardSignals } from './forward-signals.ts'
-import { type AcquireOptions, waitForLock } from './wait-for-lock.ts'
+import { type AcquireOptions, listOuterTokens, waitForLock } from './wait-for-lock.ts'
 
 /** Exit codes if the command did not run, or lost its lock. 124 to 127 are those of timeout(1). */
 const codes = { lost: 123, timeout: 124, failed: 125, notRunnable: 126, notFound: 127 }
@@ -34,8 +35,14 @@ export async function runCommand(
   const io = { ...others, signal, isStdinTerminal, problem: (line: string) => problem(`quorate: ${line}`) }
   let code: number
   try {
+    await using failover = await Failover.start(
+      connection,
+      { role: 'client', prefixes: { locks: [options.name] } },
+      io,
+    )
     // The client's default deadline is longer than that of other commands. Scripts often do not repeat `lock run`.
-    const client = new LockClient({ ...connection, warn: io.problem })
+    const messages = { warn: io.problem, onWait: withoutRepeats(io.problem) }
+    const client = new LockClient({ ...connection, ...messages, fallbacks: failover?.fallbacks })
     await using _ = closing(client, io)
     const acquire = { ...options, program: describeProgram(command[0]) }
     const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
@@ -66,6 +73,7 @@ async function runUnder(
     ...(passesToken ? process.env : withoutToken),
     QUORATE_LOCK_NAME: name,
     QUORATE_LOCK_TOKEN: `${lock.token}`,
+    QUORATE_OUTER_LOCK_TOKENS: listOuterTokens().join(),
   }
   const detached = !io.isStdinTerminal
   const [file = '', ...args] = detached ? command : ignoring(io.ignoredSignals, command)

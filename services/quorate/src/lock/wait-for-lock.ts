@@ -2,6 +2,7 @@
 
 import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/client'
 import { pause } from '@quorate/client/base'
+import { announceWait } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { holdersText } from './output.ts'
 
@@ -35,7 +36,11 @@ export async function waitForLock(
   const { signal, problem } = io
   const open = (): Promise<Session> => client.openSession({ program, ttlMs, graceMs, signal })
   let session = await open()
-  const endMs = performance.now() + waitMs
+  const inherited = await Promise.all(listOuterTokens().map((token) => client.validate(name, token)))
+  // A shared lock or a semaphore may still be free. But waiting for it would mean waiting for our own parent.
+  const isNested = inherited.includes(true)
+  const endMs = performance.now() + (isNested ? 0 : waitMs)
+  using _ = announceWait(io, async () => `the lock '${name}'${await describeHolders(client, name)}`)
   const acquire = (): Promise<Lock> => {
     const leftMs = Math.max(0, Math.ceil(endMs - performance.now()))
     const limits = Number.isFinite(leftMs) && { waitMs: leftMs }
@@ -46,8 +51,18 @@ export async function waitForLock(
       return { lock: await outlast(acquire, endMs, io), session }
     } catch (error) {
       signal.throwIfAborted()
-      if (error instanceof ServiceError && error.code === 'timeout')
-        throw new ServiceError('timeout', await timeoutMessage(client, name, waitMs), { cause: error })
+      if (error instanceof ServiceError && error.code === 'timeout') {
+        const [code, message] = isNested
+          ? [
+              'deadlock',
+              `This command runs inside another one that holds the lock '${name}', so it would wait for ever`,
+            ]
+          : [
+              'timeout',
+              `The lock '${name}' could not be acquired within ${waitMs / 1000} s${await describeHolders(client, name)}`,
+            ]
+        throw new ServiceError(code, message, { cause: error })
+      }
       if (!hasExpired(session)) throw error
       problem(
         `Lost the place in the queue for '${name}', and will join the queue again at its end. ${(error as Error).message}`,
@@ -61,10 +76,18 @@ export async function waitForLock(
 const hasExpired = ({ signal, safeUntilMs }: Session): boolean =>
   signal.aborted && performance.now() >= safeUntilMs
 
-/** Returns the message for a wait that has timed out. It names the present holders, if a node answers. */
-async function timeoutMessage(client: LockClient, name: string, waitMs: number): Promise<string> {
+/** Returns the end of a message that names the holders of a lock; empty if there are none, or no node responds. */
+async function describeHolders(client: LockClient, name: string): Promise<string> {
   const holders = await client.look(name).then(holdersText, () => null)
-  return `The lock '${name}' could not be acquired within ${waitMs / 1000} s${holders === null ? '' : `: ${holders}`}`
+  return holders === null ? '' : `: ${holders}`
+}
+
+/** Returns the fencing tokens of the `lock run` commands and of the job inside which this process runs. */
+export function listOuterTokens(): number[] {
+  const { QUORATE_OUTER_LOCK_TOKENS: outer = '', QUORATE_LOCK_TOKEN: nearest = '' } = process.env
+  return [...outer.split(','), nearest]
+    .map(Number)
+    .filter((token) => Number.isSafeInteger(token) && token > 0)
 }
 
 /**

@@ -1,0 +1,124 @@
+// Failover for root's commands. The operator's socket needs no token, but leads only to this host's node. So a command
+// that runs for long gets a delegation: a short-lived token for the other nodes, with only the permissions that it needs.
+// The token stays in this process, and is sent only over TLS.
+
+import type { Delegation, Permissions } from '@quorate/client'
+import { type Answer, failureOf, NoAnswer, Node, pause } from '@quorate/client/base'
+import { plain } from '@quorate/server/command-line'
+import type { NodeOptions } from '@quorate/server/command-line/nodes'
+import { generateToken, hashToken } from '@quorate/server/commands'
+import type { Io } from './io.ts'
+
+/** How long to wait for one node, and how long to pause after all have failed, in milliseconds. */
+const answerMs = 2_000
+
+/** Each renewal also learns of new nodes. */
+const renewalsPerTtl = 10
+
+export class Failover implements AsyncDisposable {
+  readonly #stop = new AbortController()
+  readonly #socket: Node
+  readonly #needs: Permissions
+  readonly #givenCa: NodeOptions['ca']
+  readonly #warn: (line: string) => void
+  #token = generateToken()
+  /** The last response for `#token`; `null` until the token was created. */
+  #delegation: Delegation | null = null
+  #others: readonly Node[] = []
+  #hasWarned = false
+
+  /** Returns `null` unless the command has `needs`, and knows only the operator's socket. */
+  static async start(
+    connection: NodeOptions,
+    needs: Permissions | undefined,
+    { problem }: Pick<Io, 'problem'>,
+  ): Promise<Failover | null> {
+    const [url = '', other] = connection.urls
+    if (needs === undefined || other !== undefined || !url.startsWith('unix:')) return null
+    const failover = new Failover(new Node(url), needs, connection.ca, problem)
+    void failover.#keepRenewing(await failover.#renew())
+    return failover
+  }
+
+  private constructor(
+    socket: Node,
+    needs: Permissions,
+    givenCa: NodeOptions['ca'],
+    warn: (line: string) => void,
+  ) {
+    this.#socket = socket
+    this.#needs = needs
+    this.#givenCa = givenCa
+    this.#warn = warn
+  }
+
+  /** The option of the same name for the command's client. */
+  readonly fallbacks = (): readonly Node[] => this.#others
+
+  /** Revokes the token. If no node responds soon, it expires instead. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stop.abort()
+    if (this.#others.length > 0) await this.#send('DELETE', undefined, AbortSignal.timeout(500))
+    for (const node of [this.#socket, ...this.#others]) node.close()
+  }
+
+  async #keepRenewing(firstPauseMs: number): Promise<void> {
+    const { signal } = this.#stop
+    for (let pauseMs = firstPauseMs; !signal.aborted; pauseMs = await this.#renew())
+      await pause(pauseMs, signal)
+  }
+
+  /** Creates or renews the token. Returns the time until the next call, in milliseconds. */
+  async #renew(): Promise<number> {
+    const { role, prefixes } = this.#needs
+    const body = this.#delegation === null ? { role, prefixes: prefixes ?? undefined } : {}
+    const response = await this.#send('PUT', body, this.#stop.signal)
+    // The command itself reports an outage.
+    if (response === null) return answerMs
+    const failure = failureOf(response)
+    if (failure === null) return this.#use(response.body as Delegation)
+    // A token that was revoked must stay invalid, so it is replaced.
+    if (this.#delegation === null) this.#warnOnce(failure.message)
+    this.#token = generateToken()
+    this.#delegation = null
+    return this.#hasWarned ? 60_000 : 0
+  }
+
+  #use(delegation: Delegation): number {
+    const { urls, ca, hasPeers, ttlMs } = delegation
+    if (hasPeers && urls.length === 0) this.#warnOnce('That needs TLS: see "quorate tls enable"')
+    if (`${urls}` !== `${this.#delegation?.urls}` || ca !== this.#delegation?.ca) {
+      const replaced = this.#others
+      this.#others = urls.map(
+        (url) => new Node(url, { token: this.#token, ca: this.#givenCa ?? ca ?? undefined }),
+      )
+      for (const node of replaced) node.close()
+    }
+    this.#delegation = delegation
+    return ttlMs / renewalsPerTtl
+  }
+
+  #warnOnce(reason: string): void {
+    if (!this.#hasWarned)
+      this.#warn(plain(`This command cannot fail over if this host's node stops. ${reason}`))
+    this.#hasWarned = true
+  }
+
+  /** Asks each node once. Returns the first success, or a rejection by this host's node, or else `null`. */
+  async #send(
+    method: 'PUT' | 'DELETE',
+    body: object | undefined,
+    signal: AbortSignal,
+  ): Promise<Answer | null> {
+    const path = `/delegations/${hashToken(this.#token)}`
+    // Only the socket can create a token.
+    for (const node of [this.#socket, ...(this.#delegation === null ? [] : this.#others)]) {
+      if (signal.aborted) break
+      const response = await node.attempt({ method, path, body, answerMs, signal, stays: true })
+      if (response instanceof NoAnswer) continue
+      if (response.status < 300 || (node === this.#socket && ![503, 504].includes(response.status)))
+        return response
+    }
+    return null
+  }
+}
