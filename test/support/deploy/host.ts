@@ -81,8 +81,9 @@ export class Host {
     writeFileSync(path, content)
   }
 
-  /** Switches the host off without a shutdown. Everything on it is lost. */
+  /** Switches the host off without a shutdown. Everything on it is lost. Does nothing if it is off. */
   async powerOff(): Promise<void> {
+    if (this.#container.exitCode !== null || this.#container.signalCode !== null) return
     const ended = once(this.#container, 'exit')
     process.kill(this.#init, 'SIGKILL')
     await ended

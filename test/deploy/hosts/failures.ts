@@ -1,0 +1,111 @@
+// Changes of Corosync, and hosts that hang or die. Continues with the hosts of backups.ts.
+
+import { is } from 'uvu/assert'
+import {
+  cluster,
+  clusterPage,
+  greeting,
+  healthOf,
+  host,
+  hostSuite,
+  pidOf,
+  replace,
+  runCase,
+  runPage,
+  until,
+  untilSecure,
+} from './set-up.ts'
+
+const test = hostSuite('failures')
+
+test('cluster.md changes keys, ciphers and links of the running cluster', async () => {
+  for (const node of cluster.nodes) await addSecondAddress(node.id)
+  await runPage(clusterPage)
+  is(await greeting(3), 'hello')
+})
+
+async function addSecondAddress(id: number): Promise<void> {
+  const others = [1, 2, 3, 4].filter((other) => other !== id)
+  const neighbours = others.map(
+    (other) => `ip neighbour add 10.0.1.${other} lladdr 02:00:00:00:00:0${other} dev eth0`,
+  )
+  const commands = [`ip address add 10.0.1.${id}/24 dev eth0`, ...neighbours]
+  is((await cluster.node(id).exec('sh', ['-ec', commands.join('\n')], { cwd: '/' })).stderr, '')
+}
+
+test('systemd restarts a service that hangs, which then catches up', async () => {
+  const before = await pidOf(2)
+  await host(2).run(`kill -STOP ${before}`)
+  await until('another process', async () => !['0', before].includes(await pidOf(2)))
+  await host(2).run('systemctl start quorate')
+  is(await greeting(2), 'hello')
+})
+
+test('a service whose corosync is down keeps trying, and joins when corosync is back', async () => {
+  await host(2).run('systemctl stop quorate corosync; systemctl mask --runtime corosync')
+  is((await host(2).exec('systemctl start quorate')).code, 1)
+  // systemd gives up after 5 starts by default.
+  await until('more starts', async () =>
+    /NRestarts=([6-9]|..)/.test(await host(2).run('systemctl show --property=NRestarts quorate')),
+  )
+  await host(2).run('systemctl unmask --runtime corosync; systemctl start corosync')
+  await until('a running service', async () => (await host(2).exec('systemctl is-active quorate')).code === 0)
+  is(await greeting(2), 'hello')
+})
+
+test('/healthz fails with `no-answer` until corosync has excluded a dead host, and commands wait', async () => {
+  await host(3).powerOff()
+  const put = host(2).exec('quorate kv put app/meanwhile 1')
+  const seen: string[] = []
+  await until('host 1 is healthy without host 3', async () => {
+    seen.push(await healthOf(1))
+    return seen.length > 1 && seen.at(-1) === 'ok'
+  })
+  // On a busy host, corosync may have excluded host 3 before the first check.
+  if (seen[0] !== 'ok') is(seen[0], 'no-answer')
+  is((await put).code, 0, (await put).stderr)
+})
+
+test('a host that replaces the dead one receives the data, and answers other hosts', async () => {
+  await replace(3)
+  is(await greeting(3), 'hello')
+  await untilSecure(3)
+})
+
+test('a node that restarts without a majority offers TLS again', async () => {
+  await Promise.all([host(2).powerOff(), host(3).powerOff()])
+  const before = await pidOf(1)
+  await host(1).run(`kill -KILL ${before}`)
+  await until('another process', async () => !['0', before].includes(await pidOf(1)))
+  await untilSecure(1)
+})
+
+test('after two hosts are lost for good, the operator forces the third one to continue', async () => {
+  await until('host 1 reports that it has no quorum', async () => (await healthOf(1)) === 'no-quorum')
+  await runCase('force')
+  await until('healthy', async () => (await healthOf(1)) === 'ok')
+  is(await greeting(1), 'hello')
+})
+
+test("only the service's user and root can force the group", async () => {
+  const { code } = await host(1).exec(
+    'setpriv --reuid=daemon --clear-groups curl -s --unix-socket /run/quorate/operator http://o/force -d "{}"',
+  )
+  is(code, 7)
+})
+
+test('hosts that replace the lost ones become voters', async () => {
+  await Promise.all([2, 3].map(replace))
+  await until('three voters', async () => (await roles()) === 'voter voter voter')
+  await until('the data', async () => (await host(3).exec('quorate kv get app/greeting')).stdout === 'hello')
+})
+
+/** Returns the roles of all nodes, in order. */
+async function roles(): Promise<string> {
+  const { stdout } = await host(1).exec('quorate members --json')
+  return JSON.parse(stdout || '{"nodes":[]}')
+    .nodes.map(({ role }: { role: string }) => role)
+    .join(' ')
+}
+
+test.run()

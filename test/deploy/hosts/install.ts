@@ -1,0 +1,115 @@
+// Follows docs/deploy.md: installs three hosts, opens them to the network, and upgrades them.
+
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { equal, is, match, ok, throws } from 'uvu/assert'
+import { root } from '../../../scripts/root.ts'
+import { readBlocks } from '../../support/deploy/page-blocks.ts'
+import { attackService } from './attacks.ts'
+import {
+  deployPage,
+  greeting,
+  host,
+  hostSuite,
+  hosts,
+  installCluster,
+  listRuns,
+  opening,
+  pidOf,
+  readJoinCommand,
+  runCase,
+  runPage,
+  until,
+  untilReady,
+} from './set-up.ts'
+
+const test = hostSuite('install')
+
+test('a code block without a mark, or with an unknown mark, is refused', () => {
+  throws(() => readBlocks('```sh\nls\n```\n'), /no test runs it/)
+  throws(() => readBlocks('```sh nodes=1\nls\n```\n'), /no test runs it/)
+})
+
+test('deploy.md sets up three hosts', async () => {
+  await installCluster()
+  is(await greeting(3), 'hello')
+})
+
+test('section 1 has, for each host, `apt install` and one more command', () => {
+  const blocks = deployPage.slice(
+    0,
+    deployPage.findIndex(({ text }) => text === 'quorate status\n'),
+  )
+  for (const id of ['1', '2', '3']) {
+    const own = blocks.filter(({ node, file }) => node === 'all' || node === id || file !== undefined)
+    match(own.map(({ text }) => text).join(''), /^apt update\napt install \S+\nquorate cluster .*\n$/)
+  }
+})
+
+test("the service can read neither Corosync's key nor a copy of it, and its log has none", async () => {
+  const search = `key=$(base64 -w0 /etc/corosync/authkey | cut -c1-40)
+    grep -rlF "$key" /var/lib/quorate /var/lib/quorate-join /var/cache/quorate /var/log || true`
+  for (const each of hosts) is(await each.run(search), '')
+  const asService = 'setpriv --reuid=quorate --regid=quorate --clear-groups'
+  for (const attack of [
+    'cat /etc/corosync/authkey',
+    'cat /var/lib/quorate-join/secret',
+    'touch /var/lib/quorate-join/a',
+  ])
+    match((await host(2).exec(`${asService} ${attack}`)).stderr, /Permission denied/)
+})
+
+test('`init` and `join` can be repeated, and then restart nothing', async () => {
+  const readPids = (): Promise<string[]> =>
+    Promise.all(hosts.map((each) => each.run('systemctl show --property=MainPID corosync quorate')))
+  const before = await readPids()
+  const command = readJoinCommand(await host(1).run('quorate cluster init'))
+  for (const _ of [1, 2]) match(await host(2).run(command), /node 2, a voter/)
+  match((await host(3).exec(command)).stderr, /Another host has used this join token/)
+  equal(await readPids(), before)
+})
+
+test('without TLS, other hosts cannot connect, and a default job and `nobody` get nothing', async () => {
+  await host(1).run('quorate tls disable')
+  is((await host(2).exec('curl http://10.0.0.1:8090/healthz')).code, 7)
+  await attackService('http://127.0.0.1:8090')
+  match((await host(1).exec('quorate lock run big -- true')).stderr, /cannot fail over.*needs TLS/)
+  match((await host(1).exec('quorate tls ca')).stderr, /no certificate authority/)
+})
+
+test('section 2 has at most five commands', () => {
+  const page = readFileSync(join(root, 'docs/deploy.md'), 'utf8')
+  const blocks = readBlocks(page.slice(page.indexOf('\n## 2.'), page.indexOf('\n## 3.')))
+  const commands = blocks.flatMap(({ node, text }) => (node ? text.trim().split(/(?<!\\)\n/) : []))
+  ok(commands.length > 0 && commands.length <= 5, commands.join('\n'))
+})
+
+test('deploy.md opens the hosts to the network, and upgrades them', async () => {
+  await runPage(deployPage.slice(opening))
+  is(await greeting(3), 'hello')
+  match(await host(1).run('quorate members'), /^3 .* ready .* 0\.2\.0 /m)
+})
+
+test('an upgrade lets a running job finish, and the time for that can be raised', async () => {
+  await host(1).run('quorate job add slow --nodes every --when-lost fail -- sleep 15')
+  await host(1).run('quorate job run slow')
+  const runs = (): Promise<string[]> => listRuns('slow')
+  await until('three runs', async () => `${await runs()}` === 'running,running,running')
+  await Promise.all([
+    host(3).run('apt install --reinstall ./quorate_0.2.0_amd64.deb'),
+    runCase('drain-timeout'),
+  ])
+  await until('ended runs', async () => !(await runs()).includes('running'))
+  equal(await runs(), ['succeeded', 'succeeded', 'succeeded'])
+  match(await host(2).run('systemctl show quorate'), /^TimeoutStopUSec=10min 20s$/m)
+  await untilReady()
+  await host(1).run('quorate job rm slow')
+})
+
+test('the service runs without root', async () => {
+  const status = await host(1).run(`cat /proc/${await pidOf(1)}/status`)
+  match(status, /^Uid:\t(?!0)/m)
+  match(status, /^CapBnd:\t0+$/m)
+})
+
+test.run()

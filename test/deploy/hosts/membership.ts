@@ -1,0 +1,110 @@
+// Hosts that join and leave. Continues with the hosts of failures.ts.
+
+import type { Status } from '@quorate/client'
+import { is, match } from 'uvu/assert'
+import { boot, cluster, greeting, host, hostSuite, invite, runCase, until, untilLeft } from './set-up.ts'
+
+const test = hostSuite('membership')
+
+/** Returns the voters, and the node list of each node that runs: `1,2: 1,2,3 1,2,3`. */
+async function readLists(at: number = 1): Promise<string> {
+  const { stdout } = await host(at).exec('quorate members --json')
+  if (stdout === '') return ''
+  const { voters, nodes }: Status = JSON.parse(stdout)
+  const lists = nodes.filter(({ state }) => state === 'ready').map(({ nodeList }) => `${nodeList}`)
+  return `${voters.nodeids}: ${lists.join(' ')}`
+}
+
+/** Waits until these nodes vote, and `count` nodes run with this node list. */
+async function untilLists(
+  voters: string,
+  count: number,
+  listed: string = voters,
+  at: number = 1,
+): Promise<void> {
+  const expected = `${voters}: ${Array(count).fill(listed).join(' ')}`
+  await until(expected, async () => (await readLists(at)) === expected)
+}
+
+test('an additional host finds its address in both networks, and becomes a voter', async () => {
+  await boot(4)
+  await runCase('add')
+  is(await greeting(4), 'hello')
+  await untilLists('1,2,3,4', 4)
+  match(await host(2).run('cat /etc/corosync/corosync.conf'), /aes128.*ring1_addr: 10\.0\.1\.4/s)
+})
+
+test('a removed host stops, and keeps nothing but an archive. A node that was removed by command stays a standby', async () => {
+  await runCase('standby')
+  await runCase('remove')
+  await untilLists('1,2', 3, '1,2,3')
+  await untilLeft(4)
+  await host(1).run('quorate members add c')
+})
+
+test('a voter that was off during two changes fetches the node list before its Corosync starts', async () => {
+  await host(3).run('systemctl stop quorate corosync')
+  await host(4).run(await invite(2))
+  await untilLists('1,2,3,5', 3)
+  await host(1).run('quorate cluster remove b')
+  await untilLists('1,3,5', 2)
+  await host(3).run('systemctl start corosync')
+  is(await host(3).run("corosync-cmapctl nodelist.node | sed -n 's/.*nodeid.* //p' | xargs"), '1 3 5\n')
+  await host(3).run('systemctl start quorate')
+  await untilLists('1,3,5', 3)
+})
+
+test('a host that was removed while it was off leaves at its next start', async () => {
+  await host(4).run('systemctl stop quorate corosync')
+  await host(1).run('quorate cluster remove d')
+  await host(4).run('systemctl start --no-block corosync quorate')
+  await untilLeft(4)
+})
+
+test('two hosts join at the same time, through different hosts', async () => {
+  await untilLeft(2)
+  const commands = await Promise.all([invite(1), invite(3)])
+  await Promise.all([2, 4].map((id, place) => host(id).run(`${commands[place]}`)))
+  await untilLists('1,3,6,7', 4)
+})
+
+test('a host that was cut off during a change fetches the node list, and a host can remove itself', async () => {
+  await cluster.partition([[1, 2, 4], [3]])
+  match(await host(4).run('quorate cluster remove d'), /is removed/)
+  await untilLeft(4)
+  await host(4).run(await invite(1))
+  await cluster.heal()
+  await until('host 3 with the new node', async () => /^(1,3,\d,8):( \1){4}$/.test(await readLists(3)))
+  await host(1).run('quorate cluster remove d')
+})
+
+test('a host that was removed while it was off can join again at once', async () => {
+  await untilLeft(4)
+  await host(4).run(await invite(1))
+  await host(4).run('systemctl stop quorate corosync')
+  await host(1).run('quorate cluster remove d')
+  match(await host(4).run(await invite(1)), /node 10, a /)
+  await host(1).run('quorate cluster remove d')
+})
+
+test('`init` and `join` refuse a host with another configuration, other data, or another cluster', async () => {
+  await untilLeft(4)
+  const command = await invite(1)
+  for (const [path, refusal] of [
+    ['/etc/corosync/corosync.conf', /was not written by/],
+    ['/etc/corosync/authkey', /key of another cluster/],
+    ['/var/lib/quorate/storage', /data of another group/],
+  ] as const) {
+    host(4).write(path, 'mine')
+    for (const each of [command, 'quorate cluster init']) match((await host(4).exec(each)).stderr, refusal)
+    is(await host(4).run(`cat ${path}; rm ${path}`), 'mine')
+  }
+  match((await host(4).exec('quorate cluster init')).stderr, /--address.*10\.0\.0\.4, 10\.0\.1\.4/)
+  await host(4).run('quorate cluster init --address 10.0.0.4 --patient')
+  match(await host(4).run('corosync-cmapctl -g runtime.config.totem.token'), /= 5000$/m)
+  match((await host(4).exec(command)).stderr, /part of another cluster/)
+  match(await host(4).run('quorate cluster remove d'), /the last one/)
+  await untilLeft(4)
+})
+
+test.run()

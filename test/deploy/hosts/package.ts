@@ -1,0 +1,31 @@
+// Removing and installing the package. Continues with the hosts of membership.ts.
+
+import { is, match } from 'uvu/assert'
+import { host, hostSuite, replace, runCase, runJob, until } from './set-up.ts'
+
+const test = hostSuite('package')
+
+test('removing the package keeps the data, and purging it leaves nothing', async () => {
+  await host(3).run('apt remove quorate')
+  match(await host(3).run('ls /var/lib/quorate'), /^storage$/m)
+  await host(3).run('apt purge quorate')
+  const left = 'find / -xdev -name "*quorate*" -not -path "$HOME/*"'
+  is(await host(3).run(left), '')
+})
+
+test('a host with a running cluster needs nothing but the package', async () => {
+  await host(3).run('systemctl restart corosync')
+  await host(3).run('apt install ./quorate_0.2.0_amd64.deb')
+  is(await host(3).run('systemctl is-active quorate'), 'active\n')
+})
+
+test('deploy.md lets jobs run as other users, also on a host that replaces a dead one', async () => {
+  await runCase('jobs')
+  await host(3).powerOff()
+  await replace(3)
+  const runsAsBackup = async (): Promise<boolean> =>
+    /^c backup$/m.test((await runJob('echo $(hostname) $(id -un)', { user: 'backup', nodes: 'every' }))[1])
+  await until('a command of backup on the new host', runsAsBackup)
+})
+
+test.run()

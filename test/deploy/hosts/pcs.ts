@@ -1,0 +1,58 @@
+// The package on a cluster that pcs has made. Such a cluster does not start at boot, unless its operator asks for that.
+
+import { equal, is, match } from 'uvu/assert'
+import { bootFresh, greeting, host, hostSuite, hosts, until, untilReady } from './set-up.ts'
+
+const test = hostSuite('pcs')
+
+const onBoth = (commands: string): Promise<string[]> => Promise.all(hosts.map((each) => each.run(commands)))
+
+const readStates = async (): Promise<string> =>
+  (await host(1).exec('systemctl is-active corosync pacemaker quorate')).stdout.trim().replaceAll('\n', ' ')
+
+/** Starts all units that a boot would start. */
+const startAsAtBoot = (): Promise<unknown> => onBoth('systemctl start multi-user.target')
+
+test('pcs makes a cluster of two hosts', async () => {
+  await bootFresh([1, 2])
+  await onBoth(
+    'apt install --no-install-recommends pcs pacemaker; echo hacluster:secret | chpasswd; pcs cluster destroy',
+  )
+  await until('pcsd', async () => {
+    const { code } = await host(1).exec(
+      'pcs host auth a addr=10.0.0.1 b addr=10.0.0.2 -u hacluster -p secret',
+    )
+    return code === 0
+  })
+  await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2')
+})
+
+test('neither installing the package nor a boot starts Corosync', async () => {
+  await onBoth('apt install ./quorate_0.1.0_amd64.deb')
+  await startAsAtBoot()
+  is(await readStates(), 'inactive inactive inactive')
+  match((await host(1).exec('quorate status')).stderr, /Corosync is stopped/)
+})
+
+test('`pcs cluster start` also starts the service, whose upgrade and stop leave Corosync and Pacemaker running', async () => {
+  await host(1).run('pcs cluster start --all')
+  await untilReady()
+  const readPids = (): Promise<string[]> => onBoth('systemctl show --property=MainPID corosync pacemaker')
+  const before = await readPids()
+  await host(1).run(
+    'quorate kv put app/greeting hello; apt install ./quorate_0.2.0_amd64.deb; systemctl stop quorate',
+  )
+  equal(await readPids(), before)
+  await host(1).run('systemctl start quorate')
+})
+
+test('after `pcs cluster stop`, a restart of the service does not start Corosync', async () => {
+  await host(1).run('pcs cluster stop --all')
+  await host(1).exec('systemctl restart quorate')
+  match(await readStates(), /^inactive inactive /)
+  await host(1).run('pcs cluster start --all')
+  await untilReady()
+  is(await greeting(2), 'hello')
+})
+
+test.run()

@@ -1,0 +1,24 @@
+// The quorum settings that docs/cluster.md suggests.
+
+import { readFileSync, writeFileSync } from 'node:fs'
+import { CorosyncCluster } from '@quorate/testkit'
+import { match } from 'uvu/assert'
+import { caseOf, hostSuite } from './set-up.ts'
+
+const test = hostSuite('quorums')
+
+for (const [name, nodes, flags] of [
+  ['two_node', 2, /2Node.*WaitForAll/],
+  ['last_man_standing', 4, /WaitForAll.*LastManStanding/],
+] as const)
+  test(`corosync accepts the quorum settings for ${name}`, async () => {
+    const [block] = caseOf(name)
+    await using small = await CorosyncCluster.start({ nodes, daemons: [] })
+    for (const path of small.nodes.map((node) => node.path('/etc/corosync/corosync.conf')))
+      writeFileSync(path, readFileSync(path, 'utf8').replace(/^quorum \{[^}]*\}/m, block?.text ?? ''))
+    await Promise.all(small.nodes.map(({ daemon }) => daemon.start()))
+    await small.waitForQuorate()
+    match((await small.node(1).exec('corosync-quorumtool', ['-s'])).stdout, flags)
+  })
+
+test.run()

@@ -1,0 +1,128 @@
+// A dedicated disk, a changed address, and the loss of all hosts.
+
+import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { is, match } from 'uvu/assert'
+import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
+import { run } from '../../../scripts/tools.ts'
+import { home } from '../../support/deploy/host.ts'
+import {
+  bootFresh,
+  cluster,
+  freshCluster,
+  greeting,
+  host,
+  hostSuite,
+  hosts,
+  invite,
+  runCase,
+  until,
+  untilLeft,
+  untilReady,
+} from './set-up.ts'
+
+const test = hostSuite('recovery')
+
+test.before(freshCluster)
+
+/** Mounts a fresh ext4 file system as the data directory. */
+async function mountDisk(id: number): Promise<void> {
+  const image = join(temporaryFolder('disk'), 'image')
+  await run('mkfs.ext4', ['-q', image, '64M'])
+  const device = execFileSync('losetup', ['--find', '--show', image], { encoding: 'utf8' }).trim()
+  try {
+    await host(id).run(
+      `mknod /dev/disk1 b 7 ${device.replace(/\D/g, '')}; mount --mkdir /dev/disk1 /var/lib/quorate`,
+    )
+  } finally {
+    // The kernel keeps the device until it is unmounted.
+    await run('losetup', ['--detach', device])
+  }
+}
+
+test('a host with a dedicated disk joins, and says what it waits for while UDP is blocked', async () => {
+  await host(1).run('quorate cluster remove c')
+  await mountDisk(3)
+  const rule = (verb: string) =>
+    cluster.node(3).exec('ip', ['rule', verb, 'ipproto', 'udp', 'blackhole'], { cwd: '/' })
+  await rule('add')
+  const joined = host(3).exec(`${await invite(1)} --address 10.0.0.3 2>join.log`)
+  await until('a hint', async () => /Allow port 5405/.test((await host(3).exec('cat join.log')).stdout))
+  await rule('del')
+  is((await joined).code, 0, await host(3).run('cat join.log'))
+  is(await greeting(3), 'hello')
+})
+
+test('`doctor` and `status` name a full disk', async () => {
+  await host(3).exec('cat /dev/zero >/var/lib/quorate/filler')
+  // The log has preallocated two segments of 4 MiB.
+  await host(1).run('for _ in $(seq 20); do head -c 700000 /dev/urandom | quorate kv put filler; done')
+  await until('the cause', async () =>
+    /keeps failing.*full/.test((await host(3).exec('quorate status')).stderr),
+  )
+  match((await host(3).exec('quorate doctor')).stdout, /^FAILED +disk .*is full/m)
+  await host(3).run('rm /var/lib/quorate/filler; systemctl restart quorate')
+  await untilReady()
+})
+
+test('`cluster remove` fails if the host cannot archive its data. After the fix, the host leaves, and can join again', async () => {
+  await host(3).run('mv /usr/bin/cp /usr/bin/cp.away')
+  const { code, stderr } = await host(1).exec('quorate cluster remove c')
+  is(code, 1)
+  match(stderr, /cannot leave its cluster: Cannot copy/)
+  await host(3).run('mv /usr/bin/cp.away /usr/bin/cp; systemctl restart --no-block quorate')
+  await untilLeft(3)
+  is(await host(3).run('ls -A /var/lib/quorate'), 'lost+found\n')
+  await host(3).run(await invite(1))
+  is(await greeting(3), 'hello')
+})
+
+test('`doctor` names a changed address, and cluster.md brings the host back', async () => {
+  const neighbour = 'ip neighbour replace 10.0.0.13 lladdr 02:00:00:00:00:03 dev eth0'
+  const change = `ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0
+    for id in 1 2; do ip neighbour replace 10.0.0.$id lladdr 02:00:00:00:00:0$id dev eth0; done`
+  for (const [id, script] of [neighbour, neighbour, change].entries())
+    is((await cluster.node(id + 1).exec('sh', ['-ec', script], { cwd: '/' })).stderr, '')
+  match(
+    (await host(3).exec('quorate doctor')).stdout,
+    /^FAILED +configuration .*does not have .* It has 10\.0\.0\.13/m,
+  )
+  await until('a silent node', async () => /silent/.test((await host(1).exec('quorate status')).stdout))
+  await runCase('address')
+  await untilReady()
+  match(await host(1).run('quorate members'), /ready .*10\.0\.0\.13:8090/)
+})
+
+test('a backup goes through pipes to a new cluster with other node ids, which runs jobs only when it is resumed', async () => {
+  await host(1).run('quorate job add tick --every 2s -- true')
+  const backup = await host(1).run('set -o pipefail; quorate backup - | gzip | base64; test ! -e ./-')
+  await bootFresh([1, 2, 3])
+  await Promise.all(hosts.map((each) => each.run('apt install ./quorate_0.1.0_amd64.deb')))
+  await mountDisk(1)
+  host(1).write(`${home}/backup.txt`, backup)
+  await host(1).run('base64 -d backup.txt | gunzip | tee quorate.backup | quorate restore - /tmp/trial')
+  await runCase('disaster')
+  for (const id of [2, 3]) await host(id).run(await invite(1))
+  is(await greeting(3), 'hello')
+  match(await host(3).run('quorate status'), /restored from a backup/)
+  const readLastSuccess = async (): Promise<number> =>
+    JSON.parse(await host(2).run('quorate job show tick --json')).lastSuccessMs
+  const before = await readLastSuccess()
+  await sleep(5_000)
+  is(await readLastSuccess(), before)
+  match(
+    (await host(1).exec('quorate cluster init --from-backup quorate.backup')).stderr,
+    /nothing was restored/,
+  )
+  await host(2).run('quorate cluster resume')
+  await until('a run', async () => (await readLastSuccess()) > before)
+  await untilReady()
+})
+
+test('purging the package empties a dedicated disk', async () => {
+  await host(1).run('apt purge quorate')
+  is(await host(1).run('ls -A /var/lib/quorate'), 'lost+found\n')
+})
+
+test.run()

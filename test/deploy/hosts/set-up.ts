@@ -1,0 +1,269 @@
+// The hosts that all suites of this folder share, and the functions that run the code blocks of a page on them.
+
+import { readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { CorosyncCluster } from '@quorate/testkit'
+import { match, ok } from 'uvu/assert'
+import { buildDeb } from '../../../scripts/build-deb.ts'
+import { buildTools, hostTools, missingPackages } from '../../../scripts/install-packages.ts'
+import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
+import { run } from '../../../scripts/tools.ts'
+import { clusterTest } from '../../support/cluster-test.ts'
+import { installDebian } from '../../support/deploy/debian.ts'
+import { Host, home } from '../../support/deploy/host.ts'
+import { type Block, readPage } from '../../support/deploy/page-blocks.ts'
+import { hangLimitMs } from '../../support/wait-until.ts'
+
+const missing = missingPackages([...buildTools, ...hostTools])
+
+export const hostSuite = (name: string): ReturnType<typeof clusterTest> =>
+  clusterTest(
+    `hosts: ${name}`,
+    missing.length === 0 ? null : `It needs these Debian packages: ${missing.join(', ')}`,
+  )
+
+export const deployPage = readPage('deploy.md')
+export const clusterPage = readPage('cluster.md')
+const cases = [...deployPage, ...clusterPage].filter((block) => block.case !== undefined)
+const casesRun = new Set<string>()
+
+export const casesNotRun = (): string[] =>
+  cases.flatMap((block) => (casesRun.has(`${block.case}`) ? [] : `${block.case}`))
+
+const system = temporaryFolder('debian')
+let built: Promise<readonly string[]> | undefined
+/** The network of the hosts. */
+export let cluster: CorosyncCluster
+/** Hosts in the order of their nodes: node 1 has the index 0. */
+export const hosts: Host[] = []
+export const host = (id: number): Host => hosts[id - 1] as Host
+
+/** Builds Debian and the packages once. Returns the paths of the packages. */
+function build(): Promise<readonly string[]> {
+  built ??= Promise.all([buildDeb(temporaryFolder('package')), installDebian(system)]).then(async ([deb]) => [
+    deb,
+    await nextVersion(deb),
+  ])
+  return built
+}
+
+/** Switches on a host with a fresh Debian, and copies the packages into the home directory of root. */
+export async function boot(id: number): Promise<void> {
+  const packages = await build()
+  const started = await Host.boot(cluster.node(id), system)
+  for (const path of packages) started.write(join(home, basename(path)), readFileSync(path))
+  hosts[id - 1] = started
+}
+
+/** Replaces all hosts and their network by fresh ones. */
+export async function bootFresh(ids: readonly number[]): Promise<void> {
+  await Promise.all(hosts.splice(0).map((each) => each.powerOff()))
+  await cluster?.close()
+  cluster = await CorosyncCluster.start({ nodes: 4, daemons: [] })
+  await Promise.all(ids.map(boot))
+}
+
+/** Follows section 1 of deploy.md on three fresh hosts. */
+export async function installCluster(): Promise<void> {
+  await bootFresh([1, 2, 3])
+  await runPage(deployPage.slice(0, opening))
+}
+
+let fresh: Promise<void> | undefined
+
+/** Like `installCluster`, but only once. So the suites that start with it can run together or alone. */
+export function freshCluster(): Promise<void> {
+  fresh ??= installCluster()
+  return fresh
+}
+
+export const untilReady = (): Promise<void> =>
+  until('nodes that take work', async () =>
+    /^All nodes are ready\. \(/.test((await host(1).exec('quorate status')).stdout),
+  )
+
+/** Returns the statuses of a job's runs. */
+export const listRuns = async (job: string): Promise<string[]> =>
+  [...(await host(1).run(`quorate job history ${job} --json`)).matchAll(/"status":"(.*?)"/g)].map(
+    ([, status]) => `${status}`,
+  )
+
+/** Starts a command as a job on one host, and waits until it runs. On the other hosts, the job ends immediately. */
+export async function startJob(
+  name: string,
+  hostName: string,
+  command: string,
+  fields: object = {},
+): Promise<void> {
+  const line = `[ $(hostname) = ${hostName} ] || exit 0; ${command}`
+  await putJob(name, { command: line, nodes: 'every', whenLost: 'fail', ...fields })
+  await host(1).run(`quorate job run ${name}`)
+  await until(
+    'one run',
+    async () => `${(await listRuns(name)).filter((status) => status !== 'succeeded')}` === 'running',
+  )
+}
+
+// Functions that run the code blocks of a page.
+
+/** Returns the blocks of a case, in order. The pages mark them with `case=NAME`. */
+export function caseOf(name: string): readonly Block[] {
+  const found = cases.filter((block) => block.case === name)
+  ok(found.length > 0, `The pages have no case ${name}`)
+  casesRun.add(name)
+  return found
+}
+
+export const runCase = (name: string): Promise<void> => runBlocks(caseOf(name))
+
+/** Runs the blocks of a page that belong to no case. */
+export const runPage = (page: readonly Block[]): Promise<void> =>
+  runBlocks(page.filter((block) => block.case === undefined && !block['not-run']))
+
+async function runBlocks(blocks: readonly Block[]): Promise<void> {
+  let before: Block | undefined
+  for (const block of blocks) {
+    if (block.file !== undefined) for (const each of hosts) each.write(block.file, block.text)
+    if (block.node !== undefined) await runCommands(block)
+    if (block.output || block.like) await untilPrinted(before, block)
+    before = block
+  }
+}
+
+async function runCommands(block: Block): Promise<void> {
+  if (block.node !== 'each') await Promise.all(hostsOf(block).map((each) => runOn(each, block)))
+  else for (const each of hostsOf(block)) await runOn(each, block)
+}
+
+const hostsOf = ({ node }: Block): readonly Host[] =>
+  node === 'all' || node === 'each' ? hosts : [host(Number(node))]
+
+/** The last output of a block that has printed a join token. */
+let invitation = ''
+
+async function runOn(on: Host, { text, wait }: Block): Promise<void> {
+  if (wait) return until(text, async () => (await on.exec(text)).code === 0)
+  const printed = await on.run(pasteToken(text, invitation))
+  if (printed.includes('quorate cluster join')) invitation = printed
+}
+
+/** Replaces the command `cluster join` of a block by the printed one, which must name the same host. */
+const pasteToken = (text: string, printed: string): string =>
+  text.replace(/^(quorate cluster join .* --token )…$/m, (_, start: string) => {
+    const command = readJoinCommand(printed)
+    ok(command.startsWith(start), printed)
+    return command
+  })
+
+export const readJoinCommand = (printed: string): string => /quorate cluster join .*/.exec(printed)?.[0] ?? ''
+
+/** Returns a command with which one host can join. */
+export const invite = async (at: number): Promise<string> =>
+  readJoinCommand(await host(at).run('quorate cluster token create'))
+
+/** Repeats the commands until their output is the expected one, because links take a moment to come up. */
+async function untilPrinted(commands: Block | undefined, { text, like }: Block): Promise<void> {
+  const shape = (output: string): string => (like ? shapeOf(output) : output)
+  let printed = ''
+  const look = async (): Promise<boolean> => {
+    printed = await host(Number(commands?.node)).run(commands?.text ?? '')
+    return shape(printed) === shape(text)
+  }
+  await until('what the page shows', look).catch((error: Error) => {
+    throw new Error(`${error.message}; ${commands?.text} prints ${printed}`)
+  })
+}
+
+/** Replaces everything that is different at each run: hashes, numbers, the width of columns, and which node leads. */
+const shapeOf = (output: string): string =>
+  output
+    .replaceAll(/[0-9a-f]{64}/g, '0')
+    .replaceAll(/\d+\.\d+ ms|leader/g, (value) => (value === 'leader' ? 'voter' : '-'))
+    .replaceAll(/\d+/g, '0')
+    .replaceAll(/ +/g, ' ')
+
+export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  const endMs = performance.now() + hangLimitMs
+  while (!(await holds())) {
+    if (performance.now() > endMs) throw new Error(`Not within ${hangLimitMs} ms: ${what}`)
+    await sleep(200)
+  }
+}
+
+// Functions that read the state of a host.
+
+export const greeting = (id: number): Promise<string> => host(id).run('quorate kv get app/greeting')
+
+export const pidOf = async (id: number): Promise<string> =>
+  (await host(id).run('systemctl show --property=MainPID --value quorate')).trim()
+
+/** Returns `ok`, the error code of `/healthz`, or `unreachable`. */
+export async function healthOf(id: number): Promise<string> {
+  const { stdout } = await host(id).exec('curl -s http://127.0.0.1:8090/healthz')
+  return stdout === '' ? 'unreachable' : (JSON.parse(stdout).error?.code ?? 'ok')
+}
+
+/** Waits until this node knows the client of section 2, which asks it from host 1 over TLS. */
+export const untilSecure = (id: number, credential = '--oauth2-bearer "$(cat app.token)"'): Promise<void> =>
+  until(`TLS at node ${id}`, async () => {
+    const { code } = await host(1).exec(
+      `curl -f --cacert ca.pem ${credential} https://10.0.0.${id}:8090/identity`,
+    )
+    return code === 0
+  })
+
+/** Place of the first block of section 2. */
+export const opening = deployPage.findIndex(({ text }) => text === 'quorate tls enable\n')
+
+/** Returns the path of the same package with the version 0.2.0. */
+async function nextVersion(deb: string): Promise<string> {
+  const folder = temporaryFolder('next')
+  await run('dpkg-deb', ['--raw-extract', deb, folder])
+  for (const file of ['DEBIAN/control', 'usr/lib/quorate/package.json']) {
+    const path = join(folder, file)
+    writeFileSync(path, readFileSync(path, 'utf8').replace('0.1.0', '0.2.0'))
+  }
+  const next = join(temporaryFolder('package'), 'quorate_0.2.0_amd64.deb')
+  await run('dpkg-deb', ['-Znone', '--build', folder, next])
+  return next
+}
+
+/** Runs a command as a job on each host. Returns the exit code of `quorate job run`, and all that it has printed. */
+export async function runJob(command: string, fields: object = {}): Promise<[number | null, string]> {
+  await putJob('probe', { command, ...fields })
+  const { code, stdout, stderr } = await host(1).exec('quorate job run probe --wait')
+  return [code, stdout + stderr]
+}
+
+export async function putJob(name: string, spec: object): Promise<void> {
+  host(1).write(`${home}/job.json`, JSON.stringify({ [name]: spec }))
+  await host(1).run('quorate job apply --yes job.json')
+}
+
+/** Returns the number of processes on all hosts with this command line. */
+export async function countProcesses(...words: string[]): Promise<number> {
+  const search = `cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' ' ' | grep -o '${words.join('[ ]')} ' || true`
+  const found = await Promise.all(hosts.map((each) => each.run(search)))
+  return found.join('').split('\n').length - 1
+}
+
+/** Runs the commands that set up a host in the place of a dead one. */
+export async function replace(id: number): Promise<void> {
+  await boot(id)
+  const [onOld, onNew] = caseOf('replace').map(({ text }) => text)
+  await host(id).run(pasteToken(`${onNew}`, await host(1).run(`${onOld}`)))
+}
+
+export async function untilLeft(id: number): Promise<void> {
+  await until(
+    'an archive',
+    async () => (await host(id).exec('test ! -e /etc/corosync/corosync.conf')).code === 0,
+  )
+  const left =
+    'ls -d 2>/dev/null /etc/corosync/* /var/lib/quorate{,.removed-*}/storage || true; systemctl is-active corosync quorate || true'
+  match(
+    await host(id).run(left),
+    /^\/etc\/corosync\/uidgid.d\n(\S+removed\S+\/storage\n)+inactive\ninactive\n$/,
+  )
+}
