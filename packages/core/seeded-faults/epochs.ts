@@ -170,6 +170,12 @@ export const faultsInEpochs = {
     file: 'protocol/joiner.ts',
     text: 'if (joiner.isDirect) resetTakeover(state)',
   },
+  'credit-forgotten-in-round': {
+    rule: 'R8.10',
+    fault: 'In each round, a joiner again requests more chunks than its donor sends.',
+    file: 'protocol/joiner.ts',
+    text: 'if (partial !== null) partial.creditMax = joiner.creditMax',
+  },
   'snapshot-dropped-early': {
     rule: 'R8.8',
     fault: 'A donor drops its snapshot before a joiner on a slow network can ask for the next chunk.',

@@ -297,6 +297,20 @@ for (const most of [1, 2, 3]) {
   })
 }
 
+const remembers = 'in the next round, a joiner still requests only as many chunks as its donor sends'
+testRule(test, remembers, 'credit-forgotten-in-round', (protocol) => {
+  const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 4 : 1 }), protocol)
+  const { state } = ensemble.actor(3)
+  ensemble.view([1, 2, 3])
+  while (state.joiner?.creditMax !== 1)
+    ensemble.passSlowly(10, ({ type }) => (type === 'snapshot' ? 20 : 0.2))
+  ensemble.view([1, 2, 3])
+  ensemble.deliverUntil(({ type }) => type === 'install')
+  ensemble.deliverUntil(({ type }) => type === 'fetch')
+  assert.is(state.joiner?.creditMax, 1)
+  assert.is(state.joiner?.stalls, 0)
+})
+
 test('a joiner that requests one chunk at a time receives each chunk once', () => {
   const ensemble = withDonors((id) => ({ chunksInFlightMax: id === 3 ? 1 : 4 }))
   ensemble.view([1, 2, 3])

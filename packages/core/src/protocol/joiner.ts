@@ -36,7 +36,7 @@ export function beginJoining(state: State): void {
     askAgainAtMs: 0,
     waitsForDisk: false,
     stalls: 0,
-    creditMax: state.limits.chunksInFlightMax,
+    creditMax: state.partial?.creditMax ?? state.limits.chunksInFlightMax,
     credit: 0,
   }
   reportProgress(state, state.joiner, install.base)
@@ -140,6 +140,7 @@ export function onStall(state: State, joiner: JoinerState): void {
   const { partial } = state
   const sent = joiner.creditMax - joiner.credit
   if (sent > 0) joiner.creditMax = sent
+  if (partial !== null) partial.creditMax = joiner.creditMax
   joiner.stalls += 1
   if (joiner.isDirect && sent === 0) {
     state.installed?.silent.add((joiner.asked as Process).incarnation)

@@ -167,6 +167,8 @@ export interface PartialState {
   donor: Incarnation
   /** Number of unanswered requests since the last chunk came. */
   stalls: number
+  /** The joiner's `creditMax` after its last stall, for the next round (R8.10). Missing before the first stall. */
+  creditMax?: number
 }
 
 /** The snapshot that this replica sends to joiners. */
