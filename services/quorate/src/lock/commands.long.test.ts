@@ -109,8 +109,9 @@ test('run keeps waiting while no node answers', async (context) => {
   relay.hang()
   interrupted.interrupt()
   equal([await interrupted.code, interrupted.problems], [128 + 2, []])
-  await until(() => running.problems.length > 0)
-  match(running.problems[0] ?? '', /^quorate: Lost the place in the queue for 'away'/)
+  const problems = (): string[] => running.problems.filter((line) => !line.startsWith('quorate: Waiting for'))
+  await until(() => problems().length > 0)
+  match(problems()[0] ?? '', /^quorate: Lost the place in the queue for 'away'/)
   const { state, submit } = context.nodes.node(2).replica.part('locks')
   // With this limit, no new session can open until the old ones have expired. `run` must try until then.
   await submit.configure({ ...state.config, sessionsPerClientMax: 2 })
@@ -119,8 +120,8 @@ test('run keeps waiting while no node answers', async (context) => {
   await running.code
   await submit.configure(state.config)
   await relay.close()
-  match(running.problems[1] ?? '', /^quorate: Still waiting: .* 2 sessions/)
-  equal([await running.code, running.problems.length], [7, 2])
+  match(problems()[1] ?? '', /^quorate: Still waiting: .* 2 sessions/)
+  equal([await running.code, problems().length], [7, 2])
 })
 
 test('run keeps waiting if too many others wait', async ({ nodes, urls, client, session }) => {

@@ -41,13 +41,16 @@ export async function runCommand(
       io,
     )
     // The client's default deadline is longer than that of other commands. Scripts often do not repeat `lock run`.
-    const messages = { warn: io.problem, onWait: withoutRepeats(io.problem) }
+    // While the command runs, nobody waits for the session's renewals. Under cron, each line would become a mail.
+    let reportWait = withoutRepeats(io.problem)
+    const messages = { warn: io.problem, onWait: (line: string) => reportWait(line) }
     const client = new LockClient({ ...connection, ...messages, fallbacks: failover?.fallbacks })
     await using _ = closing(client, io)
     const acquire = { ...options, program: describeProgram(command[0]) }
     const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
     // A signal that has arrived by now ends this program. Later ones go to the command.
     signal.throwIfAborted()
+    reportWait = () => {}
     code = await runUnder(lock, command, { name: options.name, graceMs: session.graceMs, passesToken }, io)
   } catch (error) {
     if (signal.aborted && error === signal.reason) throw error
