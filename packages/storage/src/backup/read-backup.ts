@@ -49,14 +49,17 @@ export async function openBackup(file: string, work: LongWork = {}): Promise<Bac
     if (found.isDirectory()) throw new Damage('it is a directory, not a backup of a replica', chooseAnother)
     const { size } = found
     return {
-      ...(await checkBackup(handle, await findEnd(handle, size), work)),
+      ...(await checkBackup(handle, size, work)),
       diskBytes: size,
       close: () => handle.close(),
     }
   } catch (error) {
     await handle.close()
     if (error instanceof Damage)
-      throw new QuorateError('Malformed', `The backup ${file} cannot be used: ${error.message}`)
+      throw new QuorateError(
+        'Malformed',
+        `The backup ${describeSource(file)} cannot be used: ${error.message}`,
+      )
     // Only errors of the operating system name a system call.
     throw types.isNativeError(error) && 'syscall' in error ? unreadable(file, error) : error
   }
@@ -77,22 +80,6 @@ async function openSeekable(file: string, { signal }: LongWork): Promise<FileHan
   }
 }
 
-/**
- * Returns the size of the backup within a file. In a file of `etcdctl snapshot save`, zeros follow it up to a multiple of
- * 512 bytes, and then another SHA-256.
- */
-async function findEnd(handle: FileHandle, size: number): Promise<number> {
-  const [padded, lastBytes] = [size - digestBytes, endHead.length + digestBytes]
-  if (padded <= 0 || padded % 512 !== 0) return size
-  const start = Math.max(0, padded - 512 - lastBytes)
-  const tail = await new FileCursor(handle, start, padded).take(padded - start)
-  for (let end = tail.length; end >= lastBytes; end--) {
-    if (tail.subarray(end - lastBytes, end - digestBytes).equals(endHead)) return start + end
-    if (tail[end - 1] !== 0) break
-  }
-  return size
-}
-
 /** @throws {Damage} the file is not a complete backup */
 export async function checkBackup(
   handle: FileHandle,
@@ -104,8 +91,12 @@ export async function checkBackup(
   return { stored: await readStored(handle, size), digest }
 }
 
+const describeSource = (file: string): string => (file === '-' ? 'on the standard input' : file)
+
 const unreadable = (file: string, cause: Error): QuorateError =>
-  new QuorateError('StorageFailed', `The backup ${file} cannot be read: ${cause.message}`, { cause })
+  new QuorateError('StorageFailed', `The backup ${describeSource(file)} cannot be read: ${cause.message}`, {
+    cause,
+  })
 
 export class Damage extends Error {
   readonly problem: string
