@@ -58,7 +58,7 @@ async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(c
   const { code, stdout, stderr } = await cluster
     .node(nodeid)
     .exec(command, [...args, 'doctor', '--json', '--storage', join(storage, 'not/yet')])
-  is(stderr, '')
+  is(stderr.replace(/^Waiting for .*\n/, ''), '')
   const { ok, findings }: Diagnosis = JSON.parse(stdout)
   const hasFailed = findings.some(({ result }) => result === 'failed')
   equal([ok, code], [!hasFailed, hasFailed ? 1 : 0])

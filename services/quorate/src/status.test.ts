@@ -56,10 +56,10 @@ test('status fails if something is wrong, and says what to do', async ({ nodes }
   await until(async () => /^3 +silent/m.test(await status()))
   match(await status(), /^Node 3 .*[Ss]tart/)
   is((await finish('status')).code, 1)
-  // After its restart, node 1 receives no report from node 3, which is still down.
+  // After its restart, node 1 receives no report from node 3, which is still down. Without disks, the majority is lost.
   await nodes.crash(1)
   await nodes.restart(1)
-  await until(async () => /^3 +silent( +-){5}$/m.test(await status()))
+  await until(async () => /^3 +unknown( +-){5}$/m.test(await status()))
 })
 
 test.run()

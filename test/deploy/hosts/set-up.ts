@@ -17,11 +17,16 @@ import { hangLimitMs } from '../../support/wait-until.ts'
 
 const missing = missingPackages([...buildTools, ...hostTools])
 
-export const hostSuite = (name: string): ReturnType<typeof clusterTest> =>
-  clusterTest(
-    `hosts: ${name}`,
-    missing.length === 0 ? null : `It needs these Debian packages: ${missing.join(', ')}`,
-  )
+let lastSuite: string
+
+/** Creates a suite. The hosts are switched off after the last one. */
+export function hostSuite(name: string): ReturnType<typeof clusterTest> {
+  const obstacle = missing.length === 0 ? null : `It needs these Debian packages: ${missing.join(', ')}`
+  const test = clusterTest(`hosts: ${name}`, obstacle)
+  lastSuite = name
+  test.after(() => (name === lastSuite ? powerOffAll() : undefined))
+  return test
+}
 
 export const deployPage = readPage('deploy.md')
 export const clusterPage = readPage('cluster.md')
@@ -56,10 +61,14 @@ export async function boot(id: number): Promise<void> {
   hosts[id - 1] = started
 }
 
-/** Replaces all hosts and their network by fresh ones. */
-export async function bootFresh(ids: readonly number[]): Promise<void> {
+async function powerOffAll(): Promise<void> {
   await Promise.all(hosts.splice(0).map((each) => each.powerOff()))
   await cluster?.close()
+}
+
+/** Replaces all hosts and their network by fresh ones. */
+export async function bootFresh(ids: readonly number[]): Promise<void> {
+  await powerOffAll()
   cluster = await CorosyncCluster.start({ nodes: 4, daemons: [] })
   await Promise.all(ids.map(boot))
 }

@@ -54,7 +54,7 @@ const routes = [
 test('the OpenAPI document describes every route', async ({ group }) => {
   const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
   // These routes need a proven identity, or have no GET.
-  const others = /^\/(batch|fenced|force|voters|backup|identities|page-tokens|tls)/
+  const others = /^\/(batch|delegations|fenced|force|voters|backup|identities|page-tokens|tls)/
   const read: typeof paths = Object.fromEntries(Object.entries(paths).filter(([path]) => !others.test(path)))
   is(paths['/force'].post.summary.length > 0, true)
   equal(Object.keys(read).sort(), routes)

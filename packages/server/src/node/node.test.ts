@@ -121,7 +121,7 @@ test('without a majority, commands and long polls fail, and stale reads are mark
   equal([unready.status, unhealthy.status], [503, 503])
   const { message } = await errorOf(unready)
   equal(await errorOf(unhealthy), { code: 'no-quorum', message })
-  match(message, /nodes 1, 2 are missing\. Start them/)
+  match(message, /nodes 1, 2 are missing, or this node is cut off/)
   const stale = await fetch(`${url}/value?stale=true`)
   equal([stale.status, stale.headers.get('quorate-stale')], [200, 'true'])
   is((await fetch(`${group.url(1)}/value`)).headers.get('quorate-stale'), null)
