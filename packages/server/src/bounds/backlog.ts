@@ -1,5 +1,6 @@
 // Limits the bytes that a node keeps for its connections: requests that it has not read completely, and answers that
-// clients have not read. If there are too many, the client with the most bytes loses connections.
+// clients have not read. If there are too many, the client with the most bytes loses connections. A client that is
+// reading gets backpressure before that: see backpressure.ts.
 
 import { TransientMap } from '@quorate/client/base'
 
@@ -18,6 +19,8 @@ export interface Holder {
 interface Held {
   readonly bytes: number
   readonly answer: Buffer | null
+  /** Time of the holder's last progress, from `performance.now`. */
+  readonly atMs: number
 }
 
 export class Backlog {
@@ -44,7 +47,7 @@ export class Backlog {
   set(holder: Holder, bytes: number, answer: Buffer | null = null): void {
     this.delete(holder)
     if (bytes < shortBytes && answer === null) return
-    const held = { bytes: this.#capped(bytes), answer }
+    const held = { bytes: this.#capped(bytes), answer, atMs: performance.now() }
     this.#held.set(holder, held)
     this.#count(held, 1)
     if (this.#bytes > this.#bytesMax) this.#makeRoom()
@@ -55,6 +58,16 @@ export class Backlog {
     if (held === undefined) return
     this.#held.delete(holder)
     this.#count(held, -1)
+  }
+
+  /** Returns the bytes of a client's holders that keep at least `bytesMin`, and have made progress after `sinceMs`. */
+  countActive(client: string, bytesMin: number, sinceMs: number): number {
+    let sum = 0
+    for (const [holder, { bytes, answer, atMs }] of this.#held) {
+      const size = bytes + (answer?.length ?? 0)
+      if (size >= bytesMin && atMs > sinceMs && holder.client === client) sum += size
+    }
+    return sum
   }
 
   /** Lets nothing count as more than a quarter of the limit, so that an answer of any length can be sent. */

@@ -7,13 +7,26 @@
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import type { Identity } from '@quorate/client'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Registry } from 'prom-client'
 import { addGauges } from '../monitoring/metrics.ts'
 import type { Backlog } from './backlog.ts'
+import type { Backpressure } from './backpressure.ts'
 import { Connection } from './connection.ts'
 import { measureBytes, Parts, partLength } from './parts.ts'
 import { nobody, type Stage, type Turns } from './turns.ts'
+
+declare module 'fastify' {
+  interface FastifyReply {
+    /**
+     * Sends the result of `build` with backpressure: a long response waits while its client is reading others.
+     *
+     * @param build returns the encoded response, or the object whose `toJSON` gives it. It runs in the client's turn, and
+     *   again after a wait, so it must change nothing
+     */
+    sendRepeatable(build: () => Promise<string | Buffer | { toJSON(): unknown }>): Promise<void>
+  }
+}
 
 /** Requests from `app.inject` have no connection. */
 const connections = new WeakMap<Socket, Connection>()
@@ -30,6 +43,7 @@ export function boundClients(
   app: FastifyInstance,
   turns: Turns,
   backlog: Backlog,
+  backpressure: Backpressure,
   metrics: Registry,
   unreadMs: number,
 ): void {
@@ -48,6 +62,21 @@ export function boundClients(
   // after the client has read a third of them. Over a slow network, this takes many seconds, so the time must be long.
   server.setTimeout(unreadMs, (socket: Socket) => {
     if (connections.get(socket)?.isWaiting !== true) socket.destroy()
+  })
+
+  app.decorateReply('sendRepeatable', async function (this: FastifyReply, make) {
+    const { raw, headers } = this.request
+    const [connection, client] = [connections.get(raw.socket), findClient(this.request)]
+    const build = async (): Promise<string | Buffer> => {
+      const made = await turns.call(client, 'handle', make)
+      if (typeof made === 'string' || Buffer.isBuffer(made)) return made
+      return turns.call(client, 'encode', () => JSON.stringify(made))
+    }
+    const send = (payload: string | Buffer): void => void this.send(payload)
+    if (connection === undefined) return send(await build())
+    const isChunked = headers['transfer-encoding'] !== undefined
+    const requestBytes = Number(headers['content-length'] ?? (isChunked ? partLength : 0))
+    await backpressure.respond(connection, { requestBytes, build, send })
   })
 
   /** Skips the steps of a read whose client has left. Otherwise, closed connections could pile up any amount of work. */

@@ -51,6 +51,8 @@ function cutPiece(bytes: Buffer, start: number, request: IncomingMessage | null)
 export class Connection implements Holder {
   /** The proven identity of the present or last request, or otherwise the address. */
   client: string
+  /** See `Responder`. The node sees progress only when the client has read a third of the kernel's buffer. */
+  readonly stalledMs = 10_000
   readonly #address: string
   readonly #socket: HttpSocket
   readonly #turns: Turns
@@ -99,6 +101,10 @@ export class Connection implements Holder {
   /** True if the client waits for an answer or for its turn, and has read all that there is. */
   get isWaiting(): boolean {
     return (this.#unanswered > 0 || this.#awaitsTurn) && this.#socket.writableLength === 0
+  }
+
+  get isOpen(): boolean {
+    return !this.#socket.destroyed
   }
 
   disconnect(): void {

@@ -68,7 +68,15 @@ function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url
       respond(endpoint, { host: { ...host, node }, machine, name, input, request, reply })
   }
   const handler = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
-    const response = await prepare(request)(reply)
+    const run = prepare(request)
+    // Queries that wait share their responses, so they need no backpressure.
+    if (kind === 'queries' && !shown.waits) {
+      await reply
+        .type(chooseCodec(request).mediaType)
+        .sendRepeatable(() => run(reply) as Promise<string | Buffer>)
+      return reply
+    }
+    const response = await run(reply)
     return isStream(shown) ? reply : reply.type(chooseCodec(request).mediaType).send(response)
   }
   // The audit's hook follows this one.

@@ -24,6 +24,7 @@ import { allow, describeRule } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
 import { batchRoute } from '../batches/route.ts'
 import { Backlog } from '../bounds/backlog.ts'
+import { Backpressure } from '../bounds/backpressure.ts'
 import { boundClients } from '../bounds/bound-clients.ts'
 import { limitErrors } from '../bounds/log-limits.ts'
 import type { Turns } from '../bounds/turns.ts'
@@ -140,12 +141,14 @@ export async function openApp<M extends Machine>(
   readRequests(app)
   endLines(app)
   const backlog = new Backlog()
+  const backpressure = new Backpressure(backlog)
   const checkConnection = (socket: Socket): void => checkEncrypted(socket, endpoint)
   const grpc = new GrpcServer({
     calls: node.calls,
     admission,
     turns,
     backlog,
+    backpressure,
     log: requestLog,
     unreadMs,
     checkConnection,
@@ -153,7 +156,7 @@ export async function openApp<M extends Machine>(
   app.server.on('http2', (socket: Socket) => grpc.serve(socket))
   app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
   closeConnectionsAtEnd(app, node, port)
-  boundClients(app, turns, backlog, node.metrics, unreadMs)
+  boundClients(app, turns, backlog, backpressure, node.metrics, unreadMs)
   measure(node, () => status.show({ prefixes: null }).problems)
   const observe = measureRequests(app, node.metrics)
   await describeRoutes(app, title)

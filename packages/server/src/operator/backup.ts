@@ -1,14 +1,11 @@
 // GET /backup: a backup of the running group, in the format that `quorate restore` reads.
 
 import { finished, Readable } from 'node:stream'
-import type { Identity } from '@quorate/client'
 import { backupType } from '@quorate/client/base'
 import { encodeBackup } from '@quorate/storage'
 import { z } from 'zod'
 import { checkProven } from '../access/authenticate.ts'
-import type { Identities } from '../access/identities.ts'
-import { checkUnrestricted } from '../access/prefixes.ts'
-import { allow, checkRole } from '../access/rules.ts'
+import { allow } from '../access/rules.ts'
 import { RequestError } from '../http/failures.ts'
 import { Quota } from '../http/limits.ts'
 import { failures, type Routes } from '../http/schemas.ts'
@@ -24,31 +21,8 @@ const tooMany = (name: string, most: number): RequestError =>
     `${name} already reads ${most} backups from this node. Wait until one has ended, or ask another node`,
   )
 
-const quotas = new WeakMap<Identities, Quota>()
-
-/**
- * Returns the bytes of a backup. The caller must read them to their end, or destroy the stream.
- *
- * @throws {RequestError} the identity is no proven operator without restrictions, or reads too many backups
- */
-export async function readBackup(node: ServiceNode, identity: Identity): Promise<Readable> {
-  checkRole(identity, 'operator')
-  checkUnrestricted(identity, 'A backup')
-  checkProven(identity, 'read a backup, which contains all data')
-  // All parts of a node share this object.
-  const quota = quotas.get(node.identities) ?? new Quota(() => backupsMax, tooMany)
-  quotas.set(node.identities, quota)
-  const giveBack = quota.take(identity.name)
-  try {
-    const stored = await node.replica.capture({ deadlineMs: node.limits.deadlineMs })
-    return Readable.from(encodeBackup(stored), { objectMode: false }).once('close', giveBack)
-  } catch (error) {
-    giveBack()
-    throw error
-  }
-}
-
 export function backupRoute(app: Routes, node: ServiceNode): void {
+  const quota = new Quota(() => backupsMax, tooMany)
   app.get(
     '/backup',
     {
@@ -63,7 +37,13 @@ export function backupRoute(app: Routes, node: ServiceNode): void {
       exposeHeadRoute: false,
     },
     async ({ identity, log }, reply) => {
-      const blocks = await readBackup(node, identity)
+      checkProven(identity, 'read a backup, which contains all data')
+      const giveBack = quota.take(identity.name)
+      const stored = await node.replica.capture({ deadlineMs: node.limits.deadlineMs }).catch((error) => {
+        giveBack()
+        throw error
+      })
+      const blocks = Readable.from(encodeBackup(stored), { objectMode: false }).once('close', giveBack)
       finished(reply.raw, () => blocks.destroy())
       // Once the answer has begun, the client sees only that its connection closes.
       blocks.once('error', (err) => log.error({ err }, 'A backup has failed'))

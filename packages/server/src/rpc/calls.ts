@@ -75,7 +75,13 @@ export interface RpcCall {
   asOperator<Result>(body: object, action: () => Promise<Result>): Promise<Result>
 }
 
-export type RpcMethod<Request = never, Response = unknown> = {
+/**
+ * A response, or a function that builds one that may be long. The node calls the function in the client's turn. It calls
+ * it again if the client could not take the response yet, so the function must change nothing.
+ */
+export type RpcAnswer<Response> = Response | (() => Response | Promise<Response>)
+
+export type RpcMethod<Request = never, Response = object> = {
   /** True if the method needs no credential. It must then not use `call.identity`. All others need at least a reader. */
   readonly isPublic?: boolean
   /** Replaces the limit of the interface. Set a low one if the method is public or waits, because calls keep their requests. */
@@ -83,15 +89,18 @@ export type RpcMethod<Request = never, Response = unknown> = {
   decode(bytes: Uint8Array): Request
   encode(response: Response): Uint8Array
 } & (
-  | { answer(request: Request, call: RpcCall): Response | Promise<Response> }
+  | { answer(request: Request, call: RpcCall): RpcAnswer<Response> | Promise<RpcAnswer<Response>> }
   /** The node takes the next answer only when the client can receive it, and in the client's turn. */
   | { stream(requests: AsyncIterable<Request>, call: RpcCall): AsyncIterable<Response> }
 )
 
 /** The gRPC interface of a service. Its methods check roles and prefixes themselves. */
 export interface RpcInterface {
-  /** @param path such as `/etcdserverpb.KV/Put` @throws {RpcError} there is no such method */
-  find(path: string): RpcMethod
+  /**
+   * @param path such as `/etcdserverpb.KV/Put`
+   * @throws {RpcError} there is no such method, or this node cannot serve a call with this metadata now
+   */
+  find(path: string, metadata: RpcMetadata): RpcMethod
   /** Returns the size of the largest request that the node reads. */
   requestBytesMax(): number
   /** Returns what the client is told of any error; `null` for a bug, which the node logs. */

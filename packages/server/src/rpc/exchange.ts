@@ -26,6 +26,8 @@ const never = Number.POSITIVE_INFINITY
 export class Exchange implements Holder {
   /** Time since which the client owes the rest of a request, or has not read an answer. Infinite if it owes nothing. */
   stalledSinceMs = never
+  /** See `Responder`. The flow control of HTTP/2 shows the progress of each part. */
+  readonly stalledMs = 1_000
   isOver = false
   readonly #stream: ServerHttp2Stream
   readonly #connection: Holder
@@ -71,6 +73,12 @@ export class Exchange implements Holder {
   /** From now on, only the messages of this call count in the backlog. The quota of streams limits such calls. */
   exempt(): void {
     this.#ownBytes = 0
+    this.#account()
+  }
+
+  /** Counts further bytes in the backlog, until the call sends its response. */
+  keep(bytes: number): void {
+    this.#unsentBytes = bytes
     this.#account()
   }
 

@@ -11,8 +11,9 @@ import type { FastifyBaseLogger } from 'fastify'
 import { type Admission, anybody, readToken } from '../access/authenticate.ts'
 import { checkRole } from '../access/rules.ts'
 import type { Backlog } from '../bounds/backlog.ts'
+import type { Backpressure } from '../bounds/backpressure.ts'
 import { PacedSocket } from '../bounds/paced-socket.ts'
-import type { Turns } from '../bounds/turns.ts'
+import type { Stage, Turns } from '../bounds/turns.ts'
 import { type Calls, type OpenCall, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
 import { Exchange } from './exchange.ts'
 
@@ -21,6 +22,7 @@ export interface GrpcOptions {
   readonly admission: Admission
   readonly turns: Turns
   readonly backlog: Backlog
+  readonly backpressure: Backpressure
   readonly log: FastifyBaseLogger
   /** How long a call or a connection without an identity may make no progress, in milliseconds. */
   readonly unreadMs: number
@@ -126,7 +128,7 @@ export class GrpcServer {
 
   async #run(connection: Connection, exchange: Exchange, headers: IncomingHttpHeaders, served: RpcInterface) {
     if (exchange.isOver) return
-    const { turns } = this.#options
+    const { turns, backpressure } = this.#options
     const [method, call] = await this.#admit(connection, exchange, headers, served)
     exchange.onEnd(call.end)
     const { client } = connection.paced
@@ -141,14 +143,22 @@ export class GrpcServer {
     }
     if ('answer' in method) {
       const bytes = await exchange.readOnly(bytesMax)
-      const response = await turns.call(client, 'handle', () => {
-        // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
-        if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
-        return method.answer(decode(bytes), call)
+      // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
+      const step = <Result>(stage: Stage, run: () => Result) =>
+        turns.call(client, stage, () => {
+          if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
+          return run()
+        })
+      const answer = await step('handle', () => method.answer(decode(bytes), call))
+      if (typeof answer !== 'function') return step('encode', () => exchange.finish(method.encode(answer)))
+      return backpressure.respond(exchange, {
+        requestBytes: bytes.length,
+        async build() {
+          const response: object = await step('handle', () => answer())
+          return step('encode', () => method.encode(response))
+        },
+        send: (message) => void exchange.finish(message),
       })
-      return turns.call(client, 'encode', () =>
-        exchange.finish(exchange.isOver ? null : method.encode(response)),
-      )
     }
     async function* requests(): AsyncIterable<never> {
       for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax))
@@ -177,13 +187,14 @@ export class GrpcServer {
     const path = headers[':path'] ?? ''
     this.#noteRefusal(connection)
     checkConnection(socket)
-    const method = served.find(path)
+    const method = served.find(path, headers)
     const request = { from: address, method: 'gRPC', url: path }
     if (method.isPublic) {
       connection.refusals -= 1
       return [method, calls.begin({ ...request, identity: { ...anybody, role: 'reader', prefixes: {} } })]
     }
-    const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`)
+    // python-etcd3 sends its token twice, and Node.js joins both with a comma and a space.
+    const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`.split(', ')[0])
     const { identity, watch } = await admission.admit(socket, token, true)
     checkRole(identity, 'reader')
     const call = calls.begin({ ...request, identity }, () => exchange.exempt())

@@ -12,6 +12,7 @@ import { intervalMs, Reports } from './reports.ts'
 import type { Report } from './schemas.ts'
 import { BlockedNodes, findGroupProblems, findNodeProblems, lagMs, sumUp } from './standing.ts'
 import type { NewEvent, Timeline } from './timeline.ts'
+import { findUrl, recordUrl } from './urls.ts'
 
 const lagIntervals = lagMs / intervalMs
 
@@ -123,7 +124,14 @@ export class GroupStatus {
         // A report may be older than the last change of the voters.
         const role = each.role === 'learner' ? each.role : roleOf(voting.includes(each.node))
         const name = each.name ?? names.get(each.node) ?? null
-        return { ...each, name, role, drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain }
+        const url = each.heardMs === null ? findUrl(this.#replica, each.node) : each.url
+        return {
+          ...each,
+          name,
+          url,
+          role,
+          drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain,
+        }
       }),
     }
     const timing = { appliedBefore: this.#appliedBefore, quietMs: this.#reports.quietMs, failureDetectionMs }
@@ -177,6 +185,8 @@ export class GroupStatus {
     this.#applied.push(applied)
     if (this.#applied.length > lagIntervals + 1) this.#applied.shift()
     this.#recordDrains()
+    // A group without a node list runs in one process, so its nodes cannot miss each other's reports.
+    if (this.#listNodes().length > 0) void recordUrl(this.#replica, this.url, intervalMs)
     this.problems.check(this.#replica.status)
     this.#reports.send()
     this.#texts.clear()

@@ -1,0 +1,110 @@
+// Delays the long responses of a client that is still reading earlier ones, so that the backlog does not disconnect it.
+//
+// The length of a response is known only once it is encoded. If it does not fit then, the node drops it, and builds it
+// again when there is room. So a call that waits keeps only its request.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Backlog, backlogBytesMax, type Holder } from './backlog.ts'
+
+/** Shorter responses never wait. */
+const longBytes = 64 * 1024
+
+/** Bytes of long responses that one client may have in flight. A single response may be longer. */
+const windowBytes = backlogBytesMax / 4
+
+/** Time between two checks for room. */
+const pollMs = 10
+
+/** A decoded request takes up to about this many times its length. */
+const decodedFactor = 16
+
+/** A call, as backpressure sees it. */
+export interface Responder extends Pick<Holder, 'client'> {
+  /** False once the client has gone. */
+  readonly isOpen: boolean
+  /** A response that has made no progress for this long does not delay this call. The backlog ends it if it needs the room. */
+  readonly stalledMs: number
+  /** Counts these bytes in the backlog, until the response replaces them. */
+  keep(bytes: number): void
+}
+
+export interface RepeatableResponse<Message> {
+  readonly requestBytes: number
+  /** Returns the encoded response. It is called up to twice, so it must change nothing. */
+  build(): Message | Promise<Message>
+  /** Must add the message to the backlog before it returns. */
+  send(message: Message): void
+}
+
+interface Waiter {
+  readonly call: Responder
+  /** Length of the response that was dropped. */
+  readonly bytes: number
+  /** Sends the response if the call is still open, and settles it. Never throws. */
+  finish(): Promise<void>
+}
+
+export class Backpressure {
+  readonly #backlog: Backlog
+  /** The calls that wait, by client. */
+  readonly #queues = new Map<string, Set<Waiter>>()
+
+  constructor(backlog: Backlog) {
+    this.#backlog = backlog
+  }
+
+  /** Sends a response, unless its client leaves while it waits. @throws the errors of `build` */
+  async respond<Message extends Uint8Array | string>(
+    call: Responder,
+    response: RepeatableResponse<Message>,
+  ): Promise<void> {
+    const bytes = await this.#tryNow(call, response)
+    if (bytes === null) return
+    call.keep(decodedFactor * response.requestBytes)
+    const send = async (): Promise<void> => {
+      if (call.isOpen) response.send(await response.build())
+    }
+    const queue = this.#queues.get(call.client) ?? new Set()
+    await new Promise((resolve, reject) => {
+      queue.add({ call, bytes, finish: () => send().then(resolve, reject) })
+      if (!this.#queues.has(call.client)) void this.#drain(call.client, queue)
+    })
+  }
+
+  /** Returns `null` if it has sent the response, and otherwise its length. */
+  async #tryNow<Message extends Uint8Array | string>(
+    call: Responder,
+    { requestBytes, build, send }: RepeatableResponse<Message>,
+  ): Promise<number | null> {
+    const message = await build()
+    const { length } = message
+    // Waiting saves nothing if the request takes more memory than the response.
+    const mayWait = length >= longBytes && length > decodedFactor * requestBytes
+    if (mayWait && (this.#queues.has(call.client) || !this.#hasRoom(call, length))) return length
+    send(message)
+    return null
+  }
+
+  async #drain(client: string, queue: Set<Waiter>): Promise<void> {
+    this.#queues.set(client, queue)
+    for (const first of queue) {
+      while (first.call.isOpen && !this.#hasRoom(first.call, first.bytes)) {
+        await sleep(pollMs)
+        // The backlog no longer counts a call whose client has left.
+        for (const each of queue)
+          if (!each.call.isOpen && each !== first && queue.delete(each)) void each.finish()
+      }
+      await first.finish()
+      queue.delete(first)
+    }
+    this.#queues.delete(client)
+  }
+
+  /** A client without a response in flight always has room. Otherwise, others could starve it by reading slowly. */
+  #hasRoom({ client, stalledMs }: Responder, bytes: number): boolean {
+    const all = this.#backlog.bytes + bytes
+    if (all <= windowBytes) return true
+    const own = this.#backlog.countActive(client, longBytes, performance.now() - stalledMs)
+    return own === 0 || (own + bytes <= windowBytes && all <= backlogBytesMax - windowBytes)
+  }
+}
