@@ -132,6 +132,7 @@ export function sampleOf(schema: Schema, field: string, name: string): unknown {
   if (isDuration(schema)) return '1m'
   if (field === 'cursor') return ['1', '1.a'].find((cursor) => new RegExp(schema.pattern ?? '').test(cursor))
   if (schema.pattern === '^\\/') return `/${name}`
+  if (schema.pattern?.startsWith('^-?[1-9]')) return '7'
   if (field === 'sha256') return createHash('sha256').update(name).digest('hex')
   return samples[field] ?? formats[format] ?? (field === 'session' ? `ann:${name}` : name)
 }

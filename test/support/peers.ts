@@ -7,11 +7,15 @@ const folder = '/opt/quorate-peers'
 export const peers = {
   etcd: `${folder}/etcd/usr/bin/etcd`,
   etcdctl: `${folder}/etcd/usr/bin/etcdctl`,
+  etcdutl: `${folder}/etcd/usr/bin/etcdutl`,
   /** The folder of etcd's sources, with its .proto files. */
   etcdSources: `${folder}/etcd/usr/share/gocode/src/go.etcd.io/etcd`,
   apiserver: `${folder}/kubernetes/bin/kube-apiserver`,
   controllerManager: `${folder}/kubernetes/bin/kube-controller-manager`,
   kubectl: `${folder}/kubernetes/bin/kubectl`,
+  traefik: `${folder}/traefik/bin/traefik`,
+  pythonEtcd3: '/usr/lib/python3/dist-packages/etcd3',
+  pythonEtcd3gw: '/usr/lib/python3/dist-packages/etcd3gw',
   patroni: '/usr/bin/patroni',
   /** The folder of PostgreSQL's programs. */
   postgres: '/usr/lib/postgresql/15/bin',

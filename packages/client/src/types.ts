@@ -149,8 +149,18 @@ export interface StoreOperations {
       /** Revision of the store at which the change was made. */
       readonly version: number
     }
+    /** Adds keys and leases of an etcd with their revisions and ids, and compacts the whole history. */
+    import(input: {
+      readonly revision: number
+      readonly leaseOwner?: string | undefined
+      readonly leases: readonly ImportedLease[]
+      readonly keys: readonly ImportedKey[]
+    }): {
+      /** New revision of the store. */
+      readonly revision: number
+    }
     /** Deletes the keys that start with a prefix, as many as one request may change. */
-    deletePrefix(input: { readonly prefix: string }): {
+    deletePrefix(input: { readonly prefix: string | null }): {
       readonly deleted: number
       /** Keys that still have the prefix. Send another request to delete them. */
       readonly remaining: number
@@ -461,6 +471,24 @@ export interface IdentityInfo {
   /** `null` if the identity may use all names. */
   readonly prefixes: Prefixes | null
   readonly credentials: readonly CredentialInfo[]
+}
+
+/** A key as an etcd has it. */
+export interface ImportedKey {
+  readonly content: KeyContent
+  readonly createRevision: number
+  readonly modRevision: number
+  /** etcd's version: the number of puts since the key was created. */
+  readonly version: number
+  /** Id of a lease, as a decimal number. */
+  readonly lease?: string | undefined
+}
+
+/** A lease as an etcd has it. */
+export interface ImportedLease {
+  /** Id of a lease, as a decimal number. */
+  readonly id: string
+  readonly ttlMs: number
 }
 
 /** The result of creating or replacing a job. */

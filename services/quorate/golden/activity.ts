@@ -23,6 +23,13 @@ async function exerciseStore({ nodes, store }: Group, prefix: string): Promise<v
   await store.put(`${prefix}compacted`, 'soon')
   await store.deletePrefix(`${prefix}compacted`)
   await store.compact()
+  const imported = {
+    content: { key: `${prefix}imported`, value: 'old' },
+    createRevision: 2,
+    modRevision: 3,
+    version: 2,
+  }
+  await store.import({ revision: 3, keys: [imported], leases: [] })
   await store.put(`${prefix}deleted`, 'soon')
   await store.delete(`${prefix}deleted`)
   await store.put(`${prefix}long`, 'x'.repeat(600))

@@ -93,7 +93,10 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate kv rollback': ['quorate kv rollback app/size', 'quorate kv rollback app/size --to 7'],
   'quorate kv compact': ['quorate kv compact'],
   'quorate kv export': ['quorate kv export app/ > app.jsonl'],
-  'quorate kv import': ['quorate kv import app.jsonl', 'quorate kv import --from-etcd http://10.0.0.9:2379'],
+  'quorate kv import': [
+    'quorate kv import app.jsonl',
+    'quorate kv import --from-etcd http://10.0.0.9:2379 --lease-owner patroni',
+  ],
   'quorate kv follow': ["quorate kv follow nginx/ --to /etc/nginx/conf.d --exec 'nginx -s reload'"],
   'quorate job': [
     "quorate job add backup --cron '0 2 * * *' -- pg_dump -f /backup/db.sql",

@@ -51,6 +51,7 @@ const largeSamples: readonly (readonly [method: string, remark: string, request:
   ['Election/Leader', 'a long name', { name: base64('\xff'.repeat(padding.length)) }],
 ]
 
+/** gRPC's health check is nested deeper, and has no path in the gateway. It costs less than `MemberList`. */
 const methods = new Map(
   (readEtcdProtocol().nestedArray as protobuf.Namespace[])
     .flatMap(({ nestedArray }) => nestedArray)

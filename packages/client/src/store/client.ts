@@ -78,6 +78,17 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
+   * Adds keys and leases of an etcd, with their revisions and ids. Returns the store's new revision, which is above
+   * the etcd's. All history counts as compacted afterwards. Only an operator without restrictions may do this.
+   *
+   * @param part its `leases` must include the new leases of its `keys`
+   * @throws {ServiceError} `version-mismatch`: a key exists. `bad-request`: the owner does not. `too-large`, `full`
+   */
+  async import(part: Parameters<StoreOperations['commands']['import']>[0]): Promise<number> {
+    return (await this.#calls.submit('import', part)).revision
+  }
+
+  /**
    * Deletes a key. Returns false if it did not exist.
    *
    * @throws {ServiceError} `version-mismatch`: the condition does not hold
@@ -87,10 +98,12 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Deletes the keys that begin with `prefix`, which must not be empty. Returns their number. If there are more than one
-   * request may change (by default 10,000), this takes several transactions.
+   * Deletes the keys that begin with `prefix`. Returns their number. If there are more than one request may change (by
+   * default 10,000), this takes several transactions.
+   *
+   * @param prefix must not be empty. `null` selects all keys
    */
-  async deletePrefix(prefix: string): Promise<number> {
+  async deletePrefix(prefix: string | null): Promise<number> {
     for (let count = 0; ; ) {
       const { deleted, remaining } = await this.#calls.submit('deletePrefix', { prefix })
       count += deleted

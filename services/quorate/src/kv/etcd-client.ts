@@ -1,4 +1,4 @@
-// A client of etcd that can only read ranges. It speaks gRPC: etcd's JSON gateway may be switched off, and refuses the
+// A client of etcd that can only read. It speaks gRPC: etcd's JSON gateway may be switched off, and refuses the
 // client certificates of etcd's users.
 
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
@@ -12,11 +12,25 @@ import { ProgramError, UsageError } from '@quorate/server/command-line'
 import { readEtcdProtocol } from '@quorate/store'
 import type { EtcdOptions } from './etcd-options.ts'
 
-/** Default values are left out, and numbers are strings. */
-export interface RangeResponse {
-  readonly header: { readonly revision: string }
-  readonly kvs?: readonly { readonly key: Buffer; readonly value?: Buffer; readonly lease?: string }[]
-  readonly more?: boolean
+/** The responses by method. Default values are left out, and numbers are strings. */
+interface Responses {
+  'KV/Range': {
+    readonly header: { readonly revision: string }
+    readonly kvs?: readonly EtcdKey[]
+    readonly more?: boolean
+    readonly count?: string
+  }
+  'Lease/LeaseLeases': { readonly leases?: readonly { readonly ID: string }[] }
+  /** `grantedTTL` is missing if the lease does not exist. */
+  'Lease/LeaseTimeToLive': { readonly grantedTTL?: string }
+  'Cluster/MemberList': { readonly members: readonly { readonly peerURLs?: readonly string[] }[] }
+  'Auth/Authenticate': { readonly token: string }
+}
+
+export interface EtcdKey extends Readonly<Record<'create_revision' | 'mod_revision' | 'version', string>> {
+  readonly key: Buffer
+  readonly value?: Buffer
+  readonly lease?: string
 }
 
 type Answer<Result> = { readonly result: Result } | { readonly code: number; readonly message: string }
@@ -46,36 +60,41 @@ export class EtcdClient implements Disposable {
   }
 
   /** @throws {ProgramError} etcd does not answer, or refuses */
-  async range(request: object): Promise<RangeResponse> {
+  async call<Method extends keyof Responses>(method: Method, request: object): Promise<Responses[Method]> {
     const { user } = this.#options
     if (this.#token !== null || user === null) {
-      const answer = await this.#call<RangeResponse>('KV', 'Range', request)
+      const answer = await this.#call(method, request)
       if ('result' in answer || answer.code !== rpcCodes.unauthenticated || user === null)
         return this.#accept(answer)
     }
     // There is no token yet, or it has expired.
     this.#token = null
-    this.#token = this.#accept(await this.#call<{ token: string }>('Auth', 'Authenticate', user)).token
-    return this.#accept(await this.#call('KV', 'Range', request))
+    this.#token = this.#accept(await this.#call('Auth/Authenticate', user)).token
+    return this.#accept(await this.#call(method, request))
   }
 
   [Symbol.dispose](): void {
     this.#session?.destroy()
   }
 
-  async #call<Result>(service: string, method: string, request: object): Promise<Answer<Result>> {
+  async #call<Method extends keyof Responses>(
+    path: Method,
+    request: object,
+  ): Promise<Answer<Responses[Method]>> {
+    const [, method] = path.split('/')
     const input = readEtcdProtocol().lookupType(`${method}Request`)
     const output = readEtcdProtocol().lookupType(`${method}Response`)
     const bytes = input.encode(input.fromObject(request)).finish()
     const head = Buffer.alloc(headBytes)
     head.writeUInt32BE(bytes.length, 1)
-    const { body, status } = await this.#post(
-      `/etcdserverpb.${service}/${method}`,
-      Buffer.concat([head, bytes]),
-    )
+    const { body, status } = await this.#post(`/etcdserverpb.${path}`, Buffer.concat([head, bytes]))
     const { 'grpc-status': code, 'grpc-message': message } = status
     if (code !== '0') return { code: Number(code), message: decodeText(`${message}`) }
-    return { result: output.toObject(output.decode(body.subarray(headBytes)), { longs: String }) as Result }
+    return {
+      result: output.toObject(output.decode(body.subarray(headBytes)), {
+        longs: String,
+      }) as Responses[Method],
+    }
   }
 
   async #post(path: string, request: Buffer): Promise<{ body: Buffer; status: IncomingHttpHeaders }> {

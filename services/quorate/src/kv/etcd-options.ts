@@ -3,17 +3,23 @@
 import { readFileSync } from 'node:fs'
 import { type AnyCommand, InvalidArgumentError, Option, UsageError } from '@quorate/server/command-line'
 
+const heading = 'etcd:'
+
 export function addEtcdOptions(command: AnyCommand): void {
   const options = [
-    new Option('--from-etcd <url>', 'read the keys of this etcd, all from one revision').argParser(parseUrl),
+    new Option('--from-etcd <url>', 'copy the keys and leases of this etcd, with their revisions').argParser(
+      parseUrl,
+    ),
     new Option('--etcd-prefix <prefix>', 'only keys that begin with this'),
+    new Option('--lease-owner <name>', "identity with which etcd's clients will renew their leases here"),
+    new Option('--replace', "first delete the store's keys with the prefix, or all its keys"),
     new Option('--etcd-ca <file>', "certificate of the authority that signed etcd's certificate, in PEM"),
     new Option('--etcd-cert <file>', 'client certificate for etcd, in PEM'),
     new Option('--etcd-key <file>', 'private key of this certificate'),
     new Option('--etcd-user <name>', 'user of etcd'),
     new Option('--etcd-password-file <file>', 'file that contains the password of this user'),
   ]
-  for (const option of options) command.addOption(option.helpGroup('etcd:'))
+  for (const option of options) command.addOption(option.helpGroup(heading))
 }
 
 function parseUrl(text: string): string {
@@ -24,6 +30,8 @@ function parseUrl(text: string): string {
 export interface EtcdOptions {
   readonly url: string
   readonly prefix: string
+  readonly leaseOwner: string | undefined
+  readonly replaces: boolean
   /** In PEM. */
   readonly tls: { readonly [Name in 'ca' | 'cert' | 'key']: string | undefined }
   readonly user: { readonly name: string; readonly password: string } | null
@@ -43,7 +51,7 @@ export function readEtcdOptions(command: AnyCommand): EtcdOptions | null {
   } = given
   if (url === undefined) {
     const stray = command.options.find(
-      (each) => each.long?.startsWith('--etcd-') && each.attributeName() in given,
+      (each) => each.helpGroupHeading === heading && each.attributeName() in given,
     )
     if (stray !== undefined) throw new UsageError(`${stray.long} needs --from-etcd.`)
     return null
@@ -54,7 +62,14 @@ export function readEtcdOptions(command: AnyCommand): EtcdOptions | null {
     throw new UsageError('--etcd-user and --etcd-password-file must be given together.')
   const [ca, cert, key, password = ''] = [etcdCa, etcdCert, etcdKey, etcdPasswordFile].map(readOption)
   const user = etcdUser === undefined ? null : { name: etcdUser, password: password.replace(/\r?\n$/, '') }
-  return { url, prefix, tls: { ca, cert, key }, user }
+  return {
+    url,
+    prefix,
+    leaseOwner: given['leaseOwner'],
+    replaces: 'replace' in given,
+    tls: { ca, cert, key },
+    user,
+  }
 }
 
 function readOption(path: string | undefined): string | undefined {

@@ -1,12 +1,13 @@
 // `quorate kv export` and `import`. A file has one key on each line, as JSON.
 
-import { type KeyContent, ServiceError, StoreClient } from '@quorate/client'
-import { type Command, ProgramError, UsageError } from '@quorate/server/command-line'
+import { StoreClient } from '@quorate/client'
+import { type Command, UsageError } from '@quorate/server/command-line'
 import { withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeFile, readFileOrInput } from '../text.ts'
 import { addEtcdOptions, readEtcdOptions } from './etcd-options.ts'
 import { countKeys } from './output.ts'
+import { sendInParts } from './parts.ts'
 
 export function exportAndImport(group: Command, io: Io): void {
   group
@@ -19,13 +20,14 @@ export function exportAndImport(group: Command, io: Io): void {
         for await (const { version: _, expiresAtMs, ...content } of client.list(prefix))
           if (expiresAtMs === null) await io.out(JSON.stringify(content))
           else leased += 1
-        reportLeased(leased, io)
+        // A copy of such a key would never expire. If it is a lock, nobody could take it again.
+        if (leased > 0) io.problem(`Left out ${countKeys(leased)} with a lease`)
       }),
     )
 
   const importing = group
     .command('import')
-    .description('put the keys of a file, or of an etcd. Other keys stay')
+    .description('put the keys of a file, or move those of an etcd here. Other keys stay')
     .argument('[file]', 'a file from "quorate kv export"; - for the standard input')
     .option('--json', 'print one JSON object per line')
     .action(async (file, { json }, self) => {
@@ -33,66 +35,25 @@ export function exportAndImport(group: Command, io: Io): void {
       if ((etcd === null) === (file === undefined))
         throw new UsageError('Give either a FILE, or - for the standard input, or --from-etcd.')
       // These modules need the store's package, and loading it would slow down all other commands.
-      const contents =
-        etcd === null
-          ? (await import('./from-file.ts')).parseLines(
-              await readFileOrInput(`${file}`, io),
-              describeFile(`${file}`),
-            )
-          : (await import('./from-etcd.ts')).readEtcd(etcd, io.signal, (leased) => reportLeased(leased, io))
+      if (etcd !== null) {
+        const { importEtcd } = await import('./from-etcd.ts')
+        return withClient(StoreClient, self, io, async (client) => {
+          const done = await importEtcd(client, etcd, io)
+          const what = `${countKeys(done.imported)} and ${done.leases} ${done.leases === 1 ? 'lease' : 'leases'}`
+          const revisions = `etcd has revision ${done.sourceRevision}, and the store now has ${done.revision}`
+          await io.out(json ? JSON.stringify(done) : `Imported ${what}. ${revisions}`)
+        })
+      }
+      const { parseLines } = await import('./from-file.ts')
+      const contents = parseLines(await readFileOrInput(`${file}`, io), describeFile(`${file}`))
       await withClient(StoreClient, self, io, async (client) => {
-        const imported = await putInParts(client, contents, io)
+        const imported = await sendInParts(contents, io, {
+          contentOf: (content) => content,
+          send: (keys) => client.putAll(keys),
+          advice: 'It is safe to repeat it',
+        })
         await io.out(json ? JSON.stringify({ imported }) : `Imported ${countKeys(imported)}`)
       })
     })
   addEtcdOptions(importing)
-}
-
-/** A copy of such a key would never expire. If it is a lock, nobody could take it again. */
-function reportLeased(count: number, io: Io): void {
-  if (count > 0) io.problem(`Left out ${countKeys(count)} with a lease`)
-}
-
-/** A transaction takes no further key beyond these. */
-const part = { keysMax: 1_000, bytesMax: 1024 * 1024 }
-
-/** Returns the number of keys. */
-async function putInParts(
-  client: StoreClient,
-  contents: Iterable<KeyContent> | AsyncIterable<KeyContent>,
-  io: Io,
-): Promise<number> {
-  let imported = 0
-  const put = async (keys: readonly KeyContent[]): Promise<void> => {
-    try {
-      await client.putAll(keys)
-      imported += keys.length
-      io.progress?.(countKeys(imported))
-    } catch (error) {
-      if (!(error instanceof ServiceError && error.code === 'too-large')) throw error
-      if (keys.length === 1) throw new ProgramError(1, `'${keys[0]?.key}' is too large. ${error.message}`)
-      // The limits of this store are lower than the defaults.
-      await put(keys.slice(0, keys.length >> 1))
-      await put(keys.slice(keys.length >> 1))
-    }
-  }
-  let [keys, bytes] = [[] as KeyContent[], 0]
-  try {
-    for await (const content of contents) {
-      const size = Buffer.byteLength(content.key) + Buffer.byteLength(content.value)
-      if (keys.length === part.keysMax || (keys.length > 0 && bytes + size > part.bytesMax)) {
-        await put(keys)
-        ;[keys, bytes] = [[], 0]
-      }
-      keys.push(content)
-      bytes += size
-    }
-    if (keys.length > 0) await put(keys)
-  } catch (error) {
-    if (imported > 0) io.problem(`The import has ended after ${countKeys(imported)}. It is safe to repeat it`)
-    throw error
-  } finally {
-    io.progress?.('')
-  }
-  return imported
 }

@@ -78,6 +78,11 @@ const storeCalls: Calls<StoreClient> = {
   list: ({ store, text }) => first(store.list(text('prefix'))),
   history: ({ store, text }) => first(store.history(text('key'))),
   putAll: ({ store, text }) => store.putAll([{ key: text('key'), value: text('value') }]),
+  import({ store, text, number }) {
+    const content = { key: text('key'), value: text('value') }
+    const keys = [{ content, createRevision: 1, modRevision: 1, version: 1 }]
+    return store.import({ revision: number('revision', 1), keys, leases: [] })
+  },
   deletePrefix: ({ store, text }) => store.deletePrefix(text('prefix')),
   compact: ({ store, number }) => store.compact(number('revision', 1)),
   watch: ({ store, text, signal }) => first(store.watch(text('prefix'), signal)),

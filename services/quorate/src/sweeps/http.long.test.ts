@@ -21,8 +21,8 @@ let routes: readonly Route[]
 
 test.before(async () => {
   stage = await Stage.open()
-  // Only the operator's socket answers `/force`. The sweep of the shell covers its numbers.
-  routes = (await readRoutes(stage.url)).filter(({ template }) => template !== '/force')
+  // Only the operator's socket answers `/force` and creates delegations. The sweep of the shell covers the numbers of force.
+  routes = (await readRoutes(stage.url)).filter(({ template }) => !/^\/(force|delegations)/.test(template))
 })
 test.after(() => stage.close())
 

@@ -24,6 +24,8 @@ const withoutKey: Readonly<Record<string, readonly string[]>> = {
   'A copy asks for the state that the first request has made': [
     'PUT /drains/{nodeid}',
     'DELETE /drains/{nodeid}',
+    'PUT /delegations/{sha256}',
+    'DELETE /delegations/{sha256}',
     'PUT /settings/{name}',
     'DELETE /settings/{name}',
     'POST /voters',
@@ -73,7 +75,10 @@ async function prepare(route: Route, { store, jobs, locks }: Clients): Promise<P
   await session.acquire(name)
   const parts = sampleOf(route.schema, '', name) as Parts
   if (typeof parts.body !== 'object') return parts
-  const made: Record<string, unknown> = { run, session: session.id, spec: { handler: name } }
+  // An import takes only new keys, and compacts the history.
+  if (route.template.endsWith('/import')) return sampleOf(route.schema, '', stage.newName()) as Parts
+  const revision = (await store.get(name))?.version
+  const made: Record<string, unknown> = { run, session: session.id, spec: { handler: name }, revision }
   const fields = Object.entries(parts.body as object).map(([key, value]) => [key, made[key] ?? value])
   return { ...parts, body: Object.fromEntries(fields) }
 }

@@ -86,9 +86,12 @@ const sampleRequest = (route: Route, name: string, sender: string): Parts =>
 const namesRun = ({ schema }: Route): boolean =>
   schema.properties?.['body']?.properties?.['run'] !== undefined
 
-const isOpenTo = ({ role: needed, prefixes }: Route, role: Role): boolean =>
+/** A delegation is only open to its own token, which no role of this sweep has. */
+const isOpenTo = ({ role: needed, prefixes, template }: Route, role: Role): boolean =>
   needed === undefined ||
-  (roles.indexOf(role) >= roles.indexOf(needed as Role) && prefixes !== 'unrestricted')
+  (!template.startsWith('/delegations') &&
+    roles.indexOf(role) >= roles.indexOf(needed as Role) &&
+    prefixes !== 'unrestricted')
 
 /** Restores the things of `app/`, which the previous route may have changed. */
 async function plantOwn(): Promise<void> {
@@ -140,10 +143,11 @@ test('each route is public, or states its role and how it treats prefixes', () =
   const silent = routes.filter(({ role, prefixes }) => role !== undefined && prefixes === undefined)
   equal(silent.map(titleOf), [], "Give these routes a rule, as in allow('operator', 'unrestricted')")
   const changing = routes.filter(({ isRead, role = 'reader' }) => !isRead && role === 'reader')
-  // A batch changes nothing by itself. Each of its calls needs the role of its own route.
+  // A batch changes nothing by itself. Each of its calls needs the role of its own route. A reader's delegation renews
+  // and revokes itself.
   equal(
     changing.map(titleOf),
-    ['POST /batch'],
+    ['PUT /delegations/{sha256}', 'DELETE /delegations/{sha256}', 'POST /batch'],
     'A route that changes something needs at least the role client',
   )
 })

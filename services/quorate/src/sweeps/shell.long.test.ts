@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { Readable } from 'node:stream'
 import type { AnyCommand, Argument, Option } from '@quorate/server/command-line'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -108,6 +109,8 @@ function argsOf({ words, command, own, title }: Field, value: string, name: stri
   const options = command.options.flatMap((each) => {
     if (each === own) return [`${each.long}=${value}`]
     if (each.mandatory && each.required) return [`${each.long}=${name}`]
+    // This --replace needs an etcd.
+    if (words.join(' ') === 'kv import') return []
     return each.mandatory || ['--yes', '--prune', '--replace'].includes(`${each.long}`)
       ? [`${each.long}`]
       : []
@@ -123,6 +126,8 @@ function argsOf({ words, command, own, title }: Field, value: string, name: stri
  */
 async function refusalOf(args: readonly string[], value: unknown, input = ''): Promise<string | null> {
   stage.received.length = 0
+  // Backups are streamed from the real standard input.
+  Object.defineProperty(process, 'stdin', { value: Readable.from([Buffer.from(input)]), configurable: true })
   const running = start(args, { input })
   let code: number | undefined
   void running.code.then((result) => {

@@ -80,6 +80,27 @@ test('a lock waits for the older contender, and a client that leaves gives up it
   equal([`${granted.key}`, granted.header.revision], ['a/3', header.revision])
 })
 
+test('an import disturbs neither a waiter of a lock, nor an observer, nor a put', async ({
+  group,
+  client,
+}) => {
+  const { replica } = group.node(1)
+  for (const ID of [1, 2]) await client.ask('Lease/LeaseGrant', { ID, TTL: 600 })
+  await client.ask('Lock/Lock', { name: key, lease: 1 })
+  const observer = client.open('Election/Observe').send({ name: key })
+  await observer.next()
+  const waiting = client.ask('Lock/Lock', { name: key, lease: 2 })
+  await waitUntil(() => replica.state.keys.size === 2)
+  const part = { revision: 1, leaseOwner: 'a', leases: [], keys: [], caller: { name: 'a', hasShare: false } }
+  for (let count = 0; count < 10; count++) {
+    const puts = Array.from({ length: 5 }, () => client.ask('KV/Put', { key }))
+    await Promise.all([replica.submit.import(part), replica.submit.import(part)])
+    for (const { error } of await Promise.all(puts)) is(error, undefined)
+  }
+  await client.ask('Lease/LeaseRevoke', { ID: 1 })
+  equal([`${(await waiting).key}`, `${(await observer.next()).kv?.key}`], ['a/2', 'a/2'])
+})
+
 test('an observer sees each leader, and each value that it proclaims', async ({ client }) => {
   const observer = client.open('Election/Observe').send({ name: key })
   const seen = async (): Promise<string> => `${(await observer.next()).kv.value}`
@@ -158,6 +179,74 @@ test('unread answers cost a client its connection, and not the node its memory',
   for (let count = 0; count < 60; count++) greedy.open('KV/Range').send({ key })
   await once(greedy.session, 'close').catch(() => 'an error closes it, too')
   is((await client.ask('KV/Range', { key })).kvs[0].value.length, 1_000_000)
+})
+
+test('a client that reads gets all its long responses, and keeps its watch', async ({ client }) => {
+  for (const name of 'abcd') await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(1_000_000) })
+  const watch = client.open('Watch/Watch').send({ create_request: { key: bytes('e') } })
+  await watch.next()
+  const reads = Array.from({ length: 20 }, () => client.ask('KV/Range', all))
+  for (const { kvs, error } of await Promise.all(reads)) is(kvs?.length, 4, error)
+  await client.ask('KV/Put', { key: bytes('e') })
+  is((await watch.next()).events.length, 1)
+})
+
+for (const [path, request] of [
+  ['/v3/kv/range', { key: 'YQ==' }],
+  ['/queries/store/get', { key: 'a' }],
+] as const)
+  test(`a client that reads gets all its long responses from ${path}`, async ({ group, client }) => {
+    // The kernel would buffer a shorter response.
+    await group.node(1).replica.submit.configure({ requestBytesMax: 8 * 2 ** 20 })
+    await client.ask('KV/Put', { key, value: Buffer.alloc(6_000_000, 'x') })
+    const options = { method: 'POST', headers: { 'content-type': 'application/json' } }
+    const read = async (): Promise<number> => {
+      const response = await fetch(group.url(1) + path, { ...options, body: JSON.stringify(request) })
+      return (await response.text()).length
+    }
+    for (const length of await Promise.all(Array.from({ length: 20 }, read))) ok(length > 6_000_000)
+  })
+
+test('the limit for watches rejects only the new watch', async () => {
+  const { group } = await openNodes({ limits: { deadlineMs: 60_000, pollsPerClientMax: 1 } })
+  await using _ = group
+  using client = new GrpcClient(group.url(1))
+  const watch = client.open('Watch/Watch').send({ create_request: { key } })
+  await watch.next()
+  const { created, canceled, cancel_reason } = await watch.send({ create_request: { key } }).next()
+  equal([created, canceled], [true, true])
+  match(cancel_reason, 'too many requests')
+  await client.ask('KV/Put', { key })
+  is((await watch.next()).events.length, 1)
+})
+
+test('all nodes name one leader. Without a majority, a node names none, and does not let callers wait for one', async ({
+  group,
+}) => {
+  const findLeader = async (nodeid: number): Promise<number | undefined> => {
+    using client = new GrpcClient(group.url(nodeid))
+    return (await client.ask('Maintenance/Status')).leader
+  }
+  equal(await Promise.all([1, 2, 3].map(findLeader)), [1, 1, 1])
+  group.network.partition([[1], [2, 3]])
+  const { replica } = group.node(1)
+  await waitUntil(() => replica.status.obstacle !== null)
+  await Promise.all([2, 3].map((nodeid) => group.node(nodeid).replica.probe()))
+  equal(await Promise.all([1, 2, 3].map(findLeader)), [undefined, 2, 2])
+
+  using strict = new GrpcClient(group.url(1), { hasleader: 'true' })
+  const options = { method: 'POST', headers: { 'grpc-metadata-hasleader': 'true' }, body: '{"key": "YQ=="}' }
+  const responses = await Promise.all([
+    strict.ask('KV/Put', { key }),
+    strict.ask('Watch/Watch', { create_request: { key } }),
+    fetch(`${group.url(1)}/v3/kv/put`, options).then((response) => response.json()),
+  ])
+  for (const { error } of responses) is(error, 'etcdserver: no leader')
+  is(replica.status.pending.commands, 0)
+
+  const probes = ['health', 'readyz', 'readyz/linearizable_read', 'health?serializable=true', 'livez']
+  const statuses = probes.map(async (path) => (await fetch(`${group.url(1)}/${path}`)).status)
+  equal(await Promise.all(statuses), [503, 503, 503, 200, 200])
 })
 
 test('a client can send more large requests at once than the backlog holds', async ({ client }) => {

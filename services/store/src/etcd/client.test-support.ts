@@ -50,15 +50,25 @@ export class Call {
 
   /** Returns the next answer, or `{ error }` at the end. The client reads nothing between two calls. */
   async next(): Promise<Message> {
-    while (this.#bytes.length < 5 || this.#bytes.length < 5 + this.#bytes.readUInt32BE(1)) {
-      const { done, value } = await this.#chunks.next().catch(() => ({ done: true, value: null }) as const)
-      if (done) return { error: this.#error }
-      this.#bytes = Buffer.concat([this.#bytes, value])
-    }
+    if (!(await this.#fill(5)) || !(await this.#fill(5 + this.#bytes.readUInt32BE(1))))
+      return { error: this.#error }
     const [type, end] = [this.#method.resolvedResponseType as Type, 5 + this.#bytes.readUInt32BE(1)]
     const message = type.decode(this.#bytes.subarray(5, end))
     this.#bytes = this.#bytes.subarray(end)
     return type.toObject(message, { longs: Number })
+  }
+
+  /** Reads until it has this many bytes. Returns false if the call ends first. */
+  async #fill(wanted: number): Promise<boolean> {
+    const chunks = [this.#bytes]
+    for (let length = this.#bytes.length; length < wanted; ) {
+      const { done, value } = await this.#chunks.next().catch(() => ({ done: true, value: null }) as const)
+      if (done) return false
+      chunks.push(value)
+      length += value.length
+    }
+    this.#bytes = Buffer.concat(chunks)
+    return true
   }
 }
 

@@ -224,6 +224,9 @@ export const electionMethods = (etcd: Etcd): Methods => ({
   },
 })
 
+const identify = ({ modRevision, key }: Pick<KeyValue, 'modRevision' | 'key'>): string =>
+  `${modRevision} ${key}`
+
 /** Yields each leader, and each value that it proclaims. */
 async function* observe(
   etcd: Etcd,
@@ -231,13 +234,17 @@ async function* observe(
   range: KeyRange,
   signal: AbortSignal,
 ): AsyncIterable<object> {
-  for (;;) {
+  for (let shown = ''; ; ) {
     const { keys, revision } = await contests.readLeader(range)
     const [leader] = keys
-    if (leader !== undefined) yield { header: etcd.header(revision), kv: showKeyValue(leader) }
+    // After a compaction, the leader may be the one that was shown last.
+    if (leader !== undefined && shown !== identify(leader))
+      yield { header: etcd.header(revision), kv: showKeyValue(leader) }
+    shown = leader === undefined ? '' : identify(leader)
     const ranges = [leader === undefined ? range : oneKey(leader.key)]
     for await (const event of follow(etcd.store, { ranges, from: revision + 1 }, signal)) {
       if (leader === undefined || event.value === null) break
+      shown = identify(event)
       yield { header: etcd.header(event.modRevision), kv: showKeyValue(event) }
     }
   }

@@ -1,6 +1,6 @@
 // The errors of etcd. Its clients recognize them by their texts and codes, so these are literal.
 
-import { QuorateError, Rejection } from '@quorate/core'
+import { QuorateError, Rejection, type Replica } from '@quorate/core'
 import { RequestError, RpcError, type RpcMetadata } from '@quorate/server'
 import type { RejectionCode } from '../machine/state.ts'
 
@@ -68,6 +68,19 @@ function explainRefusal({ status, code, message }: RequestError, metadata: RpcMe
 
 /** After `no leader`, etcd's client gives up its watches. After a timeout, it resumes them at another node. */
 const withoutMajority = (metadata: RpcMetadata): RpcError =>
-  etcdError(
-    (metadata['hasleader'] ?? metadata['grpc-metadata-hasleader']) === 'true' ? 'noLeader' : 'timedOut',
-  )
+  etcdError(requiresLeader(metadata) ? 'noLeader' : 'timedOut')
+
+const requiresLeader = (metadata: RpcMetadata): boolean =>
+  (metadata['hasleader'] ?? metadata['grpc-metadata-hasleader']) === 'true'
+
+/**
+ * Rejects a new call that requires a leader, if this node knows that it has no majority. During a round that may still
+ * succeed, the call waits like any other.
+ *
+ * @throws {RpcError} `noLeader`
+ */
+export function checkLeader(replica: Pick<Replica, 'status'>, metadata: RpcMetadata): void {
+  if (!requiresLeader(metadata)) return
+  const { primary, obstacle, members } = replica.status
+  if (!primary && (obstacle !== null || members.length === 0)) throw etcdError('noLeader')
+}

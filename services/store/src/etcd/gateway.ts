@@ -3,28 +3,33 @@
 import { Readable } from 'node:stream'
 import { allow, describeRequest, RequestError, type Routes, type RpcCall, RpcError } from '@quorate/server'
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify'
+import { z } from 'zod'
 import { requestBytesLimit } from '../machine/config.ts'
 import type { StoreNode } from '../server/key-value-store.ts'
-import { etcdError, explain } from './errors.ts'
+import { checkLeader, etcdError, explain } from './errors.ts'
 import { fromJson, parseObjects, toJson } from './json.ts'
 import { countOperationsMax } from './kv.ts'
-import { etcdVersion } from './maintenance.ts'
 import type { EtcdMethod } from './service.ts'
+
+/** Older clients use the other two. `/v3alpha` is the default of OpenStack's etcd3gw 2.0. */
+const prefixes = ['/v3', '/v3beta', '/v3alpha']
 
 /** Returns the paths of a method, such as `/v3/lease/grant` for `Lease/LeaseGrant`. */
 export function findPaths(service: string, method: string): string[] {
   const path = `${service}/${method.replace(/^Lease/, '')}`.toLowerCase()
   const irregular: Readonly<Record<string, string[]>> = {
     'kv/compact': ['kv/compaction'],
+    'health/check': [],
     'watch/watch': ['watch'],
     'cluster/memberlist': ['cluster/member/list'],
   }
   const isAlsoBelowKv = /^lease\/(revoke|timetolive|leases)$/.test(path)
-  return (irregular[path] ?? (isAlsoBelowKv ? [path, `kv/${path}`] : [path])).map((each) => `/v3/${each}`)
+  const paths = irregular[path] ?? (isAlsoBelowKv ? [path, `kv/${path}`] : [path])
+  return prefixes.flatMap((prefix) => paths.map((each) => `${prefix}/${each}`))
 }
 
-/** etcd's API reference describes these routes, so the OpenAPI document leaves them out. */
-const schema = { hide: true }
+/** etcd's API reference describes these routes, so the OpenAPI document leaves them out. etcd ignores their queries. */
+const schema = { hide: true, querystring: z.object({}) }
 
 /** A stream keeps all its requests. Each is one or two objects. */
 const streamObjectsMax = 256
@@ -48,17 +53,8 @@ export function gatewayRoutes(
       const rule = method.isPublic ? allow(null) : allow('reader', 'scoped')
       app.post(path, { schema, bodyLimit, ...rule }, (request, reply) => answer(node, method, request, reply))
     }
-  app.post('/v3/*', { schema, ...allow('reader', 'nameless') }, ({ url }) => refuseUnknown(url))
-  const [major, minor] = etcdVersion.split('.')
-  app.get('/version', { schema, ...allow(null) }, () => ({
-    etcdserver: etcdVersion,
-    etcdcluster: `${major}.${minor}.0`,
-  }))
-  app.get('/health', { schema, ...allow(null) }, async (_, reply) =>
-    node.replica.status.primary
-      ? { health: 'true', reason: '' }
-      : reply.code(503).send({ health: 'false', reason: 'RAFT NO LEADER' }),
-  )
+  for (const prefix of prefixes)
+    app.post(`${prefix}/*`, { schema, ...allow('reader', 'nameless') }, ({ url }) => refuseUnknown(url))
 }
 
 function describe(error: unknown, request: FastifyRequest): RpcError {
@@ -73,6 +69,7 @@ function describe(error: unknown, request: FastifyRequest): RpcError {
 }
 
 async function answer(node: StoreNode, method: EtcdMethod, request: FastifyRequest, reply: FastifyReply) {
+  checkLeader(node.replica, request.headers)
   const body = `${request.body ?? ''}`
   const { config } = node.state
   if (body.length > 1.5 * config.requestBytesMax) throw etcdError('requestTooLarge')
@@ -83,10 +80,13 @@ async function answer(node: StoreNode, method: EtcdMethod, request: FastifyReque
   reply.raw.once('close', call.end)
   if (reply.raw.destroyed) call.end()
   if ('answer' in method) {
-    const response = (await method.answer(requests[0] as never, call)) as object
+    const answer = await method.answer(requests[0] as never, call)
     // The conversion waits for the client's turn to encode. Otherwise, all reads that the group has confirmed together
     // would be in memory at once.
-    return { toJSON: () => toJson(method.output, response) }
+    const convert = (response: object) => ({ toJSON: () => toJson(method.output, response) })
+    if (typeof answer !== 'function') return convert(answer)
+    await reply.type('application/json').sendRepeatable(async () => convert(await answer()))
+    return reply
   }
   const lines = streamLines(method, requests, call, request)
   return reply.type('application/json').send(Readable.from(lines, { objectMode: false, highWaterMark: 0 }))

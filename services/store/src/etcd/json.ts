@@ -3,6 +3,7 @@
 import { RpcError } from '@quorate/server'
 import protobuf, { type Field, type Type } from 'protobufjs'
 import { etcdError } from './errors.ts'
+import { isDefault } from './messages.ts'
 
 const is64Bits = ({ type }: Field): boolean => type === 'int64' || type === 'uint64'
 
@@ -97,7 +98,7 @@ export function toJson(type: Type, message: object): object {
   const json: Record<string, unknown> = {}
   for (const field of type.fieldsArray) {
     const value = Reflect.get(message, field.name)
-    if (!value || (value === '0' && is64Bits(field)) || value.length === 0) continue
+    if (isDefault(field, value)) continue
     json[field.name] = field.repeated
       ? value.map((each: unknown) => showValue(field, each))
       : showValue(field, value)

@@ -69,18 +69,25 @@ interface TxnRequest {
 
 export function kvMethods(etcd: Etcd): Methods {
   const { store } = etcd
-  const transact = async (request: TxnRequest, { identity }: RpcCall): Promise<TransactionResult> => {
+  const transact = (
+    request: TxnRequest,
+    { identity }: RpcCall,
+    show: (result: TransactionResult) => object,
+  ) => {
     const transaction = readRequest(request, store.node.state.config)
     const operations = [...request.success, ...request.failure]
     const stale =
       operations.length > 0 && operations.every(({ request_range }) => request_range?.serializable)
-    return store.transact(identity, transaction, { stale })
+    const run = (): Promise<object> => store.transact(identity, transaction, { stale }).then(show)
+    // The node may repeat a read, if its client cannot take the response yet.
+    return isReadOnly(request) ? run : run()
   }
   const single = (field: keyof RequestOp) => ({
-    async answer(request: unknown, call: RpcCall) {
+    answer(request: unknown, call: RpcCall) {
       const operation: RequestOp = { [field]: request }
-      const { results } = await transact({ compare: [], success: [operation], failure: [] }, call)
-      return showResult(etcd, operation, results[0] as OperationResult, false)
+      return transact({ compare: [], success: [operation], failure: [] }, call, ({ results }) =>
+        showResult(etcd, operation, results[0] as OperationResult, false),
+      )
     },
   })
   return {
@@ -88,10 +95,11 @@ export function kvMethods(etcd: Etcd): Methods {
     Put: single('request_put'),
     DeleteRange: single('request_delete_range'),
     Txn: {
-      async answer(request: TxnRequest, call) {
-        const result = await transact(request, call)
-        return { ...showBranch(etcd, request, result), header: etcd.header(result.revision) }
-      },
+      answer: (request: TxnRequest, call) =>
+        transact(request, call, (result) => ({
+          ...showBranch(etcd, request, result),
+          header: etcd.header(result.revision),
+        })),
     },
     Compact: {
       // The store frees the memory a second later, even if the request asks to wait for that.
@@ -103,6 +111,11 @@ export function kvMethods(etcd: Etcd): Methods {
     },
   }
 }
+
+const isReadOnly = ({ success, failure }: TxnRequest): boolean =>
+  [...success, ...failure].every(({ request_range, request_txn }) =>
+    request_txn ? isReadOnly(request_txn) : request_range,
+  )
 
 /** Returns how many comparisons and operations a transaction may have, with those of its nested ones. */
 export const countOperationsMax = ({ operationsMax, keysPerRequestMax }: Config): number =>

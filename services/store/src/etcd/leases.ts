@@ -65,17 +65,24 @@ export function leaseMethods({ store, header }: Etcd): Methods {
       },
     },
     LeaseTimeToLive: {
-      answer: ({ ID, keys: withKeys }: LeaseRequest & { readonly keys: boolean }, { identity }) =>
-        node.read((state) => {
-          const id = toBigInt(ID)
-          const lease = store.describeLease(state, identity, id, withKeys)
-          const known = { header: header(state.revision), ID: `${id}` }
-          if (lease === null) return { ...known, TTL: -1 }
-          const [TTL, grantedTTL] = [Math.floor(lease.remainingMs / 1_000), Math.ceil(lease.ttlMs / 1_000)]
-          return { ...known, TTL, grantedTTL, keys: lease.keys.map(keyBytes) }
-        }),
+      answer:
+        ({ ID, keys: withKeys }: LeaseRequest & { readonly keys: boolean }, { identity }) =>
+        () =>
+          node.read((state) => {
+            const id = toBigInt(ID)
+            const lease = store.describeLease(state, identity, id, withKeys)
+            const known = { header: header(state.revision), ID: `${id}` }
+            if (lease === null) return { ...known, TTL: -1 }
+            const [TTL, grantedTTL] = [Math.floor(lease.remainingMs / 1_000), Math.ceil(lease.ttlMs / 1_000)]
+            return { ...known, TTL, grantedTTL, keys: lease.keys.map(keyBytes) }
+          }),
     },
-    LeaseLeases: { answer: (_, { identity }) => node.read((state) => store.finish(list(state, identity))) },
+    LeaseLeases: {
+      answer:
+        (_, { identity }) =>
+        () =>
+          node.read((state) => store.finish(list(state, identity))),
+    },
   }
 }
 

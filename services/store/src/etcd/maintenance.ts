@@ -1,13 +1,15 @@
 // The services Cluster, Maintenance and Auth, as far as they have a meaning here.
 
 import { createHash } from 'node:crypto'
-import { checkRole, checkUnrestricted, type Identity, RpcError, readBackup } from '@quorate/server'
+import type { ReplicaStatus } from '@quorate/core'
+import { checkRole, checkUnrestricted, type Identity, Quota, RequestError, RpcError } from '@quorate/server'
 import { isFull } from '../machine/changes.ts'
 import { checkRevision } from '../machine/compaction.ts'
 import { type Pausable, scan } from '../machine/reads.ts'
 import { keyBytes, positionAt, type StoreState } from '../machine/state.ts'
 import { etcdError } from './errors.ts'
 import { type Etcd, type Int64, type Methods, toNumber } from './messages.ts'
+import { encodeSnapshot } from './snapshot.ts'
 
 /** The release of etcd whose behaviour the store has. Kubernetes and Patroni choose their features by it. */
 export const etcdVersion = '3.5.16'
@@ -28,11 +30,18 @@ export const clusterMethods = ({ store: { node }, header }: Etcd): Methods => ({
   },
 })
 
+/** Snapshots that one operator may read from a node concurrently. Each keeps a past state in memory. */
+const snapshotsMax = 4
+
 const alarms = { none: 0, noSpace: 1 }
 const actions = { list: 0, raise: 1 }
 
 export function maintenanceMethods({ store, header }: Etcd): Methods {
   const { node } = store
+  const snapshots = new Quota(
+    () => snapshotsMax,
+    (name, most) => new RequestError(429, 'too-many-backups', `${name} already reads ${most} snapshots`),
+  )
   const hash = (identity: Identity, wanted: number) => {
     checkRole(identity, 'operator')
     checkUnrestricted(identity, 'A hash')
@@ -61,7 +70,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
     Status: {
       answer() {
         const { state, replica } = node
-        const { primary, leader, committed, applied, role } = replica.status
+        const { primary, committed, applied, role } = replica.status
         const errors = [
           ...(primary ? [] : [etcdError('noLeader').message]),
           ...(isFull(state) ? [`memberID:${node.nodeid} alarm:NOSPACE `] : []),
@@ -80,8 +89,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
             errors,
             isLearner: role !== 'voter',
           },
-          // Every node with a majority accepts writes, also while the group has no leader for its background work.
-          leader: primary ? (leader?.nodeid ?? node.nodeid) : 0,
+          leader: primary ? chooseLeader(replica.status) : 0,
         }
       },
     },
@@ -93,11 +101,25 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
     },
     Snapshot: {
       async *stream(_, call) {
-        const backup = await call.asOperator({}, () => readBackup(node, call.identity))
-        for await (const blob of asSnapshot(backup)) yield { blob }
+        const giveBack = snapshots.take(call.identity.name)
+        try {
+          const state = await call.asOperator({}, () => node.read((state) => state))
+          for await (const blob of node.givingWay(encodeSnapshot(state))) if (blob) yield { blob }
+        } finally {
+          giveBack()
+        }
       },
     },
   }
+}
+
+/**
+ * Every node accepts writes, but tools expect one leader. All members of a view choose the same: the leader of the
+ * background work if it is present, and otherwise the first present voter.
+ */
+function chooseLeader({ leader, voters, members }: ReplicaStatus): number {
+  const present = members.map(({ nodeid }) => nodeid)
+  return [leader?.nodeid ?? 0, ...voters.nodeids, ...present].find((each) => present.includes(each)) ?? 0
 }
 
 /** Returns 32 bits that are equal on all nodes for the same revision. They differ from those of a real etcd. */
@@ -116,23 +138,6 @@ function* hashKeys(state: StoreState, revision: number): Pausable<number> {
     yield
   }
   return hash.digest().readUInt32BE()
-}
-
-/** Clients accept messages of 4 MiB by default. */
-const blobBytes = 1024 * 1024
-
-/** `etcdctl snapshot save` expects a multiple of 512 bytes, and then their SHA-256. `quorate restore` ignores both. */
-async function* asSnapshot(backup: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
-  const hash = createHash('sha256')
-  let size = 0
-  for await (const block of backup) {
-    hash.update(block)
-    size += block.length
-    for (let start = 0; start < block.length; start += blobBytes)
-      yield block.subarray(start, start + blobBytes)
-  }
-  const padding = Buffer.alloc((512 - (size % 512)) % 512)
-  yield Buffer.concat([padding, hash.update(padding).digest()])
 }
 
 export const authMethods = ({ store: { node }, header }: Etcd): Methods => ({

@@ -1,6 +1,7 @@
 // The values in etcd's messages, and what all its methods share.
 
 import type { RpcCall } from '@quorate/server'
+import protobuf, { type Field, type Type } from 'protobufjs'
 import { keyBytesMax } from '../machine/config.ts'
 import type { Version } from '../machine/reads.ts'
 import { encodeKey, type KeyRange, keyBytes, oneKey } from '../machine/state.ts'
@@ -52,6 +53,24 @@ export const showKeyValue = (found: Version, withValue = true): object => ({
   lease: found.lease?.toString(),
 })
 
+/** Returns whether a field has its default value, which neither gRPC nor the gateway sends. */
+export const isDefault = ({ long }: Field, value: unknown): boolean =>
+  !value || (long && value === '0') || (value as ArrayLike<unknown>).length === 0
+
+/** Clears the default values in a response. protobufjs would send them, and Go tells empty bytes from missing ones. */
+export function omitDefaults(type: Type, message: object): object {
+  const fields = message as Record<string, unknown>
+  for (const field of type.fieldsArray) {
+    const { name, resolvedType, repeated } = field
+    const value = fields[name]
+    if (value === undefined || value === null) continue
+    if (isDefault(field, value)) fields[name] = undefined
+    else if (resolvedType instanceof protobuf.Type)
+      for (const each of (repeated ? value : [value]) as object[]) omitDefaults(resolvedType, each)
+  }
+  return message
+}
+
 /** The store, as etcd's methods use it. */
 export interface Etcd {
   readonly store: KeyValueStore
@@ -59,7 +78,10 @@ export interface Etcd {
   header(revision: number): object
 }
 
-/** The methods of one service, by name. `answer` takes one request, and `stream` may take and give several messages. */
+/**
+ * The methods of one service, by name. `answer` takes one request, and `stream` may take and give several messages. If a
+ * response may be long, `answer` returns a function that builds it: see `RpcMethod`.
+ */
 export type Methods = Readonly<
   Record<
     string,

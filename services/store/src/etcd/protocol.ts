@@ -180,13 +180,24 @@ message LeaderResponse { etcdserverpb.ResponseHeader header = 1; mvccpb.KeyValue
 message ResignRequest { LeaderKey leader = 1; }
 message ResignResponse { etcdserverpb.ResponseHeader header = 1; }`
 
+/** https://github.com/grpc/grpc/blob/master/doc/health-checking.md */
+const health = `
+package grpc.health.v1;
+
+service Health { rpc Check(HealthCheckRequest) returns (HealthCheckResponse); }
+message HealthCheckRequest { string service = 1; }
+message HealthCheckResponse {
+  enum ServingStatus { UNKNOWN = 0; SERVING = 1; }
+  ServingStatus status = 1;
+}`
+
 let root: protobuf.Root | undefined
 
 /** Returns the messages and services of etcd that the store answers, for protobufjs. The first call parses them. */
 export function readEtcdProtocol(): protobuf.Root {
   if (root !== undefined) return root
   root = new protobuf.Root()
-  for (const text of [keys, server, locks, elections])
+  for (const text of [keys, server, locks, elections, health])
     protobuf.parse(`syntax = "proto3";${text}`, root, { keepCase: true })
   root.resolveAll()
   return root

@@ -4,12 +4,13 @@ import { type Routes, RpcError, type RpcMethod } from '@quorate/server'
 import protobuf, { type Type } from 'protobufjs'
 import type { KeyValueStore } from '../server/key-value-store.ts'
 import { electionMethods, lockMethods } from './concurrency.ts'
-import { etcdError, explain } from './errors.ts'
+import { checkLeader, etcdError, explain } from './errors.ts'
 import { gatewayRoutes } from './gateway.ts'
+import { healthMethods, healthRoutes } from './health.ts'
 import { countOperationsMax, kvMethods } from './kv.ts'
 import { leaseMethods } from './leases.ts'
 import { authMethods, clusterMethods, maintenanceMethods } from './maintenance.ts'
-import type { Etcd, Methods } from './messages.ts'
+import { type Etcd, type Methods, omitDefaults } from './messages.ts'
 import { readEtcdProtocol } from './protocol.ts'
 import { watchMethods } from './watch.ts'
 
@@ -22,6 +23,7 @@ const services: Readonly<Record<string, (etcd: Etcd) => Methods>> = {
   'etcdserverpb.Auth': authMethods,
   'v3lockpb.Lock': lockMethods,
   'v3electionpb.Election': electionMethods,
+  'grpc.health.v1.Health': () => healthMethods,
 }
 
 export type EtcdMethod = RpcMethod & {
@@ -61,15 +63,19 @@ export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void
             readAtMost(bytes, stepsPerOperation * countOperationsMax(node.state.config)),
           ) as never
         },
-        encode: (response) => output.encode(response as object).finish(),
+        encode: (response) => output.encode(omitDefaults(output, response)).finish(),
       })
     }
   }
   node.calls.served = {
-    find: (path) => methods.get(path) ?? refuseUnknown(path),
+    find(path, metadata) {
+      checkLeader(node.replica, metadata)
+      return methods.get(path) ?? refuseUnknown(path)
+    },
     requestBytesMax: () => requestBytesMax() + overheadBytes,
     explain,
   }
+  healthRoutes(app, node)
   await app.register(async (gateway: Routes) => gatewayRoutes(gateway, node, methods.values(), refuseUnknown))
 }
 

@@ -2,7 +2,6 @@
 
 import type { KeyValueStore } from '../server/key-value-store.ts'
 import type { KeyEvent, WatchOptions } from '../server/watches.ts'
-import { etcdError } from './errors.ts'
 
 /** Wakes a call that waits. If it does not wait at present, its next wait ends at once. */
 export class Bell {
@@ -78,18 +77,18 @@ export class Reader<Request> {
   }
 }
 
-/** Yields the changes of some keys. @throws the signal's reason; {RpcError} a compaction has overtaken the watch */
+/** Yields the changes of some keys. Returns if a compaction has overtaken it, so read them again. @throws the signal's reason */
 export async function* follow(
   { watches }: KeyValueStore,
   options: Omit<WatchOptions, 'wake'>,
   signal: AbortSignal,
-): AsyncGenerator<KeyEvent, never> {
+): AsyncGenerator<KeyEvent, void> {
   const bell = new Bell(signal)
   const watch = watches.open({ ...options, wake: bell.ring })
   try {
     for (;;) {
       const news = watch.next()
-      if (news?.type === 'compacted') throw etcdError('compacted')
+      if (news?.type === 'compacted') return
       if (news === null) await bell.wait()
       else yield* news.events
     }

@@ -1,11 +1,11 @@
 // The service Watch. One stream carries many watches. The stream makes an answer only when its client can take one, so a
 // slow client holds its watches back instead of filling the node's memory.
 
-import { Quota, RequestError, type RpcCall, type RpcError } from '@quorate/server'
+import { Quota, RequestError, type RpcCall, type RpcError, rpcCodes } from '@quorate/server'
 import { sizeOfChange } from '../machine/changes.ts'
 import { KeyScope } from '../server/key-scope.ts'
 import type { KeyEvent, Watch } from '../server/watches.ts'
-import { etcdError } from './errors.ts'
+import { etcdError, explain } from './errors.ts'
 import {
   type Etcd,
   type Int64,
@@ -112,7 +112,7 @@ class WatchStream {
 
   async *#handle({ create_request: create, cancel_request: cancel, progress_request }: WatchRequest) {
     if (progress_request) this.#owesProgress = this.#watchers.size > 0
-    if (create) yield await this.#create(create)
+    if (create) yield await this.#create(create).catch((error) => this.#rejectAtLimit(error))
     const watcher = cancel && this.#watchers.get(toBigInt(cancel.watch_id))
     if (!watcher) return
     this.#remove(watcher)
@@ -124,16 +124,15 @@ class WatchStream {
     const { identity } = this.#call
     // Without this, a client that comes from another node could be told of an older revision than it has seen.
     await store.node.barrier()
-    const refuse = (reason: string) =>
-      this.#answer(noWatch, { created: true, canceled: true, cancel_reason: reason })
     const range = toRange({
       key: request.key.length === 0 ? Uint8Array.of(0) : request.key,
       range_end: request.range_end,
     })
-    if (!new KeyScope(identity).covers(range)) return refuse(describe(etcdError('permissionDenied')))
-    if (range.below !== undefined && range.from >= range.below) return refuse('mvcc: watcher range is empty')
+    if (!new KeyScope(identity).covers(range)) return this.#reject(describe(etcdError('permissionDenied')))
+    if (range.below !== undefined && range.from >= range.below)
+      return this.#reject('mvcc: watcher range is empty')
     const id = toBigInt(request.watch_id) || this.#chooseId()
-    if (this.#watchers.has(id)) return refuse('mvcc: duplicate watch ID provided on the WatchStream')
+    if (this.#watchers.has(id)) return this.#reject('mvcc: duplicate watch ID provided on the WatchStream')
     const giveBack = this.#quota.take(identity.name)
     const from = toNumber(request.start_revision) || store.watches.state.revision + 1
     const wake = (): void => {
@@ -155,6 +154,17 @@ class WatchStream {
     this.#watchers.set(id, watcher)
     wake()
     return this.#answer(id, { created: true })
+  }
+
+  #reject(reason: string): object {
+    return this.#answer(noWatch, { created: true, canceled: true, cancel_reason: reason })
+  }
+
+  /** A limit rejects only the new watch. Other errors end the stream, so that its client tries another node. */
+  #rejectAtLimit(error: unknown): object {
+    const explained = explain(error, {})
+    if (explained?.code !== rpcCodes.resourceExhausted) throw error
+    return this.#reject(`${explained.message}: ${(error as Error).message}`)
   }
 
   #chooseId(): bigint {
@@ -199,7 +209,9 @@ class WatchStream {
   *#reportProgress(): Iterable<object> {
     const isUpToDate = ({ watch, from }: Watcher): boolean =>
       (watch.progress ?? Number.NEGATIVE_INFINITY) >= from - 1
-    if (this.#owesProgress && this.#due.size === 0 && [...this.#watchers.values()].every(isUpToDate)) {
+    // As in etcd 3.5, a watch that starts in the future does not delay the response for the whole stream.
+    const isIdle = ({ watch }: Watcher): boolean => watch.progress !== null
+    if (this.#owesProgress && this.#due.size === 0 && [...this.#watchers.values()].every(isIdle)) {
       this.#owesProgress = false
       yield this.#answer(noWatch, {})
     }

@@ -91,7 +91,7 @@ export class Revision {
     const [createRevision, version] = [before?.createRevision ?? this.#number, (before?.version ?? 0) + 1]
     keys.set(key, this.#record({ key, value: packValue(value), createRevision, version, lease, previous }))
     if (before === undefined) deleted.delete(key)
-    this.#move(key, before?.lease ?? null, lease)
+    moveKey(this.#state, this.#ctx, key, before?.lease ?? null, lease)
   }
 
   /** @param key must exist */
@@ -101,7 +101,7 @@ export class Revision {
     const { lease } = findKey(this.#state, key) as Change
     deleted.set(key, this.#record({ key, value: null, createRevision: 0, version: 0, lease: null, previous }))
     keys.delete(key)
-    this.#move(key, lease, null)
+    moveKey(this.#state, this.#ctx, key, lease, null)
   }
 
   #record(change: Omit<Change, 'timeMs' | 'by'>): Position {
@@ -116,22 +116,44 @@ export class Revision {
     if (!state.isAging) scheduleAging(state, this.#ctx)
     return position
   }
+}
 
-  /** Moves a key from one lease to another. */
-  #move(key: Key, from: bigint | null, to: bigint | null): void {
-    if (from === to) return
-    const state = this.#state
-    if (to !== null) {
-      const most = state.config.keysPerRequestMax
-      if (countAttached(state, to) >= most)
-        reject('too-large', `A lease may have at most ${most} keys. Use several leases`)
-      state.attached.set(leaseKey(to) + key, null)
-    }
-    if (from === null) return
-    state.attached.delete(leaseKey(from) + key)
-    const old = state.leases.get(leaseKey(from))
-    if (old?.isImplicit && countAttached(state, from) === 0) dropLease(state, old, this.#ctx)
+/**
+ * Adds a key as if it had been put at a past revision. The caller must then compact the history.
+ *
+ * @param put its key must not exist, and its lease must
+ * @param place number of the key within this command
+ */
+export function insertKey(
+  state: State,
+  ctx: Context,
+  put: Omit<Change, 'value' | 'previous' | 'timeMs'> & { readonly value: Uint8Array },
+  revision: number,
+  place: number,
+): void {
+  // A position is never used twice: a change may still point to one that was dropped, and a sweep would follow it.
+  const position = `${positionAt(revision)}${ctx.revision.toString(36)}.${place.toString(36)}`
+  const change = { ...put, value: packValue(put.value), previous: null, timeMs: Math.round(ctx.timeOfDay) }
+  state.changes.set(position, change)
+  charge(state, put.by, sizeOfChange(change))
+  state.keys.set(put.key, position)
+  state.deleted.delete(put.key)
+  moveKey(state, ctx, put.key, null, put.lease)
+}
+
+/** Moves a key from one lease to another. */
+function moveKey(state: State, ctx: Context, key: Key, from: bigint | null, to: bigint | null): void {
+  if (from === to) return
+  if (to !== null) {
+    const most = state.config.keysPerRequestMax
+    if (countAttached(state, to) >= most)
+      reject('too-large', `A lease may have at most ${most} keys. Use several leases`)
+    state.attached.set(leaseKey(to) + key, null)
   }
+  if (from === null) return
+  state.attached.delete(leaseKey(from) + key)
+  const old = state.leases.get(leaseKey(from))
+  if (old?.isImplicit && countAttached(state, from) === 0) dropLease(state, old, ctx)
 }
 
 /** Schedules the next compaction by age. So a revision outlasts `keepHistoryMs` by a tenth at most, or by an hour. */

@@ -95,6 +95,12 @@ export function age(state: State, _: unknown, ctx: Context): void {
 const newHistoryRise = 2 ** 32
 
 /**
+ * The store jumps to this fraction of the group's revision, which has 16 digits. Lua's cjson keeps only 14, and these
+ * suffice until the year 2096. The fraction still rises by 25,000 each second, and a jump skips at least 107 million.
+ */
+const revisionDivisor = 40
+
+/**
  * A forced or restored group may lack its last changes. Clients have seen their revisions, and would keep stale caches
  * if these were used again. So the revision jumps, and all before it counts as compacted: each watch must start over.
  */
@@ -102,6 +108,12 @@ export function noticeNewHistory(state: State, ctx: Context): void {
   const isNew = state.groupRevision !== null && ctx.revision - state.groupRevision >= newHistoryRise
   state.groupRevision = ctx.revision
   if (!isNew) return
-  state.revision = state.intact = Math.max(ctx.revision, state.revision + newHistoryRise)
-  mark(state, state.revision, ctx)
+  const revision = Math.max(ctx.revision / revisionDivisor, state.revision + newHistoryRise / revisionDivisor)
+  skipTo(state, Math.ceil(revision), ctx)
+}
+
+/** Raises the revision without a change. All revisions before it count as compacted, also for watches that run. */
+export function skipTo(state: State, revision: number, ctx: Context): void {
+  state.revision = state.intact = revision
+  mark(state, revision, ctx)
 }

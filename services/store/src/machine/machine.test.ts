@@ -4,11 +4,12 @@ import { Rejection } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
 import { suite } from 'uvu'
 import { equal, is, ok, throws } from 'uvu/assert'
+import { noticeNewHistory } from './compaction.ts'
 import { type Config, defaultConfig } from './config.ts'
 import { store } from './machine.ts'
 import { readHistory } from './reads.ts'
 import type { PutInput } from './single-keys.ts'
-import { type Caller, oneKey, withPrefix } from './state.ts'
+import { type Caller, initialState, oneKey, withPrefix } from './state.ts'
 import { type Comparison, type Operation, only } from './transactions.ts'
 
 const test = suite('the machine of the store')
@@ -40,6 +41,18 @@ class Stage extends MachineStage<typeof store> {
 
   run(operation: Operation, caller = ann) {
     return this.submit.transact({ ...only(operation), caller })
+  }
+
+  /** Imports keys that were created at revision 2, and last put at `modRevision`. */
+  import(keys: readonly string[], modRevision: number, lease: bigint | null = null, owner = 'ann'): number {
+    const put = { value: Buffer.from('x'), createRevision: 2, modRevision, version: 4, lease }
+    return this.submit.import({
+      revision: 309,
+      leaseOwner: owner,
+      leases: lease === null ? [] : [{ id: lease, ttlMs: 10_000 }],
+      keys: keys.map((key) => ({ key, ...put })),
+      caller: root,
+    })
   }
 
   /** Puts a key with a lease of its own. */
@@ -309,6 +322,58 @@ test('only bytes are stored, even if a command bypasses the interfaces', () => {
     'bad-request',
   )
   equal([stage.keys, stage.state.bytes], [[], 0])
+})
+
+test('an import keeps revisions, versions and leases, and compacts all before it', () => {
+  const stage = new Stage()
+  stage.put('own')
+  const revision = stage.import(['a', 'b'], 300, -7n)
+  ok(revision > 310)
+  equal([stage.state.compacted, stage.state.intact], [revision, revision])
+  const [{ createRevision, modRevision, version, lease } = {}, ...older] = readHistory(stage.state, 'b')
+  equal([createRevision, modRevision, version, lease, older], [2, 300, 4, -7n, []])
+  is(stage.import(['c'], 300), revision + 2)
+  is(stage.submit.keepAlive({ id: -7n, caller: ann }).ttlMs, 10_000)
+  stage.submit.revoke({ id: -7n, caller: ann })
+  equal(stage.keys, ['c', 'own'])
+})
+
+test('an import takes over no key and no lease, and no key may be newer than its source', () => {
+  const stage = new Stage()
+  stage.lease('own', 7n, 60_000)
+  const attempts = [
+    () => stage.import(['a', 'own'], 300),
+    () => stage.import(['a'], 300, 7n, 'bob'),
+    () => stage.import(['a'], 310),
+  ]
+  equal(attempts.map(codeOf), ['version-mismatch', 'lease-exists', 'bad-request'])
+  equal([stage.keys, stage.state.revision], [['own'], 2])
+})
+
+test('a sweep drops no imported key that has the revision of a dropped change', () => {
+  const stage = new Stage()
+  const sweep = (): void => {
+    for (let count = 0; count < 5; count++) stage.tick()
+  }
+  stage.put('own')
+  stage.put('own')
+  stage.submit.compact({ revision: 3 })
+  sweep()
+  is(stage.state.changes.size, 1)
+  stage.import(['a'], 2)
+  sweep()
+  is([...readHistory(stage.state, 'a')].length, 1)
+})
+
+test('after a restore, the revision is above all that an earlier restore can have used, and has at most 14 digits', () => {
+  const restore = (timeMs: number): number => {
+    const state = { ...initialState(), groupRevision: 1_000 * Date.UTC(2026, 0) }
+    noticeNewHistory(state, { revision: 1_000 * timeMs + 2 ** 32, schedule() {} } as never)
+    is(state.compacted, state.revision)
+    return state.revision
+  }
+  ok(restore(Date.UTC(2027, 0) + 1_000) - restore(Date.UTC(2027, 0)) >= 25_000)
+  ok(restore(Date.UTC(2096, 0)) < 1e14)
 })
 
 test.run()

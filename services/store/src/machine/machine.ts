@@ -7,6 +7,7 @@ import type {} from 'immer'
 import { scheduleAging } from './changes.ts'
 import { age, compact, noticeNewHistory, sweep } from './compaction.ts'
 import { type Config, config } from './config.ts'
+import { importKeys } from './import.ts'
 import { expire, grant, keepAlive, revoke } from './leases.ts'
 import { put, remove, renew } from './single-keys.ts'
 import { initialState, rejections, type State } from './state.ts'
@@ -39,6 +40,7 @@ export const store = defineMachine({
     keepAlive,
     revoke: inHistory(revoke),
     compact: inHistory(compact),
+    import: inHistory(importKeys),
     /** Raises or ends the alarm of an operator. The alarm of the quota ends only when there is room again. */
     setAlarm(state, isRaised: boolean) {
       state.isAlarmRaised = isRaised === true

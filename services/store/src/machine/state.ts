@@ -107,7 +107,7 @@ export const leaseTimer = (id: bigint): string => `lease ${leaseKey(id)}`
 
 export function initialState() {
   return {
-    /** Rises by one with each transaction that changes something. It jumps if the group is forced or restored. */
+    /** Rises by one with each transaction that changes something. It jumps at an import, a force and a restore. */
     revision: 1,
     /** Clients can no longer ask for revisions below this one. */
     compacted: 0,

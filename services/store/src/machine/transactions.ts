@@ -230,11 +230,13 @@ export function* readResult(
 ): Pausable<TransactionResult | null> {
   const { base } = outcome
   const room = new Room(state.config.answerBytesMax)
-  let [changed, oldest] = [0, base]
+  // The response to a plain put or deletion needs no history.
+  let [changed, oldest] = [0, Number.POSITIVE_INFINITY]
   const revision = (): number => (changed === 0 ? base : base + 1)
   function* readChanged(count: number, withPrevious = false): Iterable<KeyValue> {
     const from = positionAt(base + 1, changed)
     changed += count
+    if (withPrevious) oldest = Math.min(oldest, base)
     for (const [, change] of withPrevious ? state.changes.range({ from, limit: count }) : []) {
       const previous = readPrevious(state, change)
       if (previous !== undefined) yield room.take(previous)

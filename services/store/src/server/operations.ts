@@ -1,6 +1,6 @@
 // The operations of the store. For curl, single keys also have hand-written routes: see routes.ts.
 
-import type { KeyContent } from '@quorate/client'
+import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
 import { operationsOf, pageFields, pageOf, RequestError, strict } from '@quorate/server'
 import { z } from 'zod'
 import { checkRevision } from '../machine/compaction.ts'
@@ -9,9 +9,12 @@ import type { store } from '../machine/machine.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
 import { callerOf, KeyScope } from './key-scope.ts'
-import { checkValue, type KeyValueStore } from './key-value-store.ts'
+import { checkValue, type KeyValueStore, type StoreNode } from './key-value-store.ts'
 import { findEntry, historyCursor, listCursor, listHistory, listKeys, parseListCursor } from './pages.ts'
 import {
+  importedKey,
+  importedLease,
+  importedRevision,
   key,
   keyChange,
   keyContent,
@@ -29,7 +32,7 @@ import { readContent } from './texts.ts'
 const define = operationsOf<typeof store, KeyValueStore>()
 
 /** zod's own `max` would come after it has checked each element, and a body has room for millions. */
-function checkLength(keys: readonly KeyContent[], context: z.RefinementCtx): readonly KeyContent[] {
+function checkLength<Item>(keys: readonly Item[], context: z.RefinementCtx): readonly Item[] {
   if (Array.isArray(keys) && keys.length > keysPerRequestLimit)
     context.addIssue(`A request may have at most ${keysPerRequestLimit} keys (got ${keys.length})`)
   return keys
@@ -37,6 +40,29 @@ function checkLength(keys: readonly KeyContent[], context: z.RefinementCtx): rea
 
 /** Base64 takes four characters for three bytes. */
 const inputBytesMax = requestBytesLimit * 1.5
+
+/** @throws {RequestError} `too-large` */
+function checkSize({ state }: StoreNode, puts: readonly ReturnType<typeof readContent>[]): void {
+  const { requestBytesMax } = state.config
+  // A single key counts as in `PUT /keys/KEY`, so that every exported key can be imported again.
+  const bytes = puts.reduce(
+    (sum, { key, value }) => sum + value.length + (puts.length > 1 ? key.length : 0),
+    0,
+  )
+  if (bytes > requestBytesMax)
+    throw new RequestError(
+      413,
+      'too-large',
+      `The keys and values of a request must have at most ${requestBytesMax} bytes (got ${bytes})`,
+    )
+}
+
+/** A misspelt owner could renew none of its leases. @throws {RequestError} `bad-request` */
+function checkOwner({ identities }: StoreNode, owner: string): void {
+  if (identities.list().some(({ name }) => name === owner)) return
+  const advice = 'Create it first, with "quorate token create" or "quorate tls client"'
+  throw new RequestError(400, 'bad-request', `The lease owner '${owner}' is no identity. ${advice}`)
+}
 
 const names = ({ key }: { readonly key: string }) => ({ keys: key })
 
@@ -80,24 +106,46 @@ export const operations = {
     role: 'client',
     names: 'scoped',
     inputBytesMax,
-    input: strict({ keys: z.preprocess(checkLength, z.array(keyContent).min(1)) }),
+    input: strict({ keys: z.preprocess(checkLength<KeyContent>, z.array(keyContent).min(1)) }),
     result: z.object({ version }),
     async run({ keys }, { context, node, identity, submit }) {
       const puts = keys.map((each) => ({ type: 'put', lease: null, ...readContent(each) }) as const)
-      const { requestBytesMax } = node.state.config
-      // A single key counts as in `PUT /keys/KEY`, so that every exported key can be imported again.
-      const bytes = puts.reduce(
-        (sum, { key, value }) => sum + value.length + (puts.length > 1 ? key.length : 0),
-        0,
-      )
-      if (bytes > requestBytesMax)
-        throw new RequestError(
-          413,
-          'too-large',
-          `The keys and values of a request must have at most ${requestBytesMax} bytes (got ${bytes})`,
-        )
+      checkSize(node, puts)
       const transaction = { comparisons: [], success: puts, failure: [] }
       return { version: (await context.transact(identity, transaction, { submit })).revision }
+    },
+  }),
+
+  import: define.command({
+    summary: 'Adds keys and leases of an etcd with their revisions and ids, and compacts the whole history',
+    role: 'operator',
+    audit: ['revision'],
+    inputBytesMax,
+    input: strict({
+      revision: importedRevision.describe('Revision of the etcd. The store continues above it'),
+      leaseOwner: z
+        .string()
+        .max(200)
+        .optional()
+        .describe('Identity that may renew the leases. Default: the caller'),
+      leases: z.preprocess(checkLength<ImportedLease>, z.array(importedLease)),
+      keys: z.preprocess(checkLength<ImportedKey>, z.array(importedKey)),
+    }),
+    result: z.object({ revision: z.number().describe('New revision of the store') }),
+    async run({ revision, ...input }, { node, identity, submit }) {
+      const { leaseOwner = identity.name } = input
+      const keys = input.keys.map(({ content, lease, ...numbers }) => ({
+        ...{ ...numbers, ...readContent(content) },
+        lease: lease === undefined ? null : BigInt(lease),
+      }))
+      checkSize(node, keys)
+      // Another node may have created the identity a moment ago.
+      await node.barrier()
+      if (leaseOwner !== identity.name) checkOwner(node, leaseOwner)
+      const leases = input.leases.map((each) => ({ ...each, id: BigInt(each.id) }))
+      return {
+        revision: await submit.import({ revision, leaseOwner, leases, keys, caller: callerOf(identity) }),
+      }
     },
   }),
 
@@ -105,13 +153,13 @@ export const operations = {
     summary: 'Deletes the keys that start with a prefix, as many as one request may change',
     role: 'client',
     names: 'scoped',
-    input: strict({ prefix: key.describe('Start of the keys') }),
+    input: strict({ prefix: key.nullable().describe('Start of the keys; `null` selects all keys') }),
     result: z.object({
       deleted: z.number(),
       remaining: z.number().describe('Keys that still have the prefix. Send another request to delete them'),
     }),
     run: ({ prefix }, { context, identity, submit }) =>
-      context.deleteFirst(identity, withPrefix(encodeKey(prefix)), submit),
+      context.deleteFirst(identity, withPrefix(encodeKey(prefix ?? '')), submit),
   }),
 
   compact: define.command({

@@ -4,6 +4,8 @@
 import { condition, pageOf, strict } from '@quorate/server'
 import { z } from 'zod'
 import { keyBytesMax } from '../machine/config.ts'
+import { importedRevisionMax } from '../machine/import.ts'
+import { ttlMsMax as leaseTtlMsMax } from '../machine/leases.ts'
 
 const text = z
   .string()
@@ -71,6 +73,26 @@ export const keyContent = strict({ ...contentFields, key: text, value: text })
   )
   .refine(isEncoded, encodingRule)
   .meta({ title: 'KeyContent', description: 'A key with its value' })
+
+const leaseId = z
+  .string()
+  .regex(/^-?[1-9]\d{0,18}$/)
+  .describe('Id of a lease, as a decimal number')
+
+export const importedRevision = revision.max(importedRevisionMax)
+
+export const importedKey = strict({
+  content: keyContent,
+  createRevision: importedRevision,
+  modRevision: importedRevision,
+  version: z.int().min(1).describe("etcd's version: the number of puts since the key was created"),
+  lease: leaseId.optional(),
+}).meta({ title: 'ImportedKey', description: 'A key as an etcd has it' })
+
+export const importedLease = strict({
+  id: leaseId,
+  ttlMs: z.int().min(1).max(leaseTtlMsMax),
+}).meta({ title: 'ImportedLease', description: 'A lease as an etcd has it' })
 
 export const keyValue = z
   .object({ ...contentFields, version, expiresAtMs })

@@ -1,0 +1,63 @@
+// Keys and leases that come from an etcd. They keep their revisions and ids, so that clients continue to hold their locks.
+
+import type { Context } from '@quorate/core'
+import { checkRoom, countAttached, dropLease, insertKey } from './changes.ts'
+import { skipTo } from './compaction.ts'
+import { addLease, getLease } from './leases.ts'
+import type { KeyValue } from './reads.ts'
+import { type Caller, type Lease, leaseKey, reject, type State, showKey } from './state.ts'
+
+/** The store continues this far above its source. So it also stays ahead of a source that continues for other keys. */
+const importMargin = 1_000_000_000
+
+/** Leaves room for the margin, and for all later jumps. */
+export const importedRevisionMax = 2 ** 52
+
+export interface ImportInput {
+  /** Revision of the source. No key is newer. */
+  readonly revision: number
+  readonly leaseOwner: string
+  /** Each starts its whole TTL again. */
+  readonly leases: readonly Pick<Lease, 'id' | 'ttlMs'>[]
+  readonly keys: readonly Pick<
+    KeyValue,
+    'key' | 'value' | 'createRevision' | 'modRevision' | 'version' | 'lease'
+  >[]
+  readonly caller: Caller
+}
+
+/**
+ * Adds one part of an import, and returns the new revision. The keys appear in the past, where no watch would see them.
+ * So each part compacts the whole history, and each watch must start over.
+ */
+export function importKeys(
+  state: State,
+  { revision, leaseOwner: owner, leases, keys, caller }: ImportInput,
+  ctx: Context,
+): number {
+  const most = state.config.keysPerRequestMax
+  if (Math.max(keys.length, leases.length) > most)
+    reject('too-large', `One request may import at most ${most} keys, and as many leases`)
+  // An empty part only compacts, which may make room.
+  if (keys.length > 0) checkRoom(state, caller)
+  for (const { id, ttlMs } of leases) {
+    // An earlier part, or an import that has failed, may have added it.
+    const old = state.leases.get(leaseKey(id))
+    if (old !== undefined && old.owner !== owner && countAttached(state, id) > 0)
+      reject('lease-exists', `The lease ${leaseKey(id)} exists, and belongs to '${old.owner}'`)
+    if (old !== undefined) dropLease(state, old, ctx)
+    addLease(state, { id, ttlMs, caller: { name: owner, hasShare: false } }, ctx, false)
+  }
+  for (const [place, { modRevision, ...put }] of keys.entries()) {
+    const { key, createRevision, lease } = put
+    if (state.keys.has(key))
+      reject('version-mismatch', `${showKey(key)} exists. Delete it before you import it`)
+    if (createRevision > modRevision || modRevision > revision)
+      reject('bad-request', `${showKey(key)} must have createRevision <= modRevision <= ${revision}`)
+    if (lease !== null) getLease(state, lease, caller)
+    insertKey(state, ctx, { ...put, by: caller.name }, modRevision, place)
+  }
+  // A watch that has seen revision R asks for R + 1, so that one must be compacted, too.
+  skipTo(state, Math.max(state.revision + 2, revision + importMargin), ctx)
+  return state.revision
+}
