@@ -1,7 +1,7 @@
 #!/bin/sh
-# Installs the programs with which `npm run test:all` tries the store: etcd 3.5.16, Patroni and Kubernetes. It also
-# installs Restate, for `npm run bench -- compare`. Run it as root on Debian 12 for amd64. Kubernetes needs micromamba.
-# Debian 12's own etcd is 3.4, so etcd comes from Debian 13.
+# Installs the programs with which `npm run test:all` tries the store: etcd 3.5.16, Patroni, Kubernetes, Traefik and two
+# Python clients. It also installs Restate, for `npm run bench -- compare`. Run it as root on Debian 12 for amd64.
+# Kubernetes and Traefik need micromamba. Debian 12's own etcd is 3.4, so etcd comes from Debian 13.
 set -eu
 peers=/opt/quorate-peers
 work=$(mktemp -d)
@@ -24,7 +24,7 @@ f8f4002438e568f329276dc1010b1a474d83d25f5bfd87d9a71520324c9139a7 golang-etcd-ser
 end
 
 DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet --no-install-recommends \
-  patroni postgresql python3-etcd python3-idna
+  patroni postgresql python3-etcd python3-idna python3-etcd3 python3-etcd3gw
 
 # One of Restate's dependencies has an install script that sends telemetry.
 npm install --prefix $peers/restate --ignore-scripts --no-audit --no-fund --save-exact \
@@ -32,3 +32,4 @@ npm install --prefix $peers/restate --ignore-scripts --no-audit --no-fund --save
 
 micromamba create --yes --quiet --prefix $peers/kubernetes --channel conda-forge \
   kubernetes-server=1.34.3 kubernetes-client=1.34.3
+micromamba create --yes --quiet --prefix $peers/traefik --channel conda-forge traefik=3.7.1

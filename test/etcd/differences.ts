@@ -8,16 +8,17 @@ import type { Root } from 'protobufjs'
 import { hangLimitMs } from '../support/wait-until.ts'
 import { type Exchange, play } from './play.ts'
 
-export async function playOurs(root: Root, seed: number, count: number): Promise<Exchange[]> {
+export async function startOurs(): Promise<{ readonly url: string } & AsyncDisposable> {
   const transport = new MemoryNetwork({ nodes: [1] }).node(1)
   const options = { group: 'g', transport, voters: [1], insecure: true, limits: { deadlineMs: hangLimitMs } }
   const node = await openNode(storeService, options)
-  try {
-    await node.replica.ready()
-    return await play(await node.listen(0), root, seed, count)
-  } finally {
-    await node.close()
-  }
+  await node.replica.ready()
+  return { url: await node.listen(0), [Symbol.asyncDispose]: () => node.close() }
+}
+
+export async function playOurs(root: Root, seed: number, count: number): Promise<Exchange[]> {
+  await using ours = await startOurs()
+  return await play(ours.url, root, seed, count)
 }
 
 const errorOf = ({ answer }: Exchange): string => answer['message'] ?? answer['error'] ?? ''

@@ -12,7 +12,7 @@ import { findMissing, peers } from '../support/peers.ts'
 import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 
 const tests = suite('etcdctl')
-const missing = findMissing('etcdctl')
+const missing = findMissing('etcdctl', 'etcdutl')
 if (missing !== null) console.log(`"etcdctl" is skipped. ${missing}`)
 const test = missing === null ? tests : tests.skip
 
@@ -121,21 +121,15 @@ test('members, status, health, hashes, alarms and defragmentation', async () => 
   match(await etcdctl('user list'), /Unimplemented.*"quorate token"/)
 })
 
-test('root needs no token at the socket, and quorate restore reads the snapshot', async () => {
-  const [socket, file, dir] = ['socket', 'snapshot.db', 'restored'].map((name) => join(folder, name)) as [
-    string,
-    string,
-    string,
-  ]
+test('root needs no token at the socket, and can save a snapshot', async () => {
+  const [socket, file] = [join(folder, 'socket'), join(folder, 'snapshot.db')]
   await using _ = await openOperatorSocket(group.node(1).app, socket)
   match(
     await etcdctl(`snapshot save ${file}`, '', { ETCDCTL_ENDPOINTS: `unix://${socket}`, ETCDCTL_USER: '' }),
     /^Snapshot saved/,
   )
-  const quorate = (...args: string[]) =>
-    run(process.execPath, [...process.execArgv, 'services/quorate/src/main.ts', ...args], '', process.env)
-  match(await quorate('restore', file, dir, '--node', '1'), /new group id/)
-  match(await quorate('replay', dir, '--json'), '"a/2"')
+  const { revision } = JSON.parse(await run(peers.etcdutl, ['snapshot', 'status', '-w', 'json', file]))
+  is(revision, group.node(1).replica.part('store').state.revision)
 })
 
 test('a wrong password, no user and a foreign prefix are refused', async () => {

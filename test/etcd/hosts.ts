@@ -86,6 +86,16 @@ export class Hosts implements AsyncDisposable {
     await Promise.all([exit, this.#cluster.node(nodeid).daemon.kill('SIGKILL')])
   }
 
+  /** Restarts the service, and waits until it has a majority again. */
+  async restart(nodeid: number): Promise<void> {
+    const service = this.#services.get(nodeid) as ChildProcess
+    const exit = once(service, 'exit')
+    service.kill('SIGKILL')
+    await exit
+    this.#serve(nodeid)
+    await until('the group commits', async () => (await this.#tryQuorate(['kv', 'put', 'a', 'b'])).code === 0)
+  }
+
   async revive(nodeid: number): Promise<void> {
     await this.#cluster.heal()
     await this.#cluster.node(nodeid).daemon.start()

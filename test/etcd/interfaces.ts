@@ -31,13 +31,25 @@ function readAnswers(emitter: EventEmitter): () => Promise<Message> {
   }
 }
 
-const packages: Readonly<Record<string, string>> = { Lock: 'v3lockpb', Election: 'v3electionpb' }
+const packages: Readonly<Record<string, string>> = {
+  Lock: 'v3lockpb',
+  Election: 'v3electionpb',
+  Health: 'grpc.health.v1',
+}
 
-/** In proto3, a field with its default value means the same as a missing one. */
-const withoutDefaults = (message: Message): Message =>
-  JSON.parse(JSON.stringify(message), (_, value) =>
+/**
+ * Adds the field `bytes` unless the message has the usual encoding: fields in their order, and no default values. So two
+ * equal results had equal bytes.
+ */
+function decode(type: Type, bytes: Buffer): Message {
+  const json = JSON.stringify(
+    type.toObject(type.decode(bytes), { longs: String, enums: String, bytes: String }),
+  )
+  const message = JSON.parse(json, (_, value) =>
     ['', '0', 0, false, 'PUT'].includes(value) ? undefined : value,
   )
+  return bytes.equals(type.encode(type.fromObject(message)).finish()) ? message : { ...message, bytes: json }
+}
 
 export function openGrpc(url: string, root: Root): Interface {
   const client = new Client(new URL(url).host, credentials.createInsecure())
@@ -53,10 +65,7 @@ export function openGrpc(url: string, root: Root): Interface {
       const call = client.makeBidiStreamRequest(
         `/${full}/${name}`,
         (message: Message) => Buffer.from(input.encode(input.fromObject(message)).finish()),
-        (bytes) =>
-          withoutDefaults(
-            output.toObject(output.decode(bytes), { longs: String, enums: String, bytes: String }),
-          ),
+        (bytes) => decode(output, bytes),
       )
       const emitter = new EventEmitter()
       call.on('data', (answer) => emitter.emit('answer', answer))

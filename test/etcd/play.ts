@@ -45,8 +45,6 @@ class Player {
   #stream: Call | null = null
   /** The events of each open watch since they were last collected, by the watch's id. */
   readonly #events = new Map<string, Message[]>()
-  /** Highest revision at which an open watch begins. */
-  #latestStart = 0
 
   constructor(interfaces: Readonly<Record<Exchange['via'], Interface>>, random: Random) {
     this.#interfaces = interfaces
@@ -95,14 +93,15 @@ class Player {
     await this.#put()
     const { compacted, present } = this.#revisions
     const past = Math.max(1, compacted, present - this.#random.below(30))
-    const start = [0, past, Math.max(1, compacted), present + 1, present + 3][this.#random.below(5)] as number
+    const start = [0, past, Math.max(1, compacted), present + 1, present + 300][
+      this.#random.below(5)
+    ] as number
     const chosen = this.#random.below(4) === 0 ? { watch_id: `${100 + this.#random.below(3)}` } : {}
     const request = { create_request: { ...this.#requests.watch(), ...chosen, start_revision: `${start}` } }
     if (this.#stream === null) this.#stream = this.#interfaces.grpc.open('Watch/Watch', request)
     else this.#stream.send(request)
     const answer = await this.#readUntil(({ created }) => created)
     if (!answer['canceled']) this.#events.set(answer['watch_id'] ?? '0', [])
-    this.#latestStart = Math.max(this.#latestStart, start || present + 1)
     this.#note('grpc', 'Watch/Watch', request, answer)
   }
 
@@ -118,9 +117,8 @@ class Player {
   /** Asks for progress. Its answer must come after all events up to its revision. */
   async collectEvents(): Promise<void> {
     if (this.#events.size === 0) return
-    // etcd reports no progress while a watch begins in the future, and ignores the request while one is behind.
-    do await this.#put()
-    while (this.#revisions.present < this.#latestStart && !this.isOver)
+    // etcd ignores the request while a watch is behind.
+    await this.#put()
     const request = { progress_request: {} }
     const isProgress = ({ watch_id, header, created }: Message): boolean =>
       watch_id === '-1' && !created && Number(header.revision) >= this.#revisions.present

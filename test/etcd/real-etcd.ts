@@ -1,6 +1,6 @@
 // A real etcd of one node, and the definitions of its protocol.
 
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
@@ -25,6 +25,9 @@ export function readEtcdDefinitions(): Root {
   return root
 }
 
+export const formatFlags = (options: object): string[] =>
+  Object.entries(options).map(([name, value]) => `--${name}=${value}`)
+
 async function findFreeUrl(): Promise<string> {
   const server = createServer()
   const port = await listen(server, 0)
@@ -32,25 +35,35 @@ async function findFreeUrl(): Promise<string> {
   return `http://127.0.0.1:${port}`
 }
 
-/** @param tls further options, with which etcd also listens at `secureUrl` */
+/**
+ * @param tls further options, with which etcd also listens at `secureUrl`
+ * @param from a snapshot to restore, and the revisions to add to it
+ */
 export async function startEtcd(
   tls?: Readonly<Record<string, string>>,
+  from?: { readonly snapshot: string; readonly bump: number },
 ): Promise<{ readonly url: string; readonly secureUrl: string } & AsyncDisposable> {
   const [url, peer] = [await findFreeUrl(), await findFreeUrl()]
   const secureUrl = (await findFreeUrl()).replace('http', 'https')
+  const member = {
+    'data-dir': `${temporaryFolder('etcd')}/data`,
+    'initial-advertise-peer-urls': peer,
+    'initial-cluster': `default=${peer}`,
+  }
+  if (from !== undefined) {
+    const restore = formatFlags({ ...member, 'bump-revision': from.bump, 'mark-compacted': from.bump > 0 })
+    execFileSync(peers.etcdutl, ['snapshot', 'restore', from.snapshot, ...restore], { stdio: 'pipe' })
+  }
   const options = {
-    'data-dir': temporaryFolder('etcd'),
+    ...member,
     'listen-client-urls': tls ? `${url},${secureUrl}` : url,
     'advertise-client-urls': url,
     'listen-peer-urls': peer,
-    'initial-advertise-peer-urls': peer,
-    'initial-cluster': `default=${peer}`,
     'unsafe-no-fsync': true,
     'log-level': 'fatal',
     ...tls,
   }
-  const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
-  const child = spawn(peers.etcd, args, { stdio: 'ignore' })
+  const child = spawn(peers.etcd, formatFlags(options), { stdio: 'ignore' })
   const exit = once(child, 'exit')
   const isHealthy = () =>
     fetch(`${url}/health`).then(
