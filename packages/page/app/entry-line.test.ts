@@ -1,0 +1,70 @@
+import type { LogRecord } from '@quorate/client'
+import { test } from 'uvu'
+import { is } from 'uvu/assert'
+import { formatEntryLine } from './entry-line.ts'
+
+const format = (
+  service: string | null,
+  name: string,
+  input: unknown,
+  rest: Partial<LogRecord> = {},
+): string =>
+  formatEntryLine({
+    ...{ index: 1, place: 0, timeMs: 0, kind: 'command', node: 1, outcome: 'done', detail: null },
+    ...{ service, name, input, ...rest },
+  })
+
+const toBytes = (text: string) => ({ $bytes: Buffer.from(text).toString('hex') })
+const caller = { name: 'ann', hasShare: false }
+
+test('keys and values appear as text, and binary values in hex', () => {
+  const key = Buffer.from('größe').toString('latin1')
+  is(
+    format('store', 'put', { key, value: toBytes('a\nb'), ttlMs: 5_000, caller }),
+    'put größe = a b for 5 s by ann',
+  )
+  const success = [
+    { type: 'put', key: 'pod', value: toBytes('k8s\0') },
+    { type: 'delete', range: { from: 'old/', below: 'old0' } },
+    { $more: 3 },
+  ]
+  is(
+    format('store', 'transact', { comparisons: [{}], success, caller }),
+    'transact put pod = 6b 38 73 00, delete old/… (conditional) by ann',
+  )
+})
+
+test('locks, runs and membership changes are named', () => {
+  const wants = [
+    { lock: 'a', mode: 'exclusive' },
+    { lock: 'b', mode: 'shared' },
+  ]
+  is(format('locks', 'acquire', { session: 'ann:1', id: '1', wants }), 'acquire a, b (shared) by ann:1')
+  const ended = [
+    { run: 7, job: 'backup', spec: {} },
+    { status: 'done', result: { ok: false } },
+  ]
+  is(format('jobs', 'attempt', ended, { kind: 'effect' }), 'attempt run 7 of backup → failed')
+  const change = { joined: [], left: [{ nodeid: 3 }], members: [{ nodeid: 1 }, { nodeid: 2 }] }
+  is(format(null, 'onMembership', change, { kind: 'membership' }), 'onMembership left: 3; members: 1, 2')
+})
+
+test("a user's command shows its fields, and why it was rejected", () => {
+  const input = { name: 'lab', range: { first: 0, tags: ['a', 'b'] }, hook: null }
+  is(
+    format(null, 'createPool', input, { outcome: 'rejected', detail: { code: 'exists' } }),
+    'createPool name=lab range.first=0 range.tags=a, b (rejected: exists)',
+  )
+})
+
+test('an input of any shape gives a line', () => {
+  for (const input of [null, 7, [[]], { key: { toString: 1 }, success: [null], wants: 'x', value: [] }])
+    for (const [service, name] of [
+      ['store', 'put'],
+      ['store', 'transact'],
+      ['locks', 'acquire'],
+    ] as const)
+      is(format(service, name, input).startsWith(name), true)
+})
+
+test.run()
