@@ -41,7 +41,8 @@ export function History({
       value === null
         ? ({ method: 'DELETE' } as const)
         : ({ method: 'PUT', body: decodeValue({ value, encoding }) } as const)
-    await run(`keys/${encodeURIComponent(name)}`, { ...request, headers }, `Reverted ${name}.`)
+    const query = value === null ? '' : '?keepLease=true'
+    await run(`keys/${encodeURIComponent(name)}${query}`, { ...request, headers }, `Reverted ${name}.`)
     onReverted()
   }
   return (

@@ -269,10 +269,9 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
   const { from, setFrom, conflicts } = useConflict(entry.version, isEdited)
   const text = draft ?? entry.value
   const headers = { 'if-match': `"${from}"` }
-  // Unless the user edits `seconds`, a saved key expires at the same time as before.
   const expiresMs = entry.expiresAtMs && timeOfDay(entry.expiresAtMs)
   const secondsLeft = expiresMs === null ? '' : `${Math.max(1, Math.ceil((expiresMs - now.value) / 1000))}`
-  const lease = leaseOf(seconds ?? secondsLeft)
+  const lease = seconds === null ? '?keepLease=true' : leaseOf(seconds)
   const canSave = !isRunning && !conflicts && (isEdited || seconds !== null)
 
   const save = async (): Promise<void> => {
@@ -309,6 +308,7 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
         {expiresMs !== null && (
           <>
             , expires <Moment ms={expiresMs} />
+            {entry.lease !== undefined && ` unless its owner renews the lease ${entry.lease}`}
           </>
         )}
       </p>
@@ -331,8 +331,8 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
             Discard
           </button>
         )}
-        <LeaseField seconds={seconds ?? secondsLeft} onInput={setSeconds} />
-        {expiresMs !== null && (
+        {entry.lease === undefined && <LeaseField seconds={seconds ?? secondsLeft} onInput={setSeconds} />}
+        {entry.lease === undefined && expiresMs !== null && (
           <RoleButton needs="client" disabled={isRunning || !seconds} onClick={renew}>
             Renew
           </RoleButton>

@@ -20,17 +20,22 @@ export interface RenewInput extends DeleteInput {
 
 export interface PutInput extends DeleteInput {
   readonly value: Uint8Array
-  /** Time until the key expires, unless it is put or renewed before; `null` keeps it forever. */
-  readonly ttlMs: number | null
+  /** Time until the key expires, unless it is put or renewed before; `null` keeps it forever. `keep` keeps its lease. */
+  readonly ttlMs: number | null | 'keep'
 }
 
 export function put(state: State, input: PutInput, ctx: Context): { version: number; created: boolean } {
   const { key, value, ttlMs, caller } = input
-  const created = check(state, input, ctx) === undefined
+  const before = check(state, input, ctx)
   checkRoom(state, caller)
-  const lease = ttlMs === null ? null : addLease(state, { id: null, ttlMs, caller }, ctx, true).id
+  const lease =
+    ttlMs === 'keep'
+      ? (before?.lease ?? null)
+      : ttlMs === null
+        ? null
+        : addLease(state, { id: null, ttlMs, caller }, ctx, true).id
   new Revision(state, ctx, caller.name).put(key, value, lease)
-  return { version: state.revision, created }
+  return { version: state.revision, created: before === undefined }
 }
 
 /** Sets the lease of a key to `ttlMs` from now. The version stays, and watchers are not notified. */

@@ -11,6 +11,7 @@ import {
   type Key,
   type KeyRange,
   keyBytes,
+  leaseKey,
   leaseTimer,
   positionAt,
   type StoreState,
@@ -23,15 +24,21 @@ export function findExpiry(replica: StoreReplica, lease: bigint | null): number 
   return timeOfDay === undefined ? null : timeOfDay - replica.timeOfDayOffsetMs
 }
 
-const showEntry = (replica: StoreReplica, { key, value, modRevision, lease }: StoredKey): KeyValue =>
+const showEntry = (
+  replica: StoreReplica,
+  state: StoreState,
+  { key, value, modRevision, lease }: StoredKey,
+): KeyValue =>
   Object.assign(showName(key), showValue(value), {
     version: modRevision,
     expiresAtMs: findExpiry(replica, lease),
+    ...(lease !== null &&
+      state.leases.get(leaseKey(lease))?.isImplicit === false && { lease: leaseKey(lease) }),
   })
 
 export function findEntry(replica: StoreReplica, state: StoreState, key: string): KeyValue | null {
   const found = readKey(state, encodeKey(key))
-  return found === undefined ? null : showEntry(replica, found)
+  return found === undefined ? null : showEntry(replica, state, found)
 }
 
 const cursorOf = (pattern: RegExp): z.ZodOptional<z.ZodString> =>
@@ -77,7 +84,7 @@ export function* listKeys(
   for (const found of scanKeys(state, selection))
     yield found && [
       `${selection.revision}.${keyBytes(found.key).toString('base64url')}`,
-      showEntry(replica, found),
+      showEntry(replica, state, found),
     ]
 }
 

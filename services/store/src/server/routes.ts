@@ -31,6 +31,8 @@ const ttlMs = z.coerce
   .max(ttlMsMax)
   .describe('Time until the key expires, in milliseconds')
 
+const keepLease = z.stringbool().default(false).describe('True: the key stays attached to its current lease')
+
 /** A request without a body puts an empty value. */
 const value = z.preprocess((given) => given ?? Buffer.alloc(0), z.custom<Buffer>().meta({ type: 'string' }))
 
@@ -78,7 +80,10 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
         summary: 'Sets the value of a key to the body. With ttlMs, the key expires',
         consumes: ['text/plain'],
         params: keyPath,
-        querystring: strict({ ttlMs: ttlMs.optional() }),
+        querystring: strict({ ttlMs: ttlMs.optional(), keepLease }).refine(
+          ({ ttlMs, keepLease }) => ttlMs === undefined || !keepLease,
+          'ttlMs and keepLease exclude each other. Give only one of them',
+        ),
         body: value,
         headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },
@@ -90,7 +95,8 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
       const { params, query, body } = request
       const key = params['*']
       checkValue(node, body)
-      const put = { ...readTarget(request), value: body, ttlMs: query.ttlMs ?? null }
+      const ttlMs = query.keepLease ? 'keep' : (query.ttlMs ?? null)
+      const put = { ...readTarget(request), value: body, ttlMs } as const
       const { version, created } = await node.submitFor(request).put(put)
       reply.code(created ? 201 : 200).header('etag', tagOf(version))
       return { key, version }

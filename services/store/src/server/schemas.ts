@@ -95,7 +95,15 @@ export const importedLease = strict({
 }).meta({ title: 'ImportedLease', description: 'A lease as an etcd has it' })
 
 export const keyValue = z
-  .object({ ...contentFields, version, expiresAtMs })
+  .object({
+    ...contentFields,
+    version,
+    expiresAtMs,
+    lease: z
+      .string()
+      .optional()
+      .describe("Id of the key's lease in hex. Present if a client of etcd's API granted it"),
+  })
   .meta({ title: 'KeyValue', description: 'A key as the store returns it' })
 
 export const keyPage = z
