@@ -40,6 +40,7 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'other-permissions': 'The identity exists with another role or other prefixes.',
   outdated: '`quorate fenced`: the node may have started again since this fencing.',
   'port-closed': 'TLS is enabled, but the node cannot open its port.',
+  'wrong-node': 'The request is for another node. Send it to that node.',
   'read-only': 'The node reads this setting from a file. Change it there.',
   refused: 'The change of the voters or the `force` would do harm, or is needless. The message says why.',
   'run-ended': 'The run has ended or was given up. End its handler.',

@@ -144,4 +144,10 @@ test('a stream that is refused for lack of a valid token is not restarted', asyn
   equal([error.code, asked.length], ['unauthorized', 1])
 })
 
+test('a request for one node does not fail over', async () => {
+  const { requests, asked, a } = await stage({ a: [dead], b: [json(200, {})] })
+  is((await failureOf(requests.ask('settings', { only: a }))).code, 'unavailable')
+  equal(asked, ['GET a/settings'])
+})
+
 test.run()

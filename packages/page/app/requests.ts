@@ -8,6 +8,8 @@ import { askMajority, askOnce, follow, Nodes, pause, type Request, resultOf } fr
 /** The default method is GET, and POST for an operation. */
 export interface RequestOptions extends Partial<Pick<Request, 'method' | 'headers' | 'body'>> {
   readonly signal?: AbortSignal
+  /** URL of the only node that may receive the request. Default: the request fails over. */
+  readonly only?: string
 }
 
 /** A listener of server-sent events. */
@@ -81,18 +83,19 @@ export class Requests {
    * @throws {ServiceError} the request was refused. `unavailable`: no node could serve it. If a node has said why, its
    * refusal is the `cause`
    */
-  async ask<T>(target: string, { signal, ...options }: RequestOptions = {}): Promise<T> {
+  async ask<T>(target: string, { signal, only, ...options }: RequestOptions = {}): Promise<T> {
     const first = this.url.peek()
     const request = { ...toRequest(target), ...options }
     const isCommand = request.method !== 'GET' && !target.startsWith('queries/')
+    const urls = only === undefined ? this.#urls() : [only]
     const asked = isCommand
-      ? askOnce(this.#openNodes({ deadlineMs: answerMs }), request, { signal })
-      : this.#openNodes().ask(() => request, { signal })
+      ? askOnce(this.#openNodes({ deadlineMs: answerMs }, urls), request, { signal })
+      : this.#openNodes({}, urls).ask(() => request, { signal })
     const answer = await asked.catch((error) => {
-      throw error instanceof ServiceError ? reword(error, isCommand) : error
+      throw error instanceof ServiceError ? reword(error, isCommand, only) : error
     })
     // Meanwhile, another request may have moved the page to another node.
-    if (this.url.peek() === first) this.use(answer.node.url)
+    if (only === undefined && this.url.peek() === first) this.use(answer.node.url)
     return target.includes('#') ? resultOf<{ readonly result: T }>(answer).result : resultOf(answer)
   }
 
@@ -137,8 +140,11 @@ export class Requests {
   }
 
   /** In a browser, this costs nothing and needs no `close`: the browser owns the connections. */
-  #openNodes(options: { readonly silenceMs?: number; readonly deadlineMs?: number } = {}): Nodes {
-    return new Nodes(this.#urls(), {
+  #openNodes(
+    options: { readonly silenceMs?: number; readonly deadlineMs?: number } = {},
+    urls = this.#urls(),
+  ): Nodes {
+    return new Nodes(urls, {
       token: this.token.peek() ?? undefined,
       answerMs,
       deadlineMs: 0,
@@ -155,10 +161,11 @@ function toRequest(target: string): Request {
 }
 
 /** Replaces the client's list of what each node did by a sentence for the user. */
-function reword(error: ServiceError, isCommand: boolean): ServiceError {
+function reword(error: ServiceError, isCommand: boolean, only: string | undefined): ServiceError {
   const { code, outcome, cause } = error
   if (code !== 'unavailable' && outcome !== 'unknown') return error
-  const refusal = cause instanceof ServiceError ? cause.message : 'No node answers.'
+  const silence = only === undefined ? 'No node answers.' : `The node does not respond at ${only}.`
+  const refusal = cause instanceof ServiceError ? cause.message : silence
   const doubt = 'The change may have been made, but no node has confirmed it. Check before you try again.'
   return new ServiceError(code, isCommand && outcome === 'unknown' ? doubt : refusal, { outcome, cause })
 }

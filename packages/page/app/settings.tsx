@@ -128,11 +128,14 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
   const [entry, setEntry] = useState('')
   const [value, setValue] = useState(`${setting.value ?? ''}`)
   const { run, error, isRunning } = useCommand()
+  // The page may move to another node while the dialog is open.
+  const [url] = useState(nodes.url.peek())
   const name = isPattern(setting) ? setting.name.slice(0, -1) + entry : setting.name
   const send = async (options: Parameters<typeof run>[1]): Promise<void> => {
     const done = (saved: Setting): string =>
       `${name} is ${formatValue(saved, saved.value)} on ${saved.node === null ? 'all nodes' : `node ${saved.node}`}.`
-    if (await run(`settings/${encodeURIComponent(name)}`, options, done)) onClose()
+    const [query, pin] = setting.node === null ? ['', {}] : [`?node=${setting.node}`, { only: url }]
+    if (await run(`settings/${encodeURIComponent(name)}${query}`, { ...options, ...pin }, done)) onClose()
   }
   return (
     <Dialog title={setting.name} onClose={onClose}>

@@ -3,6 +3,7 @@
 import type { Setting } from '@quorate/client'
 import { z } from 'zod'
 import { allow } from '../access/rules.ts'
+import { RequestError } from '../http/failures.ts'
 import { failures, type Routes, stale, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 
@@ -55,12 +56,28 @@ const setting = z
 
 const params = strict({ name: z.string().max(255).describe('Name of the setting, such as http.deadlineMs') })
 
+const querystring = strict({
+  node: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .optional()
+    .describe('Id of the node to change. Any other node rejects the request'),
+})
+
 /** A value of Corosync's map has at most 16 KiB, and a character has up to three bytes. */
 const givenText = z.string().max(4_096)
 
 export function settingRoutes(app: Routes, node: ServiceNode): void {
   const { settings } = node
   const response = { 200: setting, ...failures }
+  /** A client that fails over, or a load balancer, can deliver a request to any node. */
+  const checkNode = (meant: number | undefined): void => {
+    const { nodeid } = node.replica.status.self
+    if (meant === undefined || meant === nodeid) return
+    const message = `This change is for node ${meant}, but node ${nodeid} received it. Send it to node ${meant}`
+    throw new RequestError(409, 'wrong-node', message)
+  }
 
   app.get(
     '/settings',
@@ -98,6 +115,7 @@ export function settingRoutes(app: Routes, node: ServiceNode): void {
       schema: {
         summary: 'Changes a setting of the group, or of this node until its Corosync restarts',
         params,
+        querystring,
         body: strict({
           value: z
             .union([z.number(), z.boolean(), givenText])
@@ -108,15 +126,21 @@ export function settingRoutes(app: Routes, node: ServiceNode): void {
       ...allow('operator', 'unrestricted'),
       audit: ['value'],
     },
-    ({ params, body, identity }) => settings.change(params.name, body.value, identity.name),
+    ({ params, query, body, identity }) => {
+      checkNode(query.node)
+      return settings.change(params.name, body.value, identity.name)
+    },
   )
 
   app.delete(
     '/settings/:name',
     {
-      schema: { summary: 'Restores the default of a setting', params, response },
+      schema: { summary: 'Restores the default of a setting', params, querystring, response },
       ...allow('operator', 'unrestricted'),
     },
-    ({ params, identity }) => settings.change(params.name, undefined, identity.name),
+    ({ params, query, identity }) => {
+      checkNode(query.node)
+      return settings.change(params.name, undefined, identity.name)
+    },
   )
 }
