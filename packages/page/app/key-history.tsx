@@ -3,6 +3,7 @@
 import { decodeValue, type KeyRevision } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { formatHex, isBinary, toBytes } from './binary.ts'
 import { Difference, Moment, Problem, SureButton } from './components.tsx'
 import { bytes } from './format.ts'
 import { useAnswer, useCommand } from './group.ts'
@@ -10,8 +11,6 @@ import { store } from './operations.ts'
 import { readPages } from './paged-rows.tsx'
 
 const shownAtFirst = 20
-
-export const countBytes = (base64: string): number => atob(base64).length
 
 export function History({
   name,
@@ -69,7 +68,7 @@ export function History({
                   <Moment ms={change.timeMs} />
                 </span>
               </p>
-              {before?.encoding && change.encoding ? (
+              {hasBytes(before) && hasBytes(change) ? (
                 <p class="hint">{showContent(change)}</p>
               ) : (
                 <Difference before={showContent(before ?? absent)} after={showContent(change)} />
@@ -98,7 +97,12 @@ function describe({ value, created, by }: KeyRevision): string {
   return created ? 'created' : 'changed'
 }
 
+const hasBytes = ({ value, encoding }: Content = absent): boolean =>
+  value !== null && isBinary({ value, encoding })
+
 function showContent({ value, encoding }: Content): string | undefined {
   if (value === null) return undefined
-  return encoding === undefined ? value : `(${bytes(countBytes(value))} of binary data)`
+  if (!isBinary({ value, encoding })) return value
+  const content = toBytes({ value, encoding })
+  return `${formatHex(content)} (${bytes(content.length)})`
 }

@@ -1,43 +1,32 @@
+import type { FolderItem } from '@quorate/client'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { foldersOf, rowsOf } from './key-tree.ts'
+import { type Folders, foldersOf, listRows } from './key-tree.ts'
 
-const keys = ['app', 'app-2', 'app/db/host', 'app/db/pool', 'app/size', 'jobs/', 'jobs/a', '/x']
+const key = (key: string): FolderItem => ({ type: 'key', key, version: 1, preview: { value: '' } })
+const folder = (key: string): FolderItem => ({ type: 'folder', key, count: 1 })
 
-/** Returns each row as text: its level, its name, and for a folder the number of its keys. */
-const drawn = (isOpen: (folder: string) => boolean): string[] =>
-  rowsOf([...keys].sort(), isOpen).map(
-    ({ level, name, folder }) => `${' '.repeat(level - 1)}${name}${folder ? ` ${folder.keys}` : ''}`,
-  )
+const folders: Folders = new Map([
+  ['', { items: [folder('app/'), key('top')], cursor: null }],
+  ['app/', { items: [key('app/'), folder('app/db/')], cursor: 'next' }],
+  ['app/db/', { items: [key('app/db/host')], cursor: null }],
+])
 
-test('folders that are closed hide their keys', () => {
-  equal(
-    drawn(() => false),
-    ['/ 1', 'app', 'app-2', 'app/ 3', 'jobs/', 'jobs/ 1'],
-  )
-})
+const draw = (...open: readonly string[]): string[] =>
+  listRows(folders, (each) => open.includes(each)).map(({ level, name }) => ' '.repeat(level - 1) + name)
 
-test('open folders show their keys and folders', () => {
-  equal(
-    drawn((folder) => folder === 'app/'),
-    ['/ 1', 'app', 'app-2', 'app/ 3', ' db/ 2', ' size', 'jobs/', 'jobs/ 1'],
-  )
-  equal(
-    drawn((folder) => folder.startsWith('app/')),
-    ['/ 1', 'app', 'app-2', 'app/ 3', ' db/ 2', '  host', '  pool', ' size', 'jobs/', 'jobs/ 1'],
-  )
+test('open folders show their items, and offer more if they are incomplete', () => {
+  equal(draw('app/', 'app/db/'), ['app/', ' app/', ' db/', '  host', ' Show more …', 'top'])
 })
 
 test('a closed folder hides the open ones in it', () => {
-  equal(
-    drawn((folder) => folder === 'app/db/'),
-    drawn(() => false),
-  )
+  equal(draw('app/db/'), ['app/', 'top'])
 })
 
 test('foldersOf lists the folders that contain a key, the outermost first', () => {
   equal(foldersOf('app/db/host'), ['app/', 'app/db/'])
-  for (const key of ['version', 'jobs/']) equal(foldersOf(key), [])
+  equal(foldersOf('jobs/'), ['jobs/'])
+  equal(foldersOf('version'), [])
 })
 
 test.run()

@@ -1,208 +1,38 @@
 // The keys of the configuration store: a tree of names, an editor for values, and the history of each key.
 
-import type { KeyChange, KeyValue } from '@quorate/client'
+import type { KeyValue } from '@quorate/client'
 import type { JSX } from 'preact'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
+import { formatHexDump, isBinary, toBytes } from './binary.ts'
 import {
   Conflict,
   EditorForm,
-  Empty,
   Moment,
   Problem,
   RoleButton,
-  Search,
   Split,
   SureButton,
   useConflict,
 } from './components.tsx'
-import { bytes, number } from './format.ts'
-import {
-  isRestricted,
-  leaseNews,
-  mayUse,
-  now,
-  prefixesOf,
-  refusalOf,
-  timeOfDay,
-  useAnswer,
-  useCommand,
-  useEvents,
-} from './group.ts'
-import { countBytes, History } from './key-history.tsx'
-import { foldersOf, type KeyRow, rowsOf } from './key-tree.ts'
-import { store } from './operations.ts'
-import { Rows } from './rows.tsx'
+import { bytes } from './format.ts'
+import { leaseNews, mayUse, now, prefixesOf, refusalOf, timeOfDay, useAnswer, useCommand } from './group.ts'
+import { History } from './key-history.tsx'
+import { KeyList, useKeyTree } from './key-list.tsx'
 import { ValueField } from './value-field.tsx'
 
 export function Keys(): JSX.Element {
   const name = subject.value
-  const [text, setText] = useState('')
-  const listing = useKeys(text)
+  const tree = useKeyTree()
+  const row = tree.rows?.find(({ type, key }) => type === 'key' && key === name)
   const details =
     route.value[0] === 'new-key' ? (
       <NewKey key={name} folder={name} />
     ) : name === '' ? null : (
-      <KeyView key={name} name={name} version={listing.known?.get(name)?.version} />
+      <KeyView key={name} name={name} version={row?.type === 'key' ? row.version : undefined} />
     )
-  return (
-    <Split back="#/keys" list={<KeyTree {...listing} text={text} onSearch={setText} />} details={details} />
-  )
+  return <Split back="#/keys" list={<KeyList tree={tree} />} details={details} />
 }
-
-interface Known {
-  readonly version: number
-  /** The beginning of the value. */
-  readonly preview: string
-}
-
-interface Listing {
-  /** `null` until the keys have arrived. */
-  readonly known: ReadonlyMap<string, Known> | null
-  /** True if the store is too large for the page. The search then selects keys by their beginning. */
-  readonly isLarge: boolean
-  /** True if `known` has only the first keys, and does not follow their changes. */
-  readonly isCut: boolean
-}
-
-const previewLength = 100
-const updateMs = 500
-
-/** The page reads no further key after this many, or after this many characters of their values. */
-const listed = { keysMax: 10_000, lengthMax: 32_000_000 }
-
-/** Returns all keys, and follows their changes. In a large store, returns only keys that begin with `text`. */
-function useKeys(text: string): Listing {
-  const [known, setKnown] = useState<Listing['known']>(null)
-  const [isLarge, setIsLarge] = useState(false)
-  const [cutPrefix, setCutPrefix] = useState<string | null>(null)
-  const prefix = isLarge ? text : ''
-  const isCut = cutPrefix === prefix
-  const arriving = useRef({ keys: new Map<string, Known>(), length: 0, isCurrent: false })
-  const timer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
-  const update = (): void => {
-    timer.current = undefined
-    setKnown(new Map(arriving.current.keys))
-  }
-  const apply = (change: KeyChange): void => {
-    const stream = arriving.current
-    const isFull = (): boolean => stream.keys.size > listed.keysMax || stream.length > listed.lengthMax
-    if (isFull()) return
-    if (change.type === 'put') {
-      const { key, value, encoding, version } = change
-      stream.keys.set(key, { version, preview: encoding ? 'binary' : value.slice(0, previewLength) })
-      if (!stream.isCurrent) stream.length += value.length
-    }
-    if (change.type === 'delete') stream.keys.delete(change.key)
-    // `current` means that the node has sent all changes so far.
-    if (change.type === 'current') {
-      stream.isCurrent = true
-      timer.current ??= setTimeout(update, updateMs)
-    }
-    if (!isFull()) return
-    update()
-    setIsLarge(true)
-    setCutPrefix(prefix)
-  }
-  useEvents(isCut ? null : store.watch('changes', { prefix }), {
-    open() {
-      // The page continues to show the old list until this stream has sent all keys.
-      clearTimeout(timer.current)
-      timer.current = undefined
-      arriving.current = { keys: new Map(), length: 0, isCurrent: false }
-      setCutPrefix(null)
-    },
-    event(name, changes: readonly KeyChange[]) {
-      if (name === 'item') for (const change of changes) apply(change)
-    },
-  })
-  return { known, isLarge, isCut }
-}
-
-function KeyTree({
-  known,
-  isLarge,
-  isCut,
-  text,
-  onSearch,
-}: Listing & { readonly text: string; onSearch(text: string): void }): JSX.Element {
-  const key = route.value[0] === 'keys' ? subject.value : ''
-  const [open, setOpen] = useState<ReadonlySet<string>>(new Set())
-  const [cursor, setCursor] = useState<string | null>(null)
-  useEffect(() => {
-    setOpen((before) => new Set([...before, ...foldersOf(key)]))
-    if (key !== '') setCursor(`key ${key}`)
-  }, [key])
-  const keys = useMemo(() => [...(known?.keys() ?? [])].sort(), [known])
-  const rows = useMemo(() => {
-    const found = text === '' ? keys : keys.filter((each) => each.toLowerCase().includes(text.toLowerCase()))
-    return rowsOf(found, (folder) => text !== '' || open.has(folder))
-  }, [keys, text, open])
-  const toggle = ({ path }: KeyRow): void =>
-    setOpen(
-      (before) => new Set(before.has(path) ? [...before].filter((each) => each !== path) : [...before, path]),
-    )
-  const folder = /^\w+ (.*\/)?/.exec(cursor ?? '')?.[1] ?? ''
-  const select = (row: KeyRow, byKey: boolean): void => {
-    setCursor(idOf(row))
-    if (row.folder === null) show(linkToSubject('keys', row.path), byKey)
-  }
-  return (
-    <>
-      <div class="tools">
-        <Search
-          label={`Keys whose names ${isLarge ? 'begin with' : 'contain'}`}
-          hint={isLarge ? 'Begins with' : 'Search'}
-          text={text}
-          onInput={onSearch}
-        />
-        <RoleButton needs="client" onClick={() => show(linkToSubject('new-key', folder))}>
-          New key
-        </RoleButton>
-      </div>
-      {isCut && (
-        <p class="hint">
-          These are only the first keys, and the list is not updated. Search for the beginning of a key.
-        </p>
-      )}
-      {known && (
-        <Rows
-          label="Keys"
-          empty={
-            text === '' ? (
-              <Empty
-                title={isRestricted.value ? 'No key has one of your prefixes' : 'The store is empty'}
-                command={`quorate kv put ${prefixesOf('keys')[0] || 'app/'}size 10`}
-              >
-                <a href="#/new-key">Create the first key</a> here, or in a shell:
-              </Empty>
-            ) : (
-              `No key ${isLarge ? 'begins with' : 'contains'} “${text}”.`
-            )
-          }
-          items={rows}
-          keyOf={idOf}
-          selected={cursor}
-          onSelect={select}
-          onToggle={toggle}
-          branchOf={({ level, folder }) => ({ level, isOpen: folder?.isOpen ?? null })}
-        >
-          {({ path, name, folder }) => (
-            <>
-              <span class="name" title={path}>
-                {name}
-              </span>
-              <span class="value">{folder === null ? known.get(path)?.preview : number(folder.keys)}</span>
-            </>
-          )}
-        </Rows>
-      )}
-    </>
-  )
-}
-
-/** Distinguishes a key from a folder with the same path. */
-const idOf = ({ path, folder }: KeyRow): string => `${folder === null ? 'key' : 'folder'} ${path}`
 
 const pathOf = (key: string): string => `keys/${encodeURIComponent(key)}`
 
@@ -217,7 +47,7 @@ function KeyView({
   const { data: entry, error } = useAnswer<KeyValue>(pathOf(name), `${version} ${saves} ${leaseNews.value}`)
   const isMissing = error?.code === 'not-found'
   const onSaved = (): void => setSaves((count) => count + 1)
-  const Value = entry?.encoding === undefined ? Editor : BinaryValue
+  const Value = entry && isBinary(entry) ? BinaryValue : Editor
   return (
     <>
       <header>
@@ -231,9 +61,12 @@ function KeyView({
   )
 }
 
-/** A text field would destroy a value that is not UTF-8. */
+const dumpedBytesMax = 16_384
+
+/** Shows a value in hex. A text field would destroy it. */
 function BinaryValue({ entry, onSaved }: { readonly entry: KeyValue; onSaved(): void }): JSX.Element {
-  const { key, value, version } = entry
+  const { key, version } = entry
+  const value = toBytes(entry)
   const { run, error, isRunning } = useCommand()
   const remove = async (): Promise<void> => {
     const headers = { 'if-match': `"${version}"` }
@@ -241,12 +74,14 @@ function BinaryValue({ entry, onSaved }: { readonly entry: KeyValue; onSaved(): 
   }
   return (
     <div class="editor">
+      <pre class="hex">{formatHexDump(value.subarray(0, dumpedBytesMax), innerWidth < 1_300 ? 8 : 16)}</pre>
       <p>
         The value is not text. Read it with <code>quorate kv get</code>, and change it with{' '}
         <code>quorate kv put</code>.
       </p>
       <p class="hint">
-        Version {version}, {bytes(countBytes(value))}
+        Version {version}, {bytes(value.length)}
+        {value.length > dumpedBytesMax && `, of which the first ${bytes(dumpedBytesMax)} are shown`}
       </p>
       <Problem error={error} />
       <footer>

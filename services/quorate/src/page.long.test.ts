@@ -1,7 +1,6 @@
 // The web page in a real browser, on three nodes of this process.
 
 import { hostname } from 'node:os'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { decodeValue, LockClient, type Status, StoreClient } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
 import type { Route } from 'playwright-core'
@@ -236,16 +235,10 @@ test('the list of keys stays complete while the page moves to another node', asy
   const page = await context.show('keys')
   const key = page.getByRole('treeitem', { name: 'listed' })
   await key.waitFor()
-  await page.clock.install()
-  await put(context, 'listed', '2')
-  // Give the page time to receive the change. The page updates the list a moment later.
-  await sleep(100)
   // The next node has sent no keys yet.
-  const moved = page.waitForResponse(/watch/)
-  await page.route(/watch/, (route) => route.fulfill({ contentType: 'text/event-stream', body: ':\n\n' }))
+  const asked = new Promise((resolve) => page.route(`${context.group.url(2)}/queries/store/folder`, resolve))
   await page.getByLabel('Node that answers').selectOption('2')
-  await moved
-  await page.clock.runFor(1_000)
+  await asked
   is(await key.count(), 1)
 })
 
@@ -445,25 +438,6 @@ test('no tab is wider than a phone', async ({ show }) => {
     await page.locator('main .panel').first().waitFor()
     is(await page.evaluate('document.documentElement.scrollWidth'), 360, tab)
   }
-})
-
-test('if the store is too large for the page, a search finds keys by their beginning', async ({
-  group,
-  show,
-}) => {
-  await using client = new StoreClient({ urls: [group.url(1)], ...patience })
-  await client.putAll(Array.from({ length: 10_000 }, (_, place) => ({ key: `many/${place}`, value: '' })))
-  await client.put('the-last', '')
-  const page = await show('keys')
-  const [hint, last] = [
-    page.getByText('These are only the first'),
-    page.getByRole('treeitem', { name: 'the-last' }),
-  ]
-  await hint.waitFor()
-  is(await last.count(), 0)
-  await page.getByPlaceholder('Begins with').fill('the-')
-  await last.waitFor()
-  is(await hint.count(), 0)
 })
 
 test('the page asks for a token, and says what the role of this token does not permit', async (context) => {

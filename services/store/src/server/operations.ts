@@ -8,10 +8,20 @@ import { keysPerRequestLimit, requestBytesLimit } from '../machine/config.ts'
 import type { store } from '../machine/machine.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
+import { listFolder } from './folders.ts'
 import { callerOf, KeyScope } from './key-scope.ts'
 import { checkValue, type KeyValueStore, type StoreNode } from './key-value-store.ts'
-import { findEntry, historyCursor, listCursor, listHistory, listKeys, parseListCursor } from './pages.ts'
 import {
+  findEntry,
+  folderCursor,
+  historyCursor,
+  listCursor,
+  listHistory,
+  listKeys,
+  parseListCursor,
+} from './pages.ts'
+import {
+  folderItem,
   importedKey,
   importedLease,
   importedRevision,
@@ -25,6 +35,7 @@ import {
   keyValue,
   prefix,
   revision,
+  searchText,
   version,
 } from './schemas.ts'
 import { readContent } from './texts.ts'
@@ -190,6 +201,19 @@ export const operations = {
       })
       return { revision, ...page }
     },
+  }),
+
+  folder: define.query({
+    summary:
+      'Lists the keys that start with a prefix, with one item for each subfolder. A slash ends a folder',
+    role: 'reader',
+    names: 'scoped',
+    input: strict({ prefix, text: searchText, ...pageFields, cursor: folderCursor }).prefault({}),
+    result: pageOf(folderItem),
+    run: (input, call) =>
+      call.page(input, (state) =>
+        listFolder(state, new KeyScope(call.identity), { ...input, prefix: encodeKey(input.prefix) }),
+      ),
   }),
 
   history: define.query({

@@ -51,6 +51,9 @@ const cursorOf = (pattern: RegExp): z.ZodOptional<z.ZodString> =>
 /** The revision of the list, and the last key of the previous page. */
 export const listCursor = cursorOf(/^[1-9]\d{0,15}\.[\w-]+$/)
 
+/** The first key of the page. */
+export const folderCursor = cursorOf(/^[\w-]+$/)
+
 /** The version of the last change of the previous page. */
 export const historyCursor = cursorOf(/^[1-9]\d{0,15}$/)
 

@@ -113,6 +113,27 @@ export const keyPage = z
   })
   .meta({ title: 'KeyPage', description: 'A part of a list of keys' })
 
+export const searchText = text
+  .max(keyBytesMax)
+  .default('')
+  .describe('Lists instead the keys of all subfolders whose names contain this string, ignoring case')
+
+export const folderItem = z
+  .discriminatedUnion('type', [
+    z.object({
+      type: z.literal('key'),
+      ...nameFields,
+      version,
+      preview: z.object({ value: z.string(), encoding }).describe('The first 100 bytes of the value'),
+    }),
+    z.object({
+      type: z.literal('folder'),
+      key: z.string().describe('Prefix of its keys, which ends with a slash'),
+      count: z.number().describe('Number of its keys, including those in its subfolders'),
+    }),
+  ])
+  .meta({ title: 'FolderItem', description: 'A key or a subfolder' })
+
 export const keyRevision = z
   .object({
     version,

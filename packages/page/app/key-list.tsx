@@ -1,0 +1,120 @@
+// The tree of keys. The page loads only the open folders, so the size of the store does not matter.
+
+import type { FolderItem } from '@quorate/client'
+import type { JSX } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { linkToSubject, route, show, subject } from './address.ts'
+import { formatHex, isBinary, toBytes } from './binary.ts'
+import { Empty, Problem, RoleButton, Search } from './components.tsx'
+import { number } from './format.ts'
+import { isRestricted, prefixesOf, useLastAnswer, useNews, usePulse } from './group.ts'
+import { type Folders, foldersOf, type KeyRow, listRows } from './key-tree.ts'
+import { store } from './operations.ts'
+import { readPages } from './paged-rows.tsx'
+import { Rows } from './rows.tsx'
+
+const pageSize = 500
+
+/** Returns the rows of the tree, and the functions that change which rows it has. */
+export function useKeyTree() {
+  const [text, setText] = useState('')
+  const [open, setOpen] = useState<ReadonlySet<string>>(new Set())
+  /** Number of items to load, for each folder in which the user has asked for more. */
+  const [limits, setLimits] = useState<ReadonlyMap<string, number>>(new Map())
+  const findLimit = (folder: string): number => limits.get(folder) ?? pageSize
+  const isOpen = (folder: string): boolean => open.has(folder)
+  const visible = ['', ...[...open].filter((folder) => text === '' && foldersOf(folder).every(isOpen))]
+  // A watch would send every change of the store with its value. A search reads all names, so it is not polled.
+  const [pulse, commands] = [usePulse(), useNews(null)]
+  const { data, error } = useLastAnswer<Folders>(
+    JSON.stringify([text, visible, [...limits]]),
+    text === '' ? pulse : commands,
+    async (_, signal) => {
+      const load = async (prefix: string) => {
+        const target = (page: object): string =>
+          store.query('folder', { ...page, prefix, text, limit: pageSize })
+        return [prefix, await readPages<FolderItem>(target, findLimit(prefix), signal)] as const
+      }
+      return new Map(await Promise.all(visible.map(load)))
+    },
+  )
+  return {
+    ...{ rows: data && listRows(data, isOpen), error, text, setText, isOpen, setOpen },
+    showMore: (folder: string) => setLimits(new Map(limits).set(folder, findLimit(folder) + pageSize)),
+  }
+}
+
+export function KeyList({ tree }: { readonly tree: ReturnType<typeof useKeyTree> }): JSX.Element {
+  const { rows, text, setOpen } = tree
+  const key = route.value[0] === 'keys' ? subject.value : ''
+  const [cursor, setCursor] = useState<string | null>(null)
+  useEffect(() => {
+    setOpen((before) => new Set([...before, ...foldersOf(key)]))
+    if (key !== '') setCursor(`key ${key}`)
+  }, [key])
+  const toggle = ({ key }: KeyRow): void =>
+    setOpen(
+      (before) => new Set(before.has(key) ? [...before].filter((each) => each !== key) : [...before, key]),
+    )
+  const folder = /^\w+ (.*\/)?/.exec(cursor ?? '')?.[1] ?? ''
+  const select = (row: KeyRow, byKey: boolean): void => {
+    // The row `more` moves down, and the view must not follow it.
+    if (row.type === 'more') tree.showMore(row.key)
+    else setCursor(idOf(row))
+    if (row.type === 'key') show(linkToSubject('keys', row.key), byKey)
+  }
+  return (
+    <>
+      <div class="tools">
+        <Search label="Keys whose names contain" text={text} onInput={tree.setText} />
+        <RoleButton needs="client" onClick={() => show(linkToSubject('new-key', folder))}>
+          New key
+        </RoleButton>
+      </div>
+      <Problem error={tree.error} />
+      {rows && (
+        <Rows
+          label="Keys"
+          empty={
+            text === '' ? (
+              <Empty
+                title={isRestricted.value ? 'No key has one of your prefixes' : 'The store is empty'}
+                command={`quorate kv put ${prefixesOf('keys')[0] || 'app/'}size 10`}
+              >
+                <a href="#/new-key">Create the first key</a> here, or in a shell:
+              </Empty>
+            ) : (
+              `No key contains “${text}”.`
+            )
+          }
+          items={rows}
+          keyOf={idOf}
+          selected={cursor}
+          onSelect={select}
+          onToggle={toggle}
+          branchOf={({ level, type, key }) => ({
+            level,
+            isOpen: type === 'folder' ? tree.isOpen(key) : null,
+          })}
+        >
+          {(row) => (
+            <>
+              <span class="name" title={row.key}>
+                {row.name}
+              </span>
+              <span class="value">{summarize(row)}</span>
+            </>
+          )}
+        </Rows>
+      )}
+    </>
+  )
+}
+
+/** Distinguishes a key from a folder with the same name, and keys that differ only in bytes that are not UTF-8. */
+const idOf = (row: KeyRow): string => `${row.type} ${(row.type === 'key' && row.keyBase64) || row.key}`
+
+function summarize(row: KeyRow): string {
+  if (row.type !== 'key') return row.type === 'folder' ? number(row.count) : ''
+  return isBinary(row.preview) ? formatHex(toBytes(row.preview)) : row.preview.value
+}
