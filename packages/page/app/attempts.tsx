@@ -5,6 +5,7 @@ import type { ResultOf } from '@quorate/client/base'
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { At, Search } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { number, timeTaken } from './format.ts'
 import { now, useEvents } from './group.ts'
 import { words } from './job-words.ts'
@@ -40,7 +41,7 @@ function useOutput(run: number): Output {
 /** The newest attempt comes first, and is open. */
 export function Attempts({ run: { id, attempts } }: { readonly run: RunDetails }): JSX.Element {
   const output = useOutput(id)
-  const [search, setSearch] = useState('')
+  const [search, setSearch] = useKept(`output search ${id}`, '')
   return (
     <section class="attempts">
       <header class="search">

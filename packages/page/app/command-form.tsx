@@ -2,6 +2,7 @@
 
 import type { JSX } from 'preact'
 import { useId, useState } from 'preact/hooks'
+import { linkTo } from './address.ts'
 import {
   buildInput,
   type InputField,
@@ -11,6 +12,7 @@ import {
   type Texts,
 } from './command-input.ts'
 import { EditorForm, Problem } from './components.tsx'
+import { useDraft } from './drafts.tsx'
 import { brief, full, number } from './format.ts'
 import { type Answer, refusalOf, status, useAnswer, useCommand } from './group.ts'
 import { findJsonProblem, ValueField } from './value-field.tsx'
@@ -47,7 +49,10 @@ export function CommandForm({
 }: {
   readonly command: ExposedCommand
 }): JSX.Element {
-  const [texts, setTexts] = useState<Texts>(new Map())
+  const draft = useDraft<{ texts: Texts }>(linkTo('command', name), `command ${name}`)
+  /** The form continues to show what was submitted last. */
+  const [submitted, setSubmitted] = useState<Texts>(new Map())
+  const { texts = submitted } = draft.edits
   const [answer, setAnswer] = useState<{ readonly result?: unknown }>()
   const { run, error, isRunning } = useCommand()
   const fields = schema === undefined ? [] : listFields(schema)
@@ -63,6 +68,8 @@ export function CommandForm({
     setAnswer(undefined)
     void run(`commands/${name}`, { method: 'POST', ...body }, (given: object) => {
       setAnswer(given)
+      setSubmitted(texts)
+      draft.markSaved()
       return `Applied ${name}.`
     })
   }
@@ -77,7 +84,7 @@ export function CommandForm({
           key={nameField(field.path)}
           field={field}
           text={read(field)}
-          onInput={(text) => setTexts((before) => new Map(before).set(nameField(field.path), text))}
+          onInput={(text) => draft.edit({ texts: new Map(texts).set(nameField(field.path), text) })}
         />
       ))}
       <Problem error={error} />

@@ -238,16 +238,6 @@ export const EditorForm = ({
   </form>
 )
 
-/**
- * Remembers on which version the user's edits are based (`from`). There is a conflict if somebody else has saved a
- * newer one since.
- */
-export function useConflict(version: number, isEdited: boolean) {
-  const [from, setFrom] = useState(version)
-  if (!isEdited && from !== version) setFrom(version)
-  return { from, setFrom, conflicts: isEdited && from !== version }
-}
-
 /** Warns that somebody else has changed what the user edits, and asks which text to keep. */
 export function Conflict({
   thing,

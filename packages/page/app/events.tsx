@@ -4,6 +4,7 @@ import type { GroupEvent, ServiceError } from '@quorate/client'
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { Problem, Search } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { clock, exactTime, timeTaken } from './format.ts'
 import { status, useEvents } from './group.ts'
 
@@ -16,8 +17,8 @@ const gapMs = 10_000
 export function Events(): JSX.Element {
   const [events, setEvents] = useState<readonly GroupEvent[] | null>(null)
   const [error, setError] = useState<ServiceError>()
-  const [search, setSearch] = useState('')
-  const [isWarningsOnly, setIsWarningsOnly] = useState(false)
+  const [search, setSearch] = useKept('event search', '')
+  const [isWarningsOnly, setIsWarningsOnly] = useKept('warnings only', false)
   // Each stream begins with all events that its node has kept.
   const isFirst = useRef(true)
   useEvents('timeline/events', {

@@ -4,7 +4,8 @@ import type { JobDetails, JobSpec, Schedule as Plan } from '@quorate/client'
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { linkBeside, linkTo, show } from './address.ts'
-import { Conflict, EditorForm, Problem, RoleButton, useConflict } from './components.tsx'
+import { Conflict, EditorForm, Problem, RoleButton } from './components.tsx'
+import { type FormDraft, useDraft } from './drafts.tsx'
 import { millisecondsOf, ownTimeZone } from './format.ts'
 import {
   enterToken,
@@ -66,14 +67,13 @@ interface Draft {
 interface FormProps {
   /** The job as it is now. Fields that the user has not edited show its values. */
   readonly base: JobSpec
-  readonly revision: number
+  readonly form: FormDraft<Edits>
   /** Heading, and the field for the name of a new job. */
   readonly children?: ComponentChildren
   readonly action: string
   readonly problem: JSX.Element | null
   readonly isSending: boolean
-  /** @param from revision on which the user's edits are based */
-  onSave(spec: JobSpec, from: number): void
+  onSave(spec: JobSpec): void
 }
 
 export function NewJob({
@@ -83,27 +83,27 @@ export function NewJob({
   readonly template: string
 }): JSX.Element {
   const { data } = useAnswer<JobDetails>(template === '' ? null : jobs.query('get', { job: template }))
-  const [name, setName] = useState(template || (prefixesOf('jobs')[0] ?? ''))
-  /** The name that was sent last. The answer is about this name. */
-  const [sent, setSent] = useState('')
+  const form = useDraft<Edits>(linkTo('new-job', template), 'new job')
+  const { name = template || (prefixesOf('jobs')[0] ?? '') } = form.edits
   const { run, error, isRunning } = useCommand()
   const field = useRef<HTMLInputElement>(null)
   useEffect(() => field.current?.focus(), [])
   const create = async (spec: JobSpec): Promise<void> => {
-    setSent(name)
     const put = jobs.command('put', { job: name, spec, condition: 'absent' })
-    if (await run(put, {}, `Created ${name}.`)) show(linkTo('jobs', name), true)
+    if (!(await run(put, {}, `Created ${name}.`))) return
+    form.discard()
+    show(linkTo('jobs', name), true)
   }
   return (
     <Form
       base={data?.spec ?? { every: '1h' }}
-      revision={data?.revision ?? 0}
+      form={form}
       action="Create"
       isSending={isRunning}
       problem={
         error?.code === 'revision-mismatch' ? (
           <p class="problem" role="alert">
-            The job {sent} exists already. <a href={linkTo('jobs', sent, 'edit')}>Edit {sent}</a>
+            The job {name} exists already. <a href={linkTo('jobs', name, 'edit')}>Edit {name}</a>
           </p>
         ) : (
           <Problem error={error} />
@@ -125,7 +125,7 @@ export function NewJob({
           spellcheck={false}
           autocomplete="off"
           value={name}
-          onInput={({ currentTarget }) => setName(currentTarget.value)}
+          onInput={({ currentTarget }) => form.edit({ name: currentTarget.value })}
         />
       </label>
     </Form>
@@ -134,14 +134,17 @@ export function NewJob({
 
 export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDetails }): JSX.Element {
   const { run, error, isRunning } = useCommand()
-  const save = async (next: JobSpec, from: number): Promise<void> => {
-    const put = jobs.command('put', { job: name, spec: next, condition: from })
-    if (await run(put, {}, `Saved ${name}.`)) show(linkBeside(name), true)
+  const form = useDraft<Edits>(linkTo('jobs', name, 'edit'), `job ${name}`, revision)
+  const save = async (next: JobSpec): Promise<void> => {
+    const put = jobs.command('put', { job: name, spec: next, condition: form.from })
+    if (!(await run(put, {}, `Saved ${name}.`))) return
+    form.discard()
+    show(linkBeside(name), true)
   }
   return (
     <Form
       base={spec}
-      revision={revision}
+      form={form}
       action="Save"
       isSending={isRunning}
       problem={<Problem error={error} />}
@@ -151,25 +154,26 @@ export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDe
 }
 
 interface Edits {
-  readonly texts?: Texts
-  readonly schedule?: Schedule
-  readonly work?: WorkKind
+  /** Only a new job has this field. */
+  readonly name: string
+  readonly texts: Texts
+  readonly schedule: Schedule
+  readonly work: WorkKind
 }
 
-function Form({ base, revision, children, action, problem, isSending, onSave }: FormProps): JSX.Element {
-  const [edits, setEdits] = useState<Edits>({})
+function Form({ base, form, children, action, problem, isSending, onSave }: FormProps): JSX.Element {
+  const { edits, conflicts } = form
   // A user with prefixes can save only jobs with a handler.
   const {
     texts = {},
     schedule = scheduleOf(base),
     work = isRestricted.value ? 'handler' : workOf(base),
   } = edits
-  const { from, setFrom, conflicts } = useConflict(revision, Object.keys(edits).length > 0)
   const draft: Draft = {
     schedule,
     work,
     textOf: (place) => texts[place] ?? textOf(base, place),
-    edit: (added) => setEdits({ ...edits, texts: { ...texts, ...added } }),
+    edit: (added) => form.edit({ texts: { ...texts, ...added } }),
   }
   const refusal = work !== 'handler' && isUserUnknown.value
   const { spec, mistake } = resultOf(() => {
@@ -178,12 +182,12 @@ function Form({ base, revision, children, action, problem, isSending, onSave }: 
     return next
   })
   /** The edits that were sent last. The answer is about them, so it is not shown after further edits. */
-  const [sent, setSent] = useState<Edits>()
+  const [sent, setSent] = useState<typeof edits>()
   const canSave = !isSending && !refusal && !conflicts && spec !== undefined
   const save = (): void => {
     if (!canSave) return
     setSent(edits)
-    onSave(spec, from)
+    onSave(spec)
   }
   return (
     <EditorForm kind="job" onSave={save}>
@@ -195,7 +199,7 @@ function Form({ base, revision, children, action, problem, isSending, onSave }: 
             label="What it does"
             titles={workTitles}
             value={work}
-            onChange={(next) => setEdits({ ...edits, work: next })}
+            onChange={(next) => form.edit({ work: next })}
           />
         )}
         {refusal && <UnknownUser />}
@@ -208,8 +212,7 @@ function Form({ base, revision, children, action, problem, isSending, onSave }: 
           titles={scheduleTitles}
           value={schedule}
           onChange={(next) =>
-            setEdits({
-              ...edits,
+            form.edit({
               schedule: next,
               texts: { ...(next !== scheduleOf(base) && starts[next]), ...texts },
             })
@@ -224,13 +227,7 @@ function Form({ base, revision, children, action, problem, isSending, onSave }: 
         </p>
       )}
       {conflicts ? (
-        <Conflict
-          thing="job"
-          before={base}
-          after={spec}
-          onKeep={() => setFrom(revision)}
-          onDiscard={() => setEdits({})}
-        />
+        <Conflict thing="job" before={base} after={spec} onKeep={form.rebase} onDiscard={form.discard} />
       ) : (
         sent === edits && problem
       )}

@@ -5,6 +5,7 @@ import type { FunctionComponent, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { linkBeside, linkTo, linkToSubject, route, show } from './address.ts'
 import { Confirm, Empty, Moment, Problem, RoleButton, Split } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { dayAndTime, full, number, timeTaken } from './format.ts'
 import { isRestricted, mayUse, now, useAnswer, useCommand, useNews } from './group.ts'
 import { EditJob, NewJob } from './job-form.tsx'
@@ -53,8 +54,8 @@ Green: succeeded. Red and taller: failed.
 Blue: running or waiting. Grey: skipped, missed or stopped.`
 
 function JobList({ news }: ViewProps): JSX.Element {
-  const [text, setText] = useState('')
-  const [state, setState] = useState<Filter>('')
+  const [text, setText] = useKept('job search', '')
+  const [state, setState] = useKept<Filter>('job state', '')
   return (
     <>
       <JobTools search="Jobs whose name, description or command contains" text={text} onSearch={setText} />

@@ -6,6 +6,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
 import { formatHex, isBinary, toBytes } from './binary.ts'
 import { Empty, Problem, RoleButton, Search } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { number } from './format.ts'
 import { isRestricted, prefixesOf, useLastAnswer, useNews, usePulse } from './group.ts'
 import { type Folders, foldersOf, type KeyRow, listRows } from './key-tree.ts'
@@ -17,8 +18,8 @@ const pageSize = 500
 
 /** Returns the rows of the tree, and the functions that change which rows it has. */
 export function useKeyTree() {
-  const [text, setText] = useState('')
-  const [open, setOpen] = useState<ReadonlySet<string>>(new Set())
+  const [text, setText] = useKept('key search', '')
+  const [open, setOpen] = useKept<ReadonlySet<string>>('open folders', new Set())
   /** Number of items to load, for each folder in which the user has asked for more. */
   const [limits, setLimits] = useState<ReadonlyMap<string, number>>(new Map())
   const findLimit = (folder: string): number => limits.get(folder) ?? pageSize

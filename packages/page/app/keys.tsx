@@ -5,16 +5,8 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkToSubject, route, show, subject } from './address.ts'
 import { formatHexDump, isBinary, toBytes } from './binary.ts'
-import {
-  Conflict,
-  EditorForm,
-  Moment,
-  Problem,
-  RoleButton,
-  Split,
-  SureButton,
-  useConflict,
-} from './components.tsx'
+import { Conflict, EditorForm, Moment, Problem, RoleButton, Split, SureButton } from './components.tsx'
+import { useDraft } from './drafts.tsx'
 import { bytes } from './format.ts'
 import { leaseNews, mayUse, now, prefixesOf, refusalOf, timeOfDay, useAnswer, useCommand } from './group.ts'
 import { History } from './key-history.tsx'
@@ -97,25 +89,25 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
   const [saved, setSaved] = useState({ fetched, entry: fetched })
   const entry = saved.fetched === fetched ? saved.entry : fetched
   const { key } = entry
-  const [draft, setDraft] = useState<string | null>(null)
-  const [seconds, setSeconds] = useState<string | null>(null)
+  const draft = useDraft<{ text: string; seconds: string }>(
+    linkToSubject('keys', key),
+    `key ${key}`,
+    entry.version,
+  )
+  const { text = entry.value, seconds } = draft.edits
   const { run, error, isRunning } = useCommand()
-  const isEdited = draft !== null && draft !== entry.value
-  const { from, setFrom, conflicts } = useConflict(entry.version, isEdited)
-  const text = draft ?? entry.value
-  const headers = { 'if-match': `"${from}"` }
+  const isEdited = text !== entry.value
+  const conflicts = isEdited && draft.conflicts
+  const headers = { 'if-match': `"${isEdited ? draft.from : entry.version}"` }
   const expiresMs = entry.expiresAtMs && timeOfDay(entry.expiresAtMs)
   const secondsLeft = expiresMs === null ? '' : `${Math.max(1, Math.ceil((expiresMs - now.value) / 1000))}`
-  const lease = seconds === null ? '?keepLease=true' : leaseOf(seconds)
-  const canSave = !isRunning && !conflicts && (isEdited || seconds !== null)
+  const lease = seconds === undefined ? '?keepLease=true' : leaseOf(seconds)
+  const canSave = !isRunning && !conflicts && (isEdited || seconds !== undefined)
 
   const save = async (): Promise<void> => {
     const done = ({ version }: Pick<KeyValue, 'version'>): string => {
       setSaved({ fetched, entry: { ...entry, value: text, version } })
-      setFrom(version)
-      // The user may have continued to type.
-      setDraft((now) => (now === text ? null : now))
-      setSeconds(null)
+      draft.markSaved(version)
       return `Saved ${key}.`
     }
     await run(pathOf(key) + lease, { method: 'PUT', headers, body: text }, done)
@@ -123,11 +115,13 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
   }
   const renew = async (): Promise<void> => {
     if (!(await run(pathOf(key) + lease, { method: 'PATCH', headers }, `Renewed ${key}.`))) return
-    setSeconds(null)
+    draft.edit({ seconds: undefined })
     onSaved()
   }
   const remove = async (): Promise<void> => {
-    if (await run(pathOf(key), { method: 'DELETE', headers }, `Deleted ${key}.`)) onSaved()
+    if (!(await run(pathOf(key), { method: 'DELETE', headers }, `Deleted ${key}.`))) return
+    draft.discard()
+    onSaved()
   }
   return (
     <EditorForm onSave={save}>
@@ -136,7 +130,7 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
         isJson={looksLikeJson(key, text)}
         value={text}
         readOnly={refusalOf('client') !== null}
-        onInput={setDraft}
+        onInput={(typed) => draft.edit({ text: typed === entry.value && !isRunning ? undefined : typed })}
       />
       <p class="hint">
         Version {entry.version}, {bytes(new Blob([text]).size)}
@@ -152,8 +146,8 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
           thing="key"
           before={entry.value}
           after={text}
-          onKeep={() => setFrom(entry.version)}
-          onDiscard={() => setDraft(null)}
+          onKeep={draft.rebase}
+          onDiscard={draft.discard}
         />
       )}
       {!conflicts && <Problem error={error} />}
@@ -162,11 +156,13 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
           Save
         </RoleButton>
         {isEdited && !conflicts && (
-          <button type="button" onClick={() => setDraft(null)}>
+          <button type="button" onClick={draft.discard}>
             Discard
           </button>
         )}
-        {entry.lease === undefined && <LeaseField seconds={seconds ?? secondsLeft} onInput={setSeconds} />}
+        {entry.lease === undefined && (
+          <LeaseField seconds={seconds ?? secondsLeft} onInput={(seconds) => draft.edit({ seconds })} />
+        )}
         {entry.lease === undefined && expiresMs !== null && (
           <RoleButton needs="client" disabled={isRunning || !seconds} onClick={renew}>
             Renew
@@ -217,19 +213,23 @@ function LeaseField({
 }
 
 function NewKey({ folder }: { readonly folder: string }): JSX.Element {
-  const [name, setName] = useState(mayUse('keys', folder) ? folder : (prefixesOf('keys')[0] ?? ''))
+  const draft = useDraft<{ name: string; value: string; seconds: string }>(
+    linkToSubject('new-key', folder),
+    'new key',
+  )
+  const start = mayUse('keys', folder) ? folder : (prefixesOf('keys')[0] ?? '')
+  const { name = start, value = '', seconds = '' } = draft.edits
   /** The name that was sent last. The answer is about this name. */
   const [sent, setSent] = useState('')
-  const [value, setValue] = useState('')
-  const [seconds, setSeconds] = useState('')
   const { run, error, isRunning } = useCommand()
   const field = useRef<HTMLInputElement>(null)
   useEffect(() => field.current?.focus(), [])
   const create = async (): Promise<void> => {
     setSent(name)
     const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: value } as const
-    if (await run(pathOf(name) + leaseOf(seconds), options, `Created ${name}.`))
-      show(linkToSubject('keys', name), true)
+    if (!(await run(pathOf(name) + leaseOf(seconds), options, `Created ${name}.`))) return
+    draft.discard()
+    show(linkToSubject('keys', name), true)
   }
   return (
     <EditorForm onSave={create}>
@@ -244,10 +244,15 @@ function NewKey({ folder }: { readonly folder: string }): JSX.Element {
           spellcheck={false}
           autocomplete="off"
           value={name}
-          onInput={({ currentTarget }) => setName(currentTarget.value)}
+          onInput={({ currentTarget }) => draft.edit({ name: currentTarget.value })}
         />
       </label>
-      <ValueField label="Value" isJson={looksLikeJson(name, value)} value={value} onInput={setValue} />
+      <ValueField
+        label="Value"
+        isJson={looksLikeJson(name, value)}
+        value={value}
+        onInput={(value) => draft.edit({ value })}
+      />
       {error?.code === 'version-mismatch' ? (
         <p class="problem" role="alert">
           The key {sent} exists already. <a href={linkToSubject('keys', sent)}>Edit {sent}</a>
@@ -259,7 +264,7 @@ function NewKey({ folder }: { readonly folder: string }): JSX.Element {
         <button type="submit" class="primary" disabled={isRunning || name === ''}>
           Create
         </button>
-        <LeaseField seconds={seconds} onInput={setSeconds} />
+        <LeaseField seconds={seconds} onInput={(seconds) => draft.edit({ seconds })} />
       </footer>
     </EditorForm>
   )

@@ -15,6 +15,7 @@ import {
   Since,
   Split,
 } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { number } from './format.ts'
 import { isRestricted, leaseNews, maySee, refusalOf, timeOfDay, useAnswer, useNews } from './group.ts'
 import { locks } from './operations.ts'
@@ -26,7 +27,7 @@ export function Locks(): JSX.Element {
   const kind = route.value[0] === 'sessions' ? 'sessions' : 'locks'
   const name = subject.value
   const news = useNews(locks.watch('changes', {})) + (kind === 'sessions' ? leaseNews.value : 0)
-  const [prefix, setPrefix] = useState('')
+  const [prefix, setPrefix] = useKept('lock search', '')
   // A user with prefixes can see its own sessions, but cannot list any.
   const listed = isRestricted.value ? 'locks' : kind
   const list =

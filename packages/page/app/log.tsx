@@ -6,6 +6,7 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'
 import { Empty, Problem, Search, Split } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { brief, clock, exactTime, full, number } from './format.ts'
 import { nodes, refusalOf, status, useAnswer, useEvents } from './group.ts'
 import { untag } from './plain-values.ts'
@@ -30,7 +31,7 @@ interface Filter {
 }
 
 function Records(): JSX.Element {
-  const [filter, setFilter] = useState<Filter>({ text: '', service: '', renewals: false })
+  const [filter, setFilter] = useKept<Filter>('log filter', { text: '', service: '', renewals: false })
   const [isPaused, setIsPaused] = useState(false)
   const [chosen, setChosen] = useState<LogRecord>()
   const { records, missed, error, more } = useRecords(filter, isPaused)

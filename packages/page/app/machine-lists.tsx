@@ -2,9 +2,9 @@
 
 import type { EffectInfo, MachineField, MachineList, TableRow, TimerInfo } from '@quorate/client'
 import type { ComponentChild, ComponentChildren, JSX } from 'preact'
-import { useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'
 import { At, Changes, Empty, Moment, Problem, Search, Split } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { brief, full, number } from './format.ts'
 import { now, useAnswer, useLastAnswer } from './group.ts'
 import { Select } from './job-tools.tsx'
@@ -43,7 +43,7 @@ interface ListProps<Item> extends ViewProps {
 
 function SearchedList<Item extends { readonly key: string }>(props: ListProps<Item>): JSX.Element {
   const { service, names, news, list, searchLabel } = props
-  const [search, setSearch] = useState('')
+  const [search, setSearch] = useKept(`search ${linkTo(...names)}`, '')
   const query = new URLSearchParams({ service, ...props.query, search, limit: '200' })
   const { data, error } = useLastAnswer<MachineList<Item>>(`machine/${list}?${query}`, news)
   const items = data?.items ?? []
@@ -114,7 +114,7 @@ function SearchedList<Item extends { readonly key: string }>(props: ListProps<It
 }
 
 export function TableView({ table, ...view }: ViewProps & { readonly table: MachineField }): JSX.Element {
-  const [index, setIndex] = useState('')
+  const [index, setIndex] = useKept(`index ${linkTo(...view.names)}`, '')
   const titles = Object.fromEntries([['', 'By key'], ...table.indexes.map((name) => [name, `By ${name}`])])
   return (
     <SearchedList<TableRow>

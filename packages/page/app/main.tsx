@@ -6,6 +6,7 @@ import { render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { route } from './address.ts'
 import { Dialog } from './components.tsx'
+import { Drafts } from './drafts.tsx'
 import { Events } from './events.tsx'
 import {
   enterToken,
@@ -128,6 +129,7 @@ function Page(): JSX.Element {
           </button>
         </div>
         <Standing showsOk={tab === allTabs[0]} />
+        <Drafts />
       </header>
       <main id="main" tabIndex={-1}>
         {tokenWanted.value !== null ? (

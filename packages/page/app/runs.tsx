@@ -2,10 +2,10 @@
 
 import type { RunDetails, RunInfo, RunStatus } from '@quorate/client'
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
 import { linkBeside, linkTo, route, show } from './address.ts'
 import { Attempts } from './attempts.tsx'
 import { At, Empty, Moment, Problem, RoleButton, SureButton } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { number, timeTaken } from './format.ts'
 import { now, useAnswer, useCommand } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
@@ -44,8 +44,8 @@ export function RunRow({ run, job }: { readonly run: RunInfo; readonly job?: str
 }
 
 export function RunList({ news }: { readonly news: number }): JSX.Element {
-  const [text, setText] = useState('')
-  const [status, setStatus] = useState<RunStatus | ''>('')
+  const [text, setText] = useKept('run search', '')
+  const [status, setStatus] = useKept<RunStatus | ''>('run status', '')
   return (
     <>
       <JobTools search="Runs whose output contains" text={text} onSearch={setText}>

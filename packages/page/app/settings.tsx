@@ -2,8 +2,10 @@
 
 import { describeSource, type Setting } from '@quorate/client'
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
+import { linkTo, route, show } from './address.ts'
 import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from './components.tsx'
+import { useDraft, useKept } from './drafts.tsx'
 import { bytes, duration, number } from './format.ts'
 import { nodes, now, useCommand, useLastAnswer } from './group.ts'
 
@@ -11,10 +13,18 @@ import { nodes, now, useCommand, useLastAnswer } from './group.ts'
 const refreshMs = 2_000
 
 export function Settings(): JSX.Element {
-  const [search, setSearch] = useState('')
-  const [isChangedOnly, setIsChangedOnly] = useState(false)
+  const [search, setSearch] = useKept('setting search', '')
+  const [isChangedOnly, setIsChangedOnly] = useKept('changed only', false)
   const [edited, setEdited] = useState<Setting | null>(null)
   const [saves, setSaves] = useState(0)
+  // A link names one setting.
+  const [, linked] = route.value
+  useEffect(() => {
+    if (linked === undefined) return
+    setSearch(linked)
+    setIsChangedOnly(false)
+    show('#/settings', true)
+  }, [linked])
   const revision = `${nodes.url.value} ${saves} ${Math.floor(now.value / refreshMs)}`
   const { data, error } = useLastAnswer<Setting[]>('settings', revision)
   const shown = (data ?? []).filter(
@@ -125,8 +135,15 @@ function formatValue({ name }: Setting, value: Setting['value']): string {
 }
 
 function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): void }): JSX.Element {
-  const [entry, setEntry] = useState('')
-  const [value, setValue] = useState(`${setting.value ?? ''}`)
+  const draft = useDraft<{ entry: string; value: string }>(
+    linkTo('settings', setting.name, setting.node ?? 'group'),
+    `setting ${setting.name}${setting.node === null ? '' : ` of node ${setting.node}`}`,
+  )
+  const { entry = '', value = `${setting.value ?? ''}` } = draft.edits
+  const finish = (): void => {
+    draft.discard()
+    onClose()
+  }
   const { run, error, isRunning } = useCommand()
   // The page may move to another node while the dialog is open.
   const [url] = useState(nodes.url.peek())
@@ -135,7 +152,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
     const done = (saved: Setting): string =>
       `${name} is ${formatValue(saved, saved.value)} on ${saved.node === null ? 'all nodes' : `node ${saved.node}`}.`
     const [query, pin] = setting.node === null ? ['', {}] : [`?node=${setting.node}`, { only: url }]
-    if (await run(`settings/${encodeURIComponent(name)}${query}`, { ...options, ...pin }, done)) onClose()
+    if (await run(`settings/${encodeURIComponent(name)}${query}`, { ...options, ...pin }, done)) finish()
   }
   return (
     <Dialog title={setting.name} onClose={onClose}>
@@ -144,7 +161,11 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
         {isPattern(setting) && (
           <label>
             Name
-            <input required value={entry} onInput={({ currentTarget }) => setEntry(currentTarget.value)} />
+            <input
+              required
+              value={entry}
+              onInput={({ currentTarget }) => draft.edit({ entry: currentTarget.value })}
+            />
           </label>
         )}
         <label for="setting-value">
@@ -153,7 +174,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
             <select
               id="setting-value"
               value={value}
-              onChange={({ currentTarget }) => setValue(currentTarget.value)}
+              onChange={({ currentTarget }) => draft.edit({ value: currentTarget.value })}
             >
               <option value="true">yes</option>
               <option value="false">no</option>
@@ -163,7 +184,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
               id="setting-value"
               inputMode={setting.type === 'string' ? 'text' : 'decimal'}
               value={value}
-              onInput={({ currentTarget }) => setValue(currentTarget.value)}
+              onInput={({ currentTarget }) => draft.edit({ value: currentTarget.value })}
             />
           )}
         </label>
@@ -178,7 +199,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
               {setting.default === null ? 'Delete' : 'Use the default'}
             </button>
           )}
-          <button type="button" onClick={onClose}>
+          <button type="button" onClick={finish}>
             Cancel
           </button>
           <button type="submit" class="primary" disabled={isRunning}>

@@ -5,6 +5,7 @@ import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'
 import { Empty, Problem } from './components.tsx'
+import { useKept } from './drafts.tsx'
 import { clock, dayAndTime, timeTaken } from './format.ts'
 import { now, useLastAnswer } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
@@ -41,8 +42,8 @@ interface Lane {
 }
 
 export function Timeline({ news }: { readonly news: number }): JSX.Element {
-  const [text, setText] = useState('')
-  const [span, setSpan] = useState<keyof typeof spans>('hour')
+  const [text, setText] = useKept('timeline search', '')
+  const [span, setSpan] = useKept<keyof typeof spans>('timeline span', 'hour')
   /** How far the user has gone back, in quarters of the shown time. Negative if the user has gone forward. */
   const [back, setBack] = useState(0)
   const spanMs = spans[span]
