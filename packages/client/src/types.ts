@@ -180,6 +180,13 @@ export interface StoreOperations {
       readonly cursor?: string | undefined
       readonly limit?: number | undefined
     }): KeyPage
+    /** Lists the keys that start with a prefix, with one item for each subfolder. A slash ends a folder. */
+    folder(input: {
+      readonly prefix?: string | undefined
+      readonly text?: string | undefined
+      readonly cursor?: string | undefined
+      readonly limit?: number | undefined
+    }): Page<FolderItem>
     /** Lists the changes of a key that were not compacted, the newest first. */
     history(input: {
       readonly key: string
@@ -415,6 +422,30 @@ export interface EffectInfo {
   /** Why the last unsuccessful attempt has ended; `null` if there was none. */
   readonly lastError: string | null
 }
+
+/** A key or a subfolder. */
+export type FolderItem =
+  | {
+      readonly type: 'key'
+      readonly key: string
+      /** The exact key in base64. Present if it is not UTF-8: `key` then has replacement characters. */
+      readonly keyBase64?: string | undefined
+      /** Revision of the store at which the change was made. */
+      readonly version: number
+      /** The first 100 bytes of the value. */
+      readonly preview: {
+        readonly value: string
+        /** Present if the value is not UTF-8. `value` is then in base64: see `decodeValue`. */
+        readonly encoding?: 'base64' | undefined
+      }
+    }
+  | {
+      readonly type: 'folder'
+      /** Prefix of its keys, which ends with a slash. */
+      readonly key: string
+      /** Number of its keys, including those in its subfolders. */
+      readonly count: number
+    }
 
 /** Something that has happened in the group, as one node has seen it. */
 export interface GroupEvent {
@@ -724,6 +755,8 @@ export interface KeyValue extends KeyContent {
   readonly version: number
   /** Cluster time at which the key expires, in milliseconds since 1970; `null` if it does not. */
   readonly expiresAtMs: number | null
+  /** Id of the key's lease in hex. Present if a client of etcd's API granted it. */
+  readonly lease?: string | undefined
 }
 
 /** A lock with its holders and waiters. */
@@ -878,6 +911,8 @@ export interface Problem {
   readonly remedy: string
   /** The node that has the problem; `null` if it concerns the whole group. */
   readonly node: number | null
+  /** The thing concerned, such as a job: its `kind` is then `jobs`. */
+  readonly subject?: { readonly kind: string; readonly name: string } | undefined
   /** True if a node or the group does not work. `Status.standing` is then not `ok`. */
   readonly isCritical: boolean
 }

@@ -7,6 +7,8 @@ import { Problem, Search } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { clock, exactTime, timeTaken } from './format.ts'
 import { status, useEvents } from './group.ts'
+import { Links } from './problems.tsx'
+import { findEventSubjects, rewordHints } from './subjects.ts'
 
 /** Events that the tab keeps. */
 const keptMax = 1_000
@@ -74,7 +76,10 @@ function Item({ event, pauseMs }: { readonly event: GroupEvent; readonly pauseMs
       </time>
       <div>
         <span class={level === 'warn' ? 'tag warn' : 'tag'}>{kind}</span>
-        <span>{message}</span>
+        <span>
+          {rewordHints(message)}
+          <Links subjects={findEventSubjects(event, status.value?.node ?? 0)} />
+        </span>
         {pauseMs > gapMs && <p class="hint">{`${timeTaken(pauseMs)} earlier:`}</p>}
       </div>
     </li>

@@ -7,7 +7,8 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo, route, show } from './address.ts'
 import { Empty, Problem, Search, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
-import { brief, clock, exactTime, full, number } from './format.ts'
+import { formatEntryLine } from './entry-line.ts'
+import { clock, exactTime, full, number } from './format.ts'
 import { nodes, refusalOf, status, useAnswer, useEvents } from './group.ts'
 import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
@@ -125,8 +126,15 @@ function selectedOf(records: readonly LogRecord[], chosen: LogRecord | undefined
   return record === undefined ? null : keyOf(record)
 }
 
+const Line = ({ record }: { readonly record: LogRecord }): JSX.Element => (
+  <>
+    <b>{record.name}</b>
+    {formatEntryLine(record).slice(record.name.length)}
+  </>
+)
+
 function RecordRow({ record }: { readonly record: LogRecord }): JSX.Element {
-  const { index, timeMs, node, service, name, input, outcome } = record
+  const { index, timeMs, node, service, outcome } = record
   return (
     <span class={`log-row ${outcome}`}>
       <span class="index">{number(index)}</span>
@@ -137,7 +145,7 @@ function RecordRow({ record }: { readonly record: LogRecord }): JSX.Element {
         {node ?? '–'}
       </span>
       <span class="name">
-        <b>{name}</b> {brief(untag(input))}
+        <Line record={record} />
       </span>
       <span class="service">{outcome === 'done' ? service : outcome}</span>
     </span>
@@ -270,11 +278,11 @@ function Entry({ index }: { readonly index: number }): JSX.Element {
 }
 
 function RecordDetails({ record }: { readonly record: LogRecord }): JSX.Element {
-  const { timeMs, kind, node, service, name, input, outcome, detail } = record
+  const { timeMs, kind, node, service, input, outcome, detail } = record
   return (
     <details class="record">
       <summary>
-        <b>{name}</b> {brief(untag(input))} <span class={`tag ${outcome}`}>{outcome}</span>
+        <Line record={record} /> <span class={`tag ${outcome}`}>{outcome}</span>
       </summary>
       <p class="hint">
         {exactTime(timeMs)}, {kind}

@@ -26,6 +26,7 @@ import { Locks } from './locks.tsx'
 import { Log } from './log.tsx'
 import { listUserServices, Machine } from './machine.tsx'
 import { Overview } from './overview.tsx'
+import { StandingText } from './problems.tsx'
 import { Settings } from './settings.tsx'
 import { scheme, switchScheme } from './theme.ts'
 
@@ -165,7 +166,7 @@ function Standing({ showsOk }: { readonly showsOk: boolean }): JSX.Element | nul
   const level = status.value?.problems.length === 0 ? 'good' : status.value?.quorum ? 'warn' : 'bad'
   return (
     <p class={`standing ${level}`} role={standing.ok ? undefined : 'alert'}>
-      {standing.message}
+      {status.value && <StandingText status={status.value} />}
     </p>
   )
 }

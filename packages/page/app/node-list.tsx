@@ -2,9 +2,11 @@
 
 import type { NodeReport, Status } from '@quorate/client'
 import type { JSX } from 'preact'
-import { Since } from './components.tsx'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { route } from './address.ts'
+import { Confirm, Problem, RoleButton, Since } from './components.tsx'
 import { bytes, latency, number } from './format.ts'
-import { isRestricted, status } from './group.ts'
+import { isRestricted, status, useCommand } from './group.ts'
 
 const columns = [
   ['Node', 'Node id and host name'],
@@ -22,8 +24,15 @@ const columns = [
 
 export function NodeList({ status: { first, nodes, leader } }: { readonly status: Status }): JSX.Element {
   const newest = Math.max(...nodes.map(({ applied }) => applied))
+  // A link names one node, or all of them.
+  const [, linked] = route.value
+  const table = useRef<HTMLTableElement>(null)
+  useEffect(() => {
+    const target = table.current?.querySelector('[aria-current]') ?? table.current
+    if (linked !== undefined) target?.scrollIntoView({ block: 'nearest' })
+  }, [linked])
   return (
-    <table>
+    <table ref={table}>
       <thead>
         <tr>
           {columns.map(([name, meaning]) => (
@@ -79,7 +88,7 @@ function Row({
     version === null ? `${machineVersion}` : `${version} / ${machineVersion}`,
   ]
   return (
-    <tr class={state}>
+    <tr class={state} aria-current={route.value[1] === `${node.node}` ? 'true' : undefined}>
       <th scope="row">
         <b>{node.node}</b>{' '}
         <span class="name" title={name ?? undefined}>
@@ -100,6 +109,7 @@ function Row({
             {role}
           </span>
         )}
+        {!isRestricted.value && <DrainButton node={node} />}
       </th>
       {/* A node that has never reported has no values. */}
       {cells.slice(0, heardMs === null ? 1 : cells.length).map((cell, place) => (
@@ -108,6 +118,40 @@ function Row({
         </td>
       ))}
     </tr>
+  )
+}
+
+function DrainButton({ node: { node, drain } }: { readonly node: NodeReport }): JSX.Element {
+  const { run, error, isRunning } = useCommand()
+  const [isAsking, setIsAsking] = useState(false)
+  const path = `drains/${node}`
+  const isDrained = drain?.until === 'resume'
+  const action = isDrained ? 'Resume' : 'Drain'
+  const resume = (): unknown => run(path, { method: 'DELETE' }, `Resumed node ${node}.`)
+  return (
+    <div class="drain">
+      <RoleButton
+        needs="operator"
+        aria-label={`${action} node ${node}`}
+        disabled={isRunning}
+        onClick={isDrained ? resume : () => setIsAsking(true)}
+      >
+        {isDrained ? action : `${action} …`}
+      </RoleButton>
+      <Problem error={error} />
+      {isAsking && (
+        <Confirm
+          title={`Drain node ${node}?`}
+          action="Drain the node"
+          command={{ path, method: 'PUT' }}
+          done={`Node ${node} takes no new work.`}
+          onClose={() => setIsAsking(false)}
+        >
+          <p>The node finishes its current work, such as running jobs, and takes no new work.</p>
+          <p>It still votes and serves requests. The drain survives restarts, until you resume the node.</p>
+        </Confirm>
+      )}
+    </div>
   )
 }
 

@@ -2,6 +2,29 @@
 
 import type { Status } from '@quorate/client'
 import type { JSX } from 'preact'
+import { linkTo } from './address.ts'
+import { findProblemSubjects, rewordHints, type Subject } from './subjects.ts'
+
+export const Links = ({ subjects }: { readonly subjects: readonly Subject[] }): JSX.Element => (
+  <>
+    {subjects.map(({ title, names }) => (
+      <a key={title} class="subject" href={linkTo(...names)}>
+        {title}
+      </a>
+    ))}
+  </>
+)
+
+/** The summary at the top of the page, with the links of the problem that it reports. */
+export function StandingText({ status: { standing, problems } }: { readonly status: Status }): JSX.Element {
+  const worst = problems.find(({ isCritical }) => isCritical)
+  return (
+    <>
+      {rewordHints(standing.message)}
+      {worst && <Links subjects={findProblemSubjects(worst)} />}
+    </>
+  )
+}
 
 export function Problems({ status: { problems } }: { readonly status: Status }): JSX.Element | null {
   // The top of the page shows the first critical problem.
@@ -10,9 +33,10 @@ export function Problems({ status: { problems } }: { readonly status: Status }):
   return (
     <section class="panel problems" aria-label="Problems">
       <ul>
-        {listed.map(({ code, message, remedy, isCritical }, place) => (
-          <li key={place} class={isCritical ? 'critical' : undefined} title={code}>
-            <b>{message}.</b> <span>{remedy}.</span>
+        {listed.map((problem, place) => (
+          <li key={place} class={problem.isCritical ? 'critical' : undefined} title={problem.code}>
+            <b>{problem.message}.</b> <span>{rewordHints(problem.remedy)}.</span>
+            <Links subjects={findProblemSubjects(problem)} />
           </li>
         ))}
       </ul>

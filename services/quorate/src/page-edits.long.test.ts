@@ -93,7 +93,8 @@ test('each form keeps its edits when the user leaves it, until they are discarde
   ] as const) {
     const page = await show('')
     await page.goto(`${url}/#/${address}`)
-    const field = page.getByRole('textbox', { name: label, exact: true })
+    const named = { name: label, exact: true }
+    const field = page.getByRole('textbox', named).or(page.getByRole('combobox', named))
     const readField = async (): Promise<string | null> => {
       if (opener) await press(page, opener)
       return address === 'keys/draft' ? field.textContent() : field.inputValue()

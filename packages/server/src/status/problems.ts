@@ -56,20 +56,16 @@ const checksMin = 2
 /** The events `quorum`, `transfer` and `warning` report these problems of a node. */
 const reportedOtherwise = /^(catching-up|no-quorum|bootstrap|cut-off|corosync-down)$/
 
-type Listed = Problem & Pick<FoundProblem, 'subject'>
-
-const withoutSubject = ({ subject: _, ...problem }: Listed): Problem => problem
-
 interface Source extends Required<ProblemOptions> {
   readonly find: FindProblems
-  found: readonly Listed[]
+  found: readonly Problem[]
 }
 
 export class Problems {
   readonly #timeline: Timeline
   readonly #sources: Source[] = []
   /** The problems of the last check, each with the number of checks that have found it. */
-  #known = new Map<string, { readonly problem: Listed; readonly checks: number }>()
+  #known = new Map<string, { readonly problem: Problem; readonly checks: number }>()
 
   constructor(timeline: Timeline) {
     this.#timeline = timeline
@@ -81,15 +77,15 @@ export class Problems {
 
   /** The problems of this node, as of the last check. */
   get ofNode(): Problem[] {
-    return this.#list('node').map(withoutSubject)
+    return this.#list('node')
   }
 
   /** Returns those problems of the group that an identity may see, as of the last check. */
   ofGroup(prefixes: Identity['prefixes']): Problem[] {
-    const isVisible = ({ subject }: Listed): boolean =>
+    const isVisible = ({ subject }: Problem): boolean =>
       prefixes === null ||
       (subject !== undefined && new Scope({ name: '', prefixes }, subject.kind).has(subject.name))
-    return this.#list('group').filter(isVisible).map(withoutSubject)
+    return this.#list('group').filter(isVisible)
   }
 
   /** Asks the services. A replica without a majority keeps the problems of the group that it last found. */
@@ -108,7 +104,7 @@ export class Problems {
     )
     const before = this.#known
     this.#known = new Map()
-    for (const problem of [...ofNodes, ...this.#list('group')] as Listed[]) {
+    for (const problem of [...ofNodes, ...this.#list('group')]) {
       const key = JSON.stringify([problem.code, problem.node, problem.subject])
       if (this.#known.has(key)) continue
       const { problem: first = problem, checks = 0 } = before.get(key) ?? {}
@@ -120,11 +116,11 @@ export class Problems {
         this.#record('info', `This has ended: ${problem.message}`, problem)
   }
 
-  #record(level: 'info' | 'warn', message: string, { code, node, subject }: Listed): void {
+  #record(level: 'info' | 'warn', message: string, { code, node, subject }: Problem): void {
     this.#timeline.record({ kind: 'problem', level, message, facts: { code, node, subject } })
   }
 
-  #list(scope: Source['scope']): Listed[] {
+  #list(scope: Source['scope']): Problem[] {
     return this.#sources.flatMap((source) => (source.scope === scope ? source.found : []))
   }
 }

@@ -16,6 +16,10 @@ const problem = z
     message: z.string().describe('The cause, without a full stop at the end'),
     remedy: z.string().describe('The action that fixes the problem, without a full stop at the end'),
     node: z.int().nullable().describe('The node that has the problem; `null` if it concerns the whole group'),
+    subject: z
+      .object({ kind: z.string(), name: z.string() })
+      .optional()
+      .describe('The thing concerned, such as a job: its `kind` is then `jobs`'),
     isCritical: z
       .boolean()
       .describe('True if a node or the group does not work. `Status.standing` is then not `ok`'),

@@ -28,7 +28,8 @@ export function* listFolder(
   let next = Buffer.from(cursor, 'base64url').toString('latin1')
   for (const { from, below } of scope.narrow(prefix))
     for (;;) {
-      const [found] = state.keys.range({ from: next > from ? next : from, below, limit: 1 })
+      if (next < from) next = from
+      const [found] = state.keys.range({ from: next, below, limit: 1 })
       if (found === undefined) break
       const [key, position] = found
       const folder = text === '' ? findFolder(key, prefix) : null

@@ -1,0 +1,82 @@
+// Takes the problem codes and event kinds from the sources, so that a new one needs a decision about its link.
+
+import { readdirSync, readFileSync } from 'node:fs'
+import { test } from 'uvu'
+import { equal, ok } from 'uvu/assert'
+import { findEventSubjects, findProblemSubjects, type Subject, shellHints } from './subjects.ts'
+
+const sources = [
+  'packages/server',
+  'services/jobs',
+  'services/locks',
+  'services/store',
+  'services/quorate',
+].flatMap((name) => {
+  const folder = new URL(`../../../${name}/src/`, import.meta.url)
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts') && !path.includes('test'))
+    .map((path) => readFileSync(new URL(path, folder), 'utf8').replace(/^ *\*.*/gm, ''))
+})
+
+const findAll = (texts: readonly string[], pattern: RegExp): string[] =>
+  [
+    ...new Set(texts.flatMap((text) => [...text.matchAll(pattern)].map((found) => found.slice(1).join('')))),
+  ].sort()
+
+const toPaths = (subjects: readonly Subject[]): string =>
+  subjects.map(({ names }) => names.join('/')).join(' ')
+
+test('each problem has a link, unless the page has no place for it', () => {
+  const reporting = sources.filter((text) => text.includes('remedy'))
+  const codes = [
+    ...findAll(reporting, /(?:code: |own\(|describeJob\()\s*'([a-z-]+)'/g),
+    ...findAll(reporting, /checkQuota\(\s*'(\w+)'/g).flatMap((kind) => [
+      `${kind}-full`,
+      `${kind}-nearly-full`,
+    ]),
+  ]
+  const ofNode =
+    /^(catching-up|certificate-.*|corosync-down|direct-blocked|disk-.*|diverged|lagging|leave-failed|no-answer|no-quorum|silent|slow-.*|tls-failed|wrong-clock)$/
+  const unlinked = codes.filter((code) => {
+    const kind = /^(job|setting)s?-/.exec(code)?.[1]
+    const problem = {
+      code,
+      node: ofNode.test(code) ? 1 : null,
+      ...(kind && { subject: { kind: `${kind}s`, name: 'a' } }),
+    }
+    return findProblemSubjects(problem).length === 0
+  })
+  equal(unlinked, ['check-failed', 'credential-expiring', 'ok'])
+})
+
+test('each kind of event has a link', () => {
+  const samples: Record<string, readonly [facts: Record<string, unknown>, paths: string]> = {
+    drain: [{ node: 2 }, 'overview/2'],
+    effect: [{ name: 'notify', key: 'a' }, 'overview/1'],
+    migration: [{}, 'overview/nodes'],
+    'node-list': [{}, 'overview/nodes'],
+    problem: [{ code: 'job-failing', node: null, subject: { kind: 'jobs', name: 'a' } }, 'jobs/a'],
+    quorum: [{}, 'overview/1'],
+    ring: [{ node: 3 }, 'overview/3'],
+    round: [{ coordinator: 2 }, 'overview/2'],
+    run: [{ job: 'a', run: 7, node: 2 }, 'jobs/a/7 jobs/a overview/2'],
+    settings: [{ name: 'http.deadlineMs' }, 'settings/http.deadlineMs'],
+    transfer: [{ node: 3, donor: 2 }, 'overview/3 overview/2'],
+    voters: [{}, 'overview/nodes'],
+    warning: [{}, 'overview/1'],
+  }
+  equal(findAll(sources, /kind: '([\w-]+)',\s*level|(?<!\w\.)\binfo\('([\w-]+)',/g), Object.keys(samples))
+  for (const [kind, [facts, paths]] of Object.entries(samples))
+    equal(toPaths(findEventSubjects({ kind, facts }, 1)), paths)
+  equal(toPaths(findEventSubjects({ kind: 'own', facts: { lock: 'a' } }, 1)), 'locks/a')
+})
+
+test('the nodes still use each hint that the page rewords', () => {
+  for (const [shell] of shellHints)
+    ok(
+      sources.some((text) => text.includes(shell)),
+      shell,
+    )
+})
+
+test.run()
