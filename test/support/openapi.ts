@@ -149,8 +149,8 @@ export function* fieldsOf(schema: Schema, place: readonly string[] = []): Iterab
     yield* within(inner, key, (value, name) => ({ ...(sampleOf(schema, '', name) as object), [key]: value }))
   if (typeof others === 'object') yield* within(others, null, (value) => ({ A: value }))
   if (items !== undefined) yield* within(items, null, (value) => [value])
-  // The document describes the switch `stale` as a text.
-  const kind = place.at(-1) === 'stale' ? null : kindOf(schema)
+  // The document describes the switches `stale` and `keepLease` as strings.
+  const kind = /^(stale|keepLease)$/.test(`${place.at(-1)}`) ? null : kindOf(schema)
   if (kind !== null) yield { place, schema, kind, fill: (value) => value }
 }
 

@@ -27,7 +27,7 @@ test('forms submit commands, and the tables and timers show what these have done
     command: string,
     fields: Readonly<Record<string, string | number>>,
   ): Promise<void> => {
-    await page.getByRole('link', { name: command }).click()
+    await page.getByLabel('Parts of the service').getByRole('link', { name: command }).click()
     await page.getByRole('heading', { name: command }).waitFor()
     for (const [name, text] of Object.entries(fields))
       await page.getByLabel(name, { exact: true }).fill(`${text}`)

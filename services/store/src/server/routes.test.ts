@@ -189,7 +189,7 @@ test('an invalid request is refused, and the error says what is wrong', async ({
     [400, /If-Match must be/, 'DELETE /keys/a', { headers: { 'if-match': '7' } }],
     [400, /If-None-Match must be/, 'DELETE /keys/a', { headers: { 'if-none-match': '"7"' } }],
     [413, /at most 1572864 bytes/, 'PUT /keys/a', { value: 'x'.repeat(1_572_865) }],
-    [400, /unknown parameter ttl; known parameters: ttlMs$/, 'PUT /keys/a?ttl=1000'],
+    [400, /unknown parameter ttl; known parameters: ttlMs, keepLease$/, 'PUT /keys/a?ttl=1000'],
     [
       400,
       /unknown parameter prefx; known parameters: prefix, cursor, limit/,
