@@ -8,13 +8,14 @@ const units = [
   { ms: 1_000, symbol: 's', short: 's', word: 'second' },
 ] as const
 
-/** Matches a duration such as `90s` or `1h 30m`. */
-export const durationForm: RegExp = /^\s*(\d+\s*(ms|s|m|h|d)\s*)+$/
+/** Matches a duration such as `90s`, `0.5s` or `1h 30m`, or a bare number of seconds. It is always whole milliseconds. */
+export const durationForm: RegExp = /^\s*(\d+(\.\d{1,3})?\s*|(\d+\s*(ms|m|h|d)\s*|\d+(\.\d{1,3})?\s*s\s*)+)$/
 
 /** Returns the milliseconds of a text that matches `durationForm`. */
 export const parseDuration = (text: string): number =>
-  [...text.matchAll(/(\d+)\s*([a-z]+)/g)].reduce(
-    (sum, [, count, symbol]) => sum + Number(count) * (units.find((unit) => unit.symbol === symbol)?.ms ?? 1),
+  [...text.matchAll(/([\d.]+)\s*([a-z]+)?/g)].reduce(
+    (sum, [, count, symbol = 's']) =>
+      sum + Math.round(Number(count) * (units.find((unit) => unit.symbol === symbol)?.ms ?? 1)),
     0,
   )
 
