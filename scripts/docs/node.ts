@@ -23,7 +23,8 @@ export async function describeSettings(url: string): Promise<string> {
   return `# Settings
 
 \`quorate config set NAME VALUE\` changes a setting while the service runs. In Corosync's map, its key is \`quorate.NAME\`.
-[Configuration](../configuration.md) says how changes spread. Names that end with \`Ms\` are milliseconds.
+[Configuration](../configuration.md) says how changes spread. Names with \`Ms\` are milliseconds.
+Durations and sizes also accept units, such as \`10m\` and \`2GiB\`.
 
 ${sections.join('\n\n')}`
 }

@@ -55,7 +55,7 @@ export function configCommands(program: Command, shell: Shell): void {
     .command('set')
     .description('change a setting')
     .argument('<name>', nameHelp)
-    .argument('<value>', 'a number, yes or no, or text')
+    .argument('<value>', 'a number, a duration such as 10m, a size such as 2GiB, yes or no, or a string')
     .option('--json', 'print the setting as JSON')
     .addHelpText('after', notes)
     .action((name, value, { json }, self) =>

@@ -4,6 +4,7 @@ import { inspect } from 'node:util'
 import type { Setting, SettingValue } from '@quorate/client'
 import { type CmapValue, otherReadings } from '@quorate/cmap-config'
 import { z } from 'zod'
+import { parseUnit } from './units.ts'
 
 /** A value for each setting of a schema. */
 export type Values = Readonly<Record<string, SettingValue>>
@@ -50,6 +51,9 @@ export function listFields(prefix: string, schema: z.ZodObject, scope: Setting['
   return new Map(fields)
 }
 
+export const isNumber = (field: Field | undefined): boolean =>
+  field?.type === 'integer' || field?.type === 'number'
+
 /** A value that a schema accepts, or the reason why it does not. */
 export type Reading =
   | { readonly value: SettingValue; readonly reason?: undefined }
@@ -66,6 +70,10 @@ export function readValue(schema: z.core.$ZodType, given: SettingValue): Reading
   // The issue of a reading with the right type is the most helpful one.
   return { reason: (issues.find(({ code }) => code !== 'invalid_type') ?? issues[0])?.message ?? '' }
 }
+
+/** Like `readValue`, but a duration or size may have a unit. */
+export const readSetting = (name: string, field: Field, given: SettingValue): Reading =>
+  readValue(field.schema, (isNumber(field) ? parseUnit(name, given) : undefined) ?? given)
 
 /** Returns the reason why a schema refuses values that are valid one by one; `null` if it accepts them. */
 export const findConflict = (schema: z.ZodObject, values: object): string | null =>

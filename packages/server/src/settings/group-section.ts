@@ -7,7 +7,7 @@ import { type ConfigProblem, CorosyncError, spellChecker } from '@quorate/cmap-c
 import { type CallOptions, QuorateError, Rejection } from '@quorate/core'
 import type { z } from 'zod'
 import { writeAudit } from '../access/audit.ts'
-import { type Field, findConflict, formatValue, listFields, readValue, type Values } from './fields.ts'
+import { type Field, findConflict, formatValue, listFields, readSetting, type Values } from './fields.ts'
 import type { KeyFollower } from './local-map.ts'
 import { recordChange, refuseValue, type Section, type SettingsHost } from './section.ts'
 
@@ -339,9 +339,11 @@ export class GroupSection implements Section, KeyFollower {
     }
   }
 
-  #read(property: string, given: SettingValue | undefined): ReturnType<typeof readValue> {
-    const { schema, default: initial } = this.#fields.get(property) as Field
-    return given === undefined ? { value: initial as SettingValue } : readValue(schema, given)
+  #read(property: string, given: SettingValue | undefined): ReturnType<typeof readSetting> {
+    const field = this.#fields.get(property) as Field
+    return given === undefined
+      ? { value: field.default as SettingValue }
+      : readSetting(property, field, given)
   }
 
   #readMap(keys: readonly string[]): Changes {

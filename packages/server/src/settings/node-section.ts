@@ -5,7 +5,7 @@ import type { Setting, SettingValue } from '@quorate/client'
 import type { ConfigProblem } from '@quorate/cmap-config'
 import type { z } from 'zod'
 import { RequestError } from '../http/failures.ts'
-import { type Field, listFields, readValue, type Values } from './fields.ts'
+import { type Field, listFields, readSetting, type Values } from './fields.ts'
 import { recordChange, refuseValue, type Section, type SettingsHost } from './section.ts'
 
 /** The code that follows the map, and applies its values. */
@@ -71,8 +71,8 @@ export class NodeSection implements Section {
       const rule = 'a name of up to 100 letters, digits, and any of _ / : -, which is not a number'
       throw new RequestError(400, 'bad-request', `Replace the end of ${name} by ${rule}`)
     }
-    const { schema } = this.#fields.get(property) as Field
-    const { value, reason = null } = given === undefined ? {} : readValue(schema, given)
+    const field = this.#fields.get(property) as Field
+    const { value, reason = null } = given === undefined ? {} : readSetting(property, field, given)
     const refusal = reason ?? (entry === undefined ? this.#values.findConflict(property, value) : null)
     if (refusal !== null) throw refuseValue(name, given, refusal)
     await map.write(map.prefix + name, value)

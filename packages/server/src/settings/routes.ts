@@ -119,7 +119,7 @@ export function settingRoutes(app: Routes, node: ServiceNode): void {
         body: strict({
           value: z
             .union([z.number(), z.boolean(), givenText])
-            .describe('The new value. Text may stand for a number or a boolean'),
+            .describe('The new value. A string may stand for a number, a duration, a size or a boolean'),
         }),
         response,
       },

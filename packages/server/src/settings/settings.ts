@@ -14,11 +14,12 @@ import leven from 'leven'
 import type { z } from 'zod'
 import { RequestError } from '../http/failures.ts'
 import type { FoundProblem } from '../status/problems.ts'
-import { findConflict, formatValue, listFields, type Values } from './fields.ts'
+import { findConflict, formatValue, isNumber, listFields, type Values } from './fields.ts'
 import { GroupSection, type GroupValues } from './group-section.ts'
 import { NodeSection } from './node-section.ts'
 import { describeBounds } from './replica.ts'
 import type { Section, SettingsHost } from './section.ts'
+import { withUnits } from './units.ts'
 
 /** Each `prefix` begins the names of the settings, as in `locks.`. It is empty, or ends with a dot. */
 export class Settings {
@@ -65,10 +66,10 @@ export class Settings {
   ): Promise<LiveConfig<z.output<Schema>>> {
     const { map } = this.#host
     // This explains a faulty schema better than `liveConfig` would.
-    listFields(prefix, schema, 'node')
+    const fields = listFields(prefix, schema, 'node')
     const invalid = (): void => this.#recordRefusals()
     const config = await liveConfig({
-      map: map.source,
+      map: withUnits(map.source, (key) => isNumber(fields.get(key.slice(map.prefix.length + prefix.length)))),
       prefix: map.prefix + prefix,
       schema: schema as z.ZodObject,
       invalid,
@@ -89,7 +90,7 @@ export class Settings {
     const { replica, map } = this.#host
     const opened = replica.bounds
     const warning = (): void => this.#recordRefusals()
-    const tuning = await tuneReplica(replica, map.source, { prefix: map.prefix, warning })
+    const tuning = await tuneReplica(replica, withUnits(map.source), { prefix: map.prefix, warning })
     this.#configs.push(tuning)
     for (const kind of ['limits', 'timeouts'] as const) {
       const section = new NodeSection(this.#host, `${kind}.`, describeBounds(kind, opened[kind]), {
