@@ -577,8 +577,8 @@ export interface JobInfo {
 export interface JobLimits {
   /** CPU time. The operating system counts whole seconds. */
   readonly cpu?: string | undefined
-  /** Address space of each process, in MiB. */
-  readonly memoryMb?: number | undefined
+  /** Address space of each process: a number of MiB, or a size such as `2GiB`. */
+  readonly memoryMb?: number | string | undefined
   /** Niceness, from 0 to 19. */
   readonly nice?: number | undefined
 }

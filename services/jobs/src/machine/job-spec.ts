@@ -1,7 +1,7 @@
 // A job as its author writes it: in a file, in the shell, on the page or over HTTP.
 
 import type { JobSpec } from '@quorate/client'
-import { durationForm, formatElapsed, parseDuration } from '@quorate/client/base'
+import { durationForm, formatElapsed, parseDuration, parseSize } from '@quorate/client/base'
 import { cronProblem, timesOfCron } from '@quorate/core/cron'
 import { lockName } from '@quorate/locks/names'
 import { z } from 'zod'
@@ -136,6 +136,9 @@ const request = z
 export const needsUser = ({ command, request }: Pick<JobSpec, 'command' | 'request'>): boolean =>
   command !== undefined || request?.urlFile !== undefined || request?.headerFiles !== undefined
 
+/** Returns the bytes of `limits.memoryMb`. */
+export const memoryBytes = (memoryMb: number | string): number => parseSize(`${memoryMb}`, 2 ** 20)
+
 const limits = z
   .strictObject({
     cpu: aboveZero
@@ -143,11 +146,13 @@ const limits = z
       .optional()
       .describe('CPU time. The operating system counts whole seconds'),
     memoryMb: z
-      .int()
-      .min(1)
-      .max(2 ** 30)
+      .union([z.int(), z.string().max(40)])
+      .refine(
+        (given) => memoryBytes(given) >= 2 ** 20 && memoryBytes(given) <= 2 ** 50,
+        'must be a size from 1MiB to 1024TiB, such as 512MiB',
+      )
       .optional()
-      .describe('Address space of each process, in MiB'),
+      .describe('Address space of each process: a number of MiB, or a size such as `2GiB`'),
     nice: z.int().min(0).max(19).optional().describe('Niceness, from 0 to 19'),
   })
   .meta({ title: 'JobLimits', description: 'Limits of each process of a command' })

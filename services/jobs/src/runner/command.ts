@@ -2,6 +2,7 @@
 
 import { parseDuration } from '@quorate/client/base'
 import type { Launcher } from '@quorate/privileged'
+import { memoryBytes } from '../machine/job-spec.ts'
 import type { AttemptResult } from '../machine/state.ts'
 import type { RunAttempt } from './attempt.ts'
 import { readSecrets } from './secrets.ts'
@@ -64,7 +65,7 @@ function limitsOf({ spec: { limits = {} } }: RunAttempt): string[] {
   const { cpu, memoryMb, nice } = limits
   const resources = [
     ...(cpu === undefined ? [] : [`--cpu=${Math.ceil(parseDuration(cpu) / 1_000)}`]),
-    ...(memoryMb === undefined ? [] : [`--as=${memoryMb * 1024 * 1024}`]),
+    ...(memoryMb === undefined ? [] : [`--as=${memoryBytes(memoryMb)}`]),
   ]
   return [
     ...(resources.length === 0 ? [] : ['/usr/bin/prlimit', ...resources, '--']),
