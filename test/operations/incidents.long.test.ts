@@ -164,7 +164,7 @@ test('a job that keeps failing', async () => {
   )
   await untilLogged(3, /^Run \d+ of the job 'broken' has failed on node \d/m)
   await assertAlerts('JobFailing')
-  await quorate(1, 'job', 'rm', 'broken')
+  await quorate(1, 'job', 'delete', 'broken')
 })
 
 test('a job that no node can run', async () => {
@@ -175,7 +175,7 @@ test('a job that no node can run', async () => {
     'give a node its tag',
   )
   await assertAlerts('JobUnrunnable')
-  await quorate(1, 'job', 'rm', 'train')
+  await quorate(1, 'job', 'delete', 'train')
 })
 
 test('a setting that is refused', async () => {

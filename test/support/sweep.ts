@@ -26,16 +26,7 @@ export const largeNumbers: readonly number[] = [2 ** 31, Number.MAX_SAFE_INTEGER
 /** The durations that may be 0. For all others, 0 can only be a mistake, such as a timeout that every run exceeds. */
 const mayBeZero: readonly string[] = [
   // No waiting.
-  ...[
-    'waitMs',
-    'holdMs',
-    'lockDelayMs',
-    'delay',
-    'retryAfter',
-    '--retry-after',
-    '--timeout <s>',
-    '--drain-timeout',
-  ],
+  ...['waitMs', 'holdMs', 'lockDelayMs', 'delay', 'retryAfter', '--retry-after', '--drain-timeout'],
   // No time to clean up.
   ...['graceMs', '--grace'],
   // No further attempts.

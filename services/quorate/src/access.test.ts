@@ -93,7 +93,7 @@ test('mistakes create no token', async () => {
     [['new', '--keys', 'a/'], 2],
     [['new', '--role', 'client', '--keys', ''], 2],
     [['new', '--role', 'king'], 2],
-    [['new', '--role', 'client', '--expires', '90'], 2],
+    [['new', '--role', 'client', '--expires', '0d'], 2],
     [['a:b', '--role', 'client'], 2],
     [['..', '--role', 'client'], 2],
   ] as const) {

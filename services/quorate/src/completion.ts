@@ -15,7 +15,7 @@ import {
   ProgramError,
 } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
-import { listSettings } from '@quorate/server/commands'
+import { findCommand, listSettings } from '@quorate/server/commands'
 import { addConnectionOptions, collect } from './connection.ts'
 import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'
@@ -76,22 +76,29 @@ async function candidates(program: AnyCommand, words: readonly string[]): Promis
   const [before, last = ''] = [words.slice(0, -1), words.at(-1)]
   let command = program
   let given = 0
+  let isHelp = false
   /** The option whose value comes next. */
   let option: Option | undefined
   for (const word of before) {
     // The words after `--` belong to the command to run.
     if (word === '--') return []
-    const next = command.commands.find((each) => each.name() === word)
+    const next = findCommand(command, word)
     if (option !== undefined) option = undefined
     else if (word.startsWith('-'))
       option = command.options.find((each) => [each.short, each.long].includes(word) && each.required)
     else if (next === undefined) given += 1
+    else if (next.name() === 'help') isHelp = true
     else command = next
   }
   if (option !== undefined) return option.argChoices ?? []
   const help = command.createHelp()
   if (last.startsWith('-')) return help.visibleOptions(command).map(({ long }) => `${long}`)
-  if (command.commands.length > 0) return help.visibleCommands(command).map((each) => each.name())
+  if (command.commands.length > 0 || isHelp) {
+    const visible = help.visibleCommands(command)
+    const names = visible.map((each) => each.name())
+    // Offer aliases only if no name fits, so that each command appears once.
+    return names.some((name) => name.startsWith(last)) ? names : visible.flatMap((each) => each.aliases())
+  }
   const [argument] = command.registeredArguments
   if (given > 0) return []
   // The shell completes the names of files.

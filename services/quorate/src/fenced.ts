@@ -22,7 +22,7 @@ export function fencedCommand(program: Command, io: Io): void {
     .command('fenced')
     .description('report that a node was switched off, so that the other of two nodes continues')
     .argument('<node>', 'node id or host name')
-    .option('--at <s>', 'time of the fencing, in seconds since 1970; default: now', parseTime)
+    .option('--at <time>', 'time of the fencing, in seconds since 1970; default: now', parseTime)
     .option('--json', 'print the answer as JSON')
     .addHelpText('after', notes)
     .action((given, { at: atMs = Date.now(), json }, self) =>

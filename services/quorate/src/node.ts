@@ -3,7 +3,8 @@
 import { hostname } from 'node:os'
 import { type Drain, type DrainAnswer, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, ProgramError, plain, seconds, UsageError } from '@quorate/server/command-line'
+import { type Command, ProgramError, plain, UsageError } from '@quorate/server/command-line'
+import { duration } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
 import { GroupClient } from './status.ts'
@@ -30,7 +31,11 @@ export function nodeCommands(program: Command, io: Io): void {
     .command('drain')
     .description('let a node finish its work and take no more; waits until it has')
     .argument('[node]', nodeHelp)
-    .option('--timeout <s>', 'fail if the node is still at work after S seconds; default: no limit', seconds)
+    .option(
+      '--timeout <duration>',
+      'fail if the node is still at work after this time; default: no limit',
+      duration,
+    )
     .option('--json', 'print one JSON object for each change')
     .addHelpText('after', drainNotes)
     .action((given, { json = false, timeout: timeoutMs = Number.POSITIVE_INFINITY }, self) =>

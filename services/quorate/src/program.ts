@@ -2,7 +2,7 @@
 
 import { constants } from 'node:os'
 import { type AnyCommand, createProgram, runProgram } from '@quorate/server/command-line'
-import { accessCommands, statusCommand } from '@quorate/server/commands'
+import { accessCommands, addConventions, statusCommand } from '@quorate/server/commands'
 import { shellOf } from './access.ts'
 import { completionCommands } from './completion.ts'
 import { eventsCommand } from './events.ts'
@@ -18,6 +18,9 @@ import { backupCommand, storageCommands } from './storage/commands.ts'
 import { version } from './version.ts'
 
 const notes = `
+A duration is written like 250ms, 90s, 10m, 1h 30m or 7d. A bare number is seconds.
+A size is written like 512KiB, 2GiB or 1.5GB.
+
 Exit codes:
   0        success
   1        failure
@@ -28,9 +31,10 @@ Exit codes:
 
 /** Returns the tree of commands. `serve`, `doctor`, `cluster` and `job` are complete only if `args` names them. */
 export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {
-  const program = createProgram('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.')
-    .version(version, '--version', 'print the version')
-    .addHelpText('after', notes)
+  const program = createProgram(
+    'quorate',
+    'Jobs, locks, elections and settings on a Corosync cluster.',
+  ).addHelpText('after', notes)
   // Load these commands only if they are needed. Loading them takes longer than running most other commands.
   if (args.includes('serve')) program.addCommand((await import('./serve.ts')).serve)
   else program.command('serve').description('run a node of the service')
@@ -56,6 +60,8 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   backupCommand(program, io)
   program.commandsGroup('Commands for the storage of a stopped node:')
   storageCommands(program, io)
+  program.commandsGroup('Commands:')
+  addConventions(program, version)
   addExamples(program)
   return program
 }

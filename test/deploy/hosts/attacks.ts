@@ -18,7 +18,7 @@ const requests = {
   'read-job': 'quorate job show victim',
   'list-jobs': 'curl -X POST $QUORATE_URL/queries/jobs/list',
   'replace-job': 'quorate job add victim --replace -- id',
-  'delete-job': 'quorate job rm victim',
+  'delete-job': 'quorate job delete victim',
   'read-key': 'quorate kv get victim',
   'delete-key': 'quorate kv delete victim',
   'take-lock': 'quorate lock run victim -- true',
@@ -61,5 +61,5 @@ export async function attackService(url: string): Promise<void> {
   await runAsAttackers(script.join('\n'))
   await runAsAttackers(`${flood} || echo flood`)
   equal(await readAll(), before)
-  await host(1).run('quorate job rm victim; quorate kv delete victim')
+  await host(1).run('quorate job delete victim; quorate kv delete victim')
 }

@@ -103,7 +103,7 @@ test('an upgrade lets a running job finish, and the time for that can be raised'
   equal(await runs(), ['succeeded', 'succeeded', 'succeeded'])
   match(await host(2).run('systemctl show quorate'), /^TimeoutStopUSec=10min 20s$/m)
   await untilReady()
-  await host(1).run('quorate job rm slow')
+  await host(1).run('quorate job delete slow')
 })
 
 test('the service runs without root', async () => {

@@ -73,7 +73,7 @@ test('commands end with the service and with the privileged process, and none ru
   match(await host(3).run('journalctl --unit=quorate'), /runs no commands until/)
   await host(3).run('systemctl start quorate-privileged.socket')
   await untilHosts('a,b,c')
-  await host(1).run('quorate job rm hidden; quorate job rm probe')
+  await host(1).run('quorate job delete hidden; quorate job delete probe')
   await untilHidden(0)
 })
 

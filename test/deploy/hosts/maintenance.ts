@@ -103,7 +103,7 @@ test('`cluster remove` waits for a job beyond the drain timeout, and kills it on
   await host(1).run('quorate cluster remove c --kill-jobs')
   is(await countProcesses('sleep', '7003'), 0)
   await untilLeft(3)
-  await host(1).run('quorate job rm endless; quorate job rm long; quorate job rm probe')
+  await host(1).run('quorate job delete endless; quorate job delete long; quorate job delete probe')
   await host(3).run(await invite(1))
   await untilReady()
 })

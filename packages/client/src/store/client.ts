@@ -111,6 +111,11 @@ export class StoreClient implements AsyncDisposable {
     }
   }
 
+  /** Returns the current revision of the store. */
+  async revision(): Promise<number> {
+    return (await this.#calls.query('list', { limit: 1 })).revision
+  }
+
   /**
    * Drops the history of all keys before a revision. Only an operator without restrictions may do this.
    *
@@ -118,7 +123,7 @@ export class StoreClient implements AsyncDisposable {
    * @returns the oldest revision that the store still has
    */
   async compact(revision?: number): Promise<number> {
-    const input = { revision: revision ?? (await this.#calls.query('list', { limit: 1 })).revision }
+    const input = { revision: revision ?? (await this.revision()) }
     try {
       return (await this.#calls.submit('compact', input)).compacted
     } catch (error) {

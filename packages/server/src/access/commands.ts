@@ -1,8 +1,16 @@
 // The commands `token` and `page`, for `quorate` and for the program of every other service.
 
 import type { IdentityInfo, PageAccess, Prefixes } from '@quorate/client'
-import { failureOf, type Nodes, parseDuration, resultOf } from '@quorate/client/base'
-import { type AnyCommand, type Command, InvalidArgumentError, Option, table } from '../command-line/index.ts'
+import { failureOf, type Nodes, resultOf } from '@quorate/client/base'
+import { duration } from '../command-line/duration.ts'
+import {
+  type AnyCommand,
+  type Command,
+  InvalidArgumentError,
+  Option,
+  ProgramError,
+  table,
+} from '../command-line/index.ts'
 import { generateToken, hashToken } from './tokens.ts'
 
 /** The program that has the commands. */
@@ -68,8 +76,11 @@ export function tokenCommands(program: Command, shell: Shell): void {
     .description('revoke all tokens and client certificates of an identity, at all nodes')
     .argument('<name>', 'name of the identity')
     .option('--id <id>', 'revoke only the token or certificate with this id')
-    .action((name, { id }, self) =>
+    .option('--dry-run', 'only show what would be revoked')
+    .action((name, { id, dryRun }, self) =>
       shell.withNodes(self, async (nodes) => {
+        if (dryRun)
+          return shell.out(`Would revoke:\n${formatIdentities([await findRevoked(nodes, name, id)])}`)
         await revoke(nodes, `${identityPath(name)}${id === undefined ? '' : `?id=${encodeURIComponent(id)}`}`)
         await shell.out(
           `Revoked ${id === undefined ? 'all credentials' : `the credential ${id}`} of '${name}'`,
@@ -116,8 +127,19 @@ export function readCredentialOptions(command: AnyCommand, prefixKinds: readonly
 }
 
 function parseLifetime(text: string): number {
-  if (/^[1-9]\d{0,4}[smhd]$/.test(text)) return parseDuration(text)
-  throw new InvalidArgumentError('It must be a duration such as 30m, 12h or 90d.')
+  const ms = duration(text)
+  if (ms === 0) throw new InvalidArgumentError('It must be longer than 0s.')
+  return ms
+}
+
+/** Returns an identity with only those credentials that `revoke` would revoke. */
+async function findRevoked(nodes: Nodes, name: string, id: string | undefined): Promise<IdentityInfo> {
+  const all: IdentityInfo[] = resultOf(await nodes.ask(() => ({ method: 'GET', path: '/identities' })))
+  const found = all.find((each) => each.name === name)
+  if (found === undefined) throw new ProgramError(3, `There is no identity '${name}'`)
+  const credentials = found.credentials.filter((each) => id === undefined || each.id === id)
+  if (credentials.length === 0) throw new ProgramError(3, `'${name}' has no credential with the id '${id}'`)
+  return { ...found, credentials }
 }
 
 async function revoke(nodes: Nodes, path: string): Promise<void> {

@@ -1,5 +1,6 @@
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
+import { duration } from './duration.ts'
 import {
   createProgram,
   Option,
@@ -7,7 +8,6 @@ import {
   positiveNumber,
   readEnvironment,
   runProgram,
-  seconds,
   UsageError,
   wholeNumber,
 } from './index.ts'
@@ -111,7 +111,7 @@ test('environment variables stand in for options that are not given', async () =
     const program = createProgram('serve', 'Serves.')
       .addOption(readEnvironment(new Option('--tls-key <file>')))
       .addOption(readEnvironment(new Option('--insecure')))
-      .addOption(readEnvironment(new Option('--wait <s>')).argParser(seconds))
+      .addOption(readEnvironment(new Option('--wait <duration>')).argParser(duration))
       .action((options) => {
         received = options
       })

@@ -181,11 +181,3 @@ export function positiveNumber(text: string): number {
   if (/^\d+(\.\d+)?$/.test(text) && Number(text) > 0) return Number(text)
   throw new InvalidArgumentError('It must be a number above 0.')
 }
-
-const yearSeconds = 365 * 86_400
-
-/** Parses a number of seconds, up to a year. Returns milliseconds. */
-export function seconds(text: string): number {
-  if (/^\d+(\.\d{1,3})?$/.test(text) && Number(text) <= yearSeconds) return Math.round(Number(text) * 1_000)
-  throw new InvalidArgumentError(`It must be a number of seconds up to ${yearSeconds}, such as 30 or 0.5.`)
-}

@@ -20,7 +20,7 @@ import {
   findOwnNode,
   readNodeOptions,
 } from '../command-line/nodes.ts'
-import { accessCommands, type Shell, statusCommand } from '../program/commands.ts'
+import { accessCommands, addConventions, type Shell, statusCommand } from '../program/commands.ts'
 import type { DefinedService } from './define-service.ts'
 import type { Kind } from './operation.ts'
 import { nameOf } from './routes.ts'
@@ -37,7 +37,7 @@ interface VerbOptions {
 
 export function addVerbs(
   program: Command,
-  { interfaces }: DefinedService,
+  { interfaces, version }: DefinedService & { readonly version?: string },
   { port, group, prefixKinds }: VerbOptions,
 ): void {
   const addConnectionOptions = (command: AnyCommand): void =>
@@ -86,6 +86,7 @@ export function addVerbs(
   }
   statusCommand(program, shell)
   accessCommands(program, shell)
+  addConventions(program, version)
 }
 
 function parseInput(text: string | undefined): unknown {

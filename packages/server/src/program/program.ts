@@ -9,6 +9,7 @@ import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import type { Logger } from 'pino'
 import { limitGarbage } from '../bounds/garbage.ts'
+import { duration } from '../command-line/duration.ts'
 import {
   type Command,
   createProgram,
@@ -16,7 +17,6 @@ import {
   Option,
   ProgramError,
   readEnvironment,
-  seconds,
   UsageError,
   wholeNumber,
 } from '../command-line/index.ts'
@@ -177,11 +177,11 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
     .addOption(
       program
         .createOption(
-          '--drain-timeout <s>',
-          'after SIGTERM, let running work finish for up to S seconds; a second signal ends the wait',
+          '--drain-timeout <duration>',
+          'after SIGTERM, let running work finish for up to this long; a second signal ends the wait',
         )
-        .argParser(seconds)
-        .default(60_000, '60'),
+        .argParser(duration)
+        .default(60_000, '1m'),
     )
     .addOption(
       program

@@ -36,8 +36,8 @@ test('a command is scheduled in one line, and the answer says when it runs', asy
   match(again.problems[0] ?? '', /--replace/)
   await done('add', 'backup', '--replace', '--', 'exit 3 | cat')
   equal((await objects('show', 'backup'))[0].spec, { command: 'exit 3 | cat' })
-  is(await done('rm', 'backup'), 'backup: deleted')
-  is((await finish('job', 'rm', 'backup')).code, 3)
+  is(await done('delete', 'backup'), 'backup: deleted')
+  is((await finish('job', 'delete', 'backup')).code, 3)
 })
 
 test('a schedule of another dialect is refused, with what was probably meant', async () => {

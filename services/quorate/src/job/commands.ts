@@ -225,7 +225,7 @@ export function jobCommands(program: Command, io: Io): void {
       }
     return result
   })
-  change('rm', 'delete a job and its history, and end its runs', async (client, job) => {
+  change('delete', 'delete a job and its history, and end its runs', async (client, job) => {
     if (!(await client.delete(job))) missing(job)
     const dependents = (await collect(client.list())).filter(({ spec }) => spec.after === job)
     warnAbout(dependents, io)

@@ -55,7 +55,7 @@ test('a file without jobs deletes nothing', async () => {
   for (const file of ['', '# Generated\n', '{}']) is((await apply(file, '--prune', '--yes')).code, 1)
   is((await apply('', '--yes')).code, 1)
   is((await apply('{}', '--yes')).code, 0)
-  is((await finish('job', 'rm', 'backup')).code, 0)
+  is((await finish('job', 'delete', 'backup')).code, 0)
 })
 
 test('apply shows the next three times of each job before it changes anything', async () => {
@@ -72,7 +72,7 @@ test('apply shows the next three times of each job before it changes anything', 
   const [, added] =
     /Next times: (.*)/.exec((await finish('job', 'add', 'a', '--every', '1d', '--', 'y')).out.join()) ?? []
   is(await timesOf('every: 1d'), added)
-  is((await finish('job', 'rm', 'a')).code, 0)
+  is((await finish('job', 'delete', 'a')).code, 0)
 })
 
 test('apply changes nothing without a yes', async () => {
@@ -222,7 +222,7 @@ test('a job whose cause cannot occur is reported', async () => {
 cause-next: { command: a, after: cause }
 cause-late: { command: a, after: cause, on: overdue }`
   match((await apply(file, '--yes')).problems, /'cause-late' .* 'cause' has no overdueAfter/)
-  match((await finish('job', 'rm', 'cause')).problems.join(), /'cause-next' .* there is no job 'cause'/)
+  match((await finish('job', 'delete', 'cause')).problems.join(), /'cause-next' .* there is no job 'cause'/)
   match((await finish('job', 'ls', 'cause-next')).out.join(), "but there is no job 'cause'")
   await until(async () => (await finish('status')).out.join().includes("'cause-next' never starts"))
 })

@@ -65,7 +65,7 @@ export function exportAndApply(group: Command, io: Io): void {
       if (prune && Object.keys(jobs).length === 0)
         throw new ProgramError(
           1,
-          `${describeFile(file)} has no jobs, so --prune would delete all. Nothing was changed. To delete the last jobs, use quorate job rm`,
+          `${describeFile(file)} has no jobs, so --prune would delete all. Nothing was changed. To delete the last jobs, use quorate job delete`,
         )
       await withClient(JobClient, self, io, async (client) => {
         const changes = changesTo(await collect(client.list()), jobs, prune)

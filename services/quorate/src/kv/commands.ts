@@ -6,15 +6,15 @@ import {
   Option,
   ProgramError,
   plain,
-  seconds,
   UsageError,
   wholeNumber,
 } from '@quorate/server/command-line'
+import { duration } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { followCommand } from './follow.ts'
 import { historyCommands } from './history.ts'
-import { countKeys, describeValue } from './output.ts'
+import { countKeys, describeValue, previewDeletion } from './output.ts'
 import { exportAndImport } from './transfer.ts'
 
 export function kvCommands(program: Command, io: Io): void {
@@ -35,7 +35,7 @@ export function kvCommands(program: Command, io: Io): void {
   command('put', 'set a key to a value, or to the standard input')
     .argument('<key>')
     .argument('[value]', 'default: the standard input, which may be any file')
-    .option('--ttl <s>', 'delete the key after S seconds', seconds)
+    .option('--ttl <duration>', 'delete the key after this time, such as 5m', duration)
     .option(...ifVersion)
     .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifVersion'))
     .action(async (key, given, { json, ttl: ttlMs, ifVersion: version, ifAbsent }, self) => {
@@ -57,8 +57,15 @@ export function kvCommands(program: Command, io: Io): void {
     .argument('<key>')
     .option(...ifVersion)
     .addOption(new Option('--prefix', 'delete all keys that begin with KEY').conflicts('ifVersion'))
-    .action((key, { json, ifVersion: condition, prefix }, self) =>
+    .option('--dry-run', 'only list the keys that would be deleted')
+    .action((key, { json = false, ifVersion: condition, prefix, dryRun }, self) =>
       withClient(StoreClient, self, io, async (client) => {
+        if (dryRun)
+          return previewDeletion(
+            prefix ? client.list(key) : [await findDeletable(client, key, condition)],
+            json,
+            io,
+          )
         if (prefix) {
           const deleted = await client.deletePrefix(key)
           return io.out(json ? JSON.stringify({ prefix: key, deleted }) : `Deleted ${countKeys(deleted)}`)
@@ -103,6 +110,21 @@ export function kvCommands(program: Command, io: Io): void {
 
 const missing = (key: string): never => {
   throw new ProgramError(3, `There is no key '${key}'`)
+}
+
+/** Returns a key, or fails as its deletion would. */
+async function findDeletable(
+  client: StoreClient,
+  key: string,
+  version: number | undefined,
+): Promise<KeyValue> {
+  const found = await client.get(key)
+  if (version !== undefined && found?.version !== version)
+    throw new ProgramError(
+      4,
+      found === null ? 'The key does not exist' : `The key has version ${found.version}`,
+    )
+  return found ?? missing(key)
 }
 
 /** Describes a key in one line. Long values are shortened. */

@@ -89,10 +89,14 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
     [['--replace', '--from-etcd', nodes.url(1)], /is a node of Quorate/],
     [['--replace', '--etcd-prefix', 'own'], /has no keys/],
     [['--replace', '--lease-owner', 'nobody'], /is no identity/],
+    [['--dry-run'], /already has keys/],
   ] as const) {
     match((await finish(...from, ...mistake)).problems.join(), expected)
     is((await finish('kv', 'get', 'own')).code, 0)
   }
+  const { out: preview } = await finish(...from, '--replace', '--dry-run')
+  match(preview.join('\n'), /^own\nWould delete 1 key\nWould import 3,\d+ keys$/)
+  is((await finish('kv', 'get', 'own')).code, 0)
   // The quota has room for the keys, but not for those of an earlier attempt as well.
   await nodes.node(1).replica.part('store').submit.configure({ bytesMax: 4_000_000 })
 

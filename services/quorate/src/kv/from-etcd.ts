@@ -59,6 +59,14 @@ export async function importEtcd(store: StoreClient, options: EtcdOptions, io: I
   return { imported, leases: sent.size, sourceRevision, revision: await compact(sourceRevision) }
 }
 
+/** Makes those checks of `importEtcd` that change nothing. Returns the number of keys that it would import. */
+export async function checkImport(store: StoreClient, options: EtcdOptions, io: Io): Promise<number> {
+  using etcd = new EtcdClient(options, io.signal)
+  await Source.open(etcd, options)
+  await checkEmpty(store, options)
+  return Number((await etcd.call('KV/Range', { ...selectKeys(options), count_only: true })).count)
+}
+
 async function retryWhileFull(untilMs: number, send: () => Promise<unknown>): Promise<unknown> {
   for (; ; await sleep(200))
     try {

@@ -1,7 +1,7 @@
 // `quorate kv history`, `rollback` and `compact`.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
-import { type Command, ProgramError, table, wholeNumber } from '@quorate/server/command-line'
+import { type Command, ProgramError, table, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeValue } from './output.ts'
@@ -53,12 +53,26 @@ export function historyCommands(group: Command, io: Io): void {
     .description('drop the history of all keys, to make room. The present values stay')
     .option('--revision <n>', 'keep the history from this revision on (default: the present one)', positive)
     .option(...json)
-    .action(({ json, revision }, self) =>
+    .option('--dry-run', 'only show the revision')
+    .action(({ json, revision, dryRun }, self) =>
       withClient(StoreClient, self, io, async (client) => {
+        if (dryRun) return previewCompaction(client, revision, json === true, io)
         const compacted = await client.compact(revision)
         await io.out(json ? JSON.stringify({ compacted }) : `The history now begins at revision ${compacted}`)
       }),
     )
+}
+
+async function previewCompaction(
+  client: StoreClient,
+  given: number | undefined,
+  json: boolean,
+  io: Io,
+): Promise<void> {
+  const current = await client.revision()
+  const revision = given ?? current
+  if (revision > current) throw new UsageError(`--revision must be at most ${current} (got ${revision}).`)
+  await io.out(json ? JSON.stringify({ revision }) : `Would drop the history before revision ${revision}`)
 }
 
 function showChange({ version, timeMs, by, value, encoding }: KeyRevision): string[] {

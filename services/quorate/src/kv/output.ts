@@ -1,10 +1,26 @@
 // Keys and values for people.
 
 import type { KeyContent } from '@quorate/client'
+import { plain } from '@quorate/server/command-line'
+import type { Io } from '../io.ts'
 import { brief } from '../text.ts'
 
 export const countKeys = (count: number): string =>
   `${count.toLocaleString('en')} ${count === 1 ? 'key' : 'keys'}`
+
+/** Prints the keys that a command would delete without `--dry-run`. */
+export async function previewDeletion(
+  keys: AsyncIterable<KeyContent> | Iterable<KeyContent>,
+  json: boolean,
+  io: Io,
+): Promise<void> {
+  let count = 0
+  for await (const { key, keyBase64 } of keys) {
+    await io.out(json ? JSON.stringify({ key, keyBase64 }) : plain(key))
+    count += 1
+  }
+  if (!json) await io.out(`Would delete ${countKeys(count)}`)
+}
 
 /** Describes a value in one line. */
 export const describeValue = ({ value, encoding }: Pick<KeyContent, 'value' | 'encoding'>): string =>

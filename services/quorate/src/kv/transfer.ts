@@ -6,7 +6,7 @@ import { withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeFile, readFileOrInput } from '../text.ts'
 import { addEtcdOptions, readEtcdOptions } from './etcd-options.ts'
-import { countKeys } from './output.ts'
+import { countKeys, previewDeletion } from './output.ts'
 import { sendInParts } from './parts.ts'
 
 export function exportAndImport(group: Command, io: Io): void {
@@ -30,14 +30,25 @@ export function exportAndImport(group: Command, io: Io): void {
     .description('put the keys of a file, or move those of an etcd here. Other keys stay')
     .argument('[file]', 'a file from "quorate kv export"; - for the standard input')
     .option('--json', 'print one JSON object per line')
-    .action(async (file, { json }, self) => {
+    .option(
+      '--dry-run',
+      'only check the source, count its keys, and list the keys that --replace would delete',
+    )
+    .action(async (file, { json = false, dryRun }, self) => {
+      const preview = (keys: number) =>
+        io.out(json ? JSON.stringify({ keys }) : `Would import ${countKeys(keys)}`)
       const etcd = readEtcdOptions(self)
       if ((etcd === null) === (file === undefined))
         throw new UsageError('Give either a FILE, or - for the standard input, or --from-etcd.')
       // These modules need the store's package, and loading it would slow down all other commands.
       if (etcd !== null) {
-        const { importEtcd } = await import('./from-etcd.ts')
+        const { checkImport, importEtcd } = await import('./from-etcd.ts')
         return withClient(StoreClient, self, io, async (client) => {
+          if (dryRun) {
+            const keys = await checkImport(client, etcd, io)
+            if (etcd.replaces) await previewDeletion(client.list(etcd.prefix), json, io)
+            return preview(keys)
+          }
           const done = await importEtcd(client, etcd, io)
           const what = `${countKeys(done.imported)} and ${done.leases} ${done.leases === 1 ? 'lease' : 'leases'}`
           const revisions = `etcd has revision ${done.sourceRevision}, and the store now has ${done.revision}`
@@ -46,6 +57,7 @@ export function exportAndImport(group: Command, io: Io): void {
       }
       const { parseLines } = await import('./from-file.ts')
       const contents = parseLines(await readFileOrInput(`${file}`, io), describeFile(`${file}`))
+      if (dryRun) return preview(contents.length)
       await withClient(StoreClient, self, io, async (client) => {
         const imported = await sendInParts(contents, io, {
           contentOf: (content) => content,

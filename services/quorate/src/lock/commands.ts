@@ -2,8 +2,9 @@
 
 import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
-import { type Command, seconds, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { type Command, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
+import { duration } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { detailsOf, leaderText, lineOf } from './output.ts'
@@ -44,9 +45,9 @@ export function lockCommands(program: Command, io: Io): void {
   const command = (name: string, description: string) =>
     group.command(name).description(description).option('--json', 'print one JSON object per line')
   const timeout = [
-    '--timeout <s>',
-    'give up after S seconds of waiting; 0 does not wait; default: no limit',
-    seconds,
+    '--timeout <duration>',
+    'give up after waiting this long; 0 does not wait; default: no limit',
+    duration,
   ] as const
 
   group
@@ -64,14 +65,14 @@ export function lockCommands(program: Command, io: Io): void {
     .option('--of <m>', 'number of permits of the semaphore', wholeNumber({ min: 1, max: 999_999_999 }))
     .option(...timeout)
     .option(
-      '--ttl <s>',
-      'seconds until others get the lock if the service cannot be reached; default: enough to outlast a dead host',
-      seconds,
+      '--ttl <duration>',
+      'time until others get the lock if the service cannot be reached; default: enough to outlast a dead host',
+      duration,
     )
     .option(
-      '--grace <s>',
-      'seconds for COMMAND to clean up when its lock is lost; default: 5, at most ttl / 3',
-      seconds,
+      '--grace <duration>',
+      'time for COMMAND to clean up when its lock is lost; default: 5s, at most ttl / 3',
+      duration,
     )
     .option('--pass-token', 'let COMMAND inherit the access token in $QUORATE_TOKEN')
     .addHelpText('after', runNotes)
@@ -141,9 +142,9 @@ export function lockCommands(program: Command, io: Io): void {
     .argument('[value]', 'text that others see, such as an address')
     .option(...timeout)
     .option(
-      '--ttl <s>',
-      'seconds until others may lead if the service cannot be reached; default: enough to outlast a dead host',
-      seconds,
+      '--ttl <duration>',
+      'time until others may lead if the service cannot be reached; default: enough to outlast a dead host',
+      duration,
     )
     .action((name, value, { json = false, timeout: waitMs, ttl }, self) =>
       withClient(

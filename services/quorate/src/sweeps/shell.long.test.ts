@@ -74,7 +74,7 @@ function* fields(): Iterable<Field> {
 }
 
 function kindOf(own: Field['own'], title: string): Field['kind'] {
-  if (title.endsWith('<duration>')) return 'duration'
+  if (title.endsWith('<duration>') && own.parseArg === undefined) return 'duration'
   if (own.parseArg === undefined) return /<(file|dir|path|token)>$/.test(title) ? 'other' : 'text'
   try {
     const [parsed] = [own.parseArg('1', undefined as never)].flat()
@@ -88,7 +88,7 @@ function kindOf(own: Field['own'], title: string): Field['kind'] {
 const companions: Readonly<Record<string, readonly string[]>> = {
   'lock run --permits <n>': ['--of=999999999'],
   'lock run --of <m>': ['--permits=1'],
-  'node drain --timeout <s>': ['3'],
+  'node drain --timeout <duration>': ['3'],
   'job add --time-zone <zone>': ['--cron=0 2 * * *'],
 }
 
@@ -190,11 +190,14 @@ test('a number or duration counts exactly, or is refused', async () => {
       const text = kind === 'duration' ? `${number}ms` : `${number}`
       // This group refuses every fencing, because of its policy.
       const refusal =
-        asksNodes(field) && title !== 'fenced --at <s>'
+        asksNodes(field) && title !== 'fenced --at <time>'
           ? await refusalOf(argsOf(field, text, stage.newName()), text)
           : parserRefusalOf(field, text)
       const value = kind === 'seconds' ? number * 1_000 : number
-      const isSensible = !isSenseless(value, 'flags' in own ? own.flags : own.name(), kind !== 'number')
+      // Except in a job, --timeout limits a wait, and 0 does not wait.
+      const isWait = kind === 'seconds' && own.name() === 'timeout'
+      const name = 'flags' in own ? own.flags : own.name()
+      const isSensible = !isSenseless(value, isWait ? 'waitMs' : name, kind !== 'number')
       const isParsed =
         kind === 'duration' ||
         refusal !== null ||
