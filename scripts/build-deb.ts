@@ -12,6 +12,7 @@ import {
 import { dirname, join } from 'node:path'
 import { nodeListProgram, programForThisHost } from '@quorate/privileged'
 import { build } from 'vite'
+import { createManPages } from './docs/man-pages.ts'
 import { root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 import { run, tool } from './tools.ts'
@@ -35,6 +36,7 @@ export async function buildDeb(folder: string): Promise<string> {
   writeFileSync(join(source, 'debian/changelog'), await changelog())
   writeFileSync(join(source, 'build/quorate/privileged.pl'), programForThisHost())
   writeFileSync(join(source, 'build/quorate/nodelist.pl'), nodeListProgram)
+  await writeManPages(join(source, 'build/man'))
   await run('dpkg-buildpackage', ['--build=binary', '--no-sign'], source)
   const name = readdirSync(parent).find((each) => each.endsWith('.deb')) as string
   mkdirSync(folder, { recursive: true })
@@ -93,6 +95,12 @@ const replaceBuiltinImports = (code: string): string =>
       .map((target) => `const ${target} = process.getBuiltinModule(${id});`)
       .join(' '),
   )
+
+async function writeManPages(folder: string): Promise<void> {
+  mkdirSync(folder)
+  const committed = new Date((await run('git', ['log', '-1', '--format=%cI'])).trim())
+  for (const [name, page] of await createManPages(committed)) writeFileSync(join(folder, name), page)
+}
 
 /** Returns the changelog from which Debian's tools take the package's version and the time of its files. */
 async function changelog(): Promise<string> {

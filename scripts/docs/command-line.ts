@@ -8,11 +8,7 @@ import { createQuorate } from '../../services/quorate/src/program.ts'
 const connection = /\nConnection:\n(?: .*\n)+/
 
 export async function describeCommandLine(): Promise<string> {
-  // The default of --url must not depend on whether this host runs a node.
-  process.env['QUORATE_OPERATOR'] = '/run/quorate/operator'
-  // No command runs, so none needs input or output.
-  const program = await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io)
-  const commands = listCommands(program, 'quorate')
+  const [root, ...commands] = await listCommands()
   const shared = commands.map(({ help }) => connection.exec(help)?.[0]).find(Boolean) ?? ''
   const sections = commands.map(({ name, help }) => {
     const own = help.replace(connection, (options) =>
@@ -24,7 +20,7 @@ export async function describeCommandLine(): Promise<string> {
 
 This page has the \`--help\` of each command of [\`quorate\`](../../services/quorate/README.md).
 
-${fence(readHelp(program))}
+${fence(root?.help ?? '')}
 
 ## Connection options
 
@@ -37,13 +33,38 @@ ${fence(shared)}
 ${sections.join('\n\n')}`
 }
 
-/** Returns all commands below `parent`, except for hidden ones. */
-function listCommands(parent: AnyCommand, parentName: string): { name: string; help: string }[] {
-  const visible = parent.helpCommand(false).createHelp().visibleCommands(parent) as AnyCommand[]
-  return visible.flatMap((command) => {
-    const name = `${parentName} ${command.name()}`
-    return [{ name, help: readHelp(command) }, ...listCommands(command, name)]
-  })
+export interface Documented {
+  /** Such as `quorate kv put`. */
+  readonly name: string
+  readonly command: AnyCommand
+  readonly help: string
+}
+
+let documented: Promise<Documented[]> | undefined
+
+/** Returns `quorate` and all commands below it, except for hidden ones. */
+export function listCommands(): Promise<Documented[]> {
+  // Each call of `createQuorate` adds the examples to the one command `serve` again.
+  documented ??= createTree().then((root) => listBelow(root, 'quorate'))
+  return documented
+}
+
+async function createTree(): Promise<AnyCommand> {
+  const { env } = process
+  // The default of --url must not depend on whether this host runs a node.
+  process.env = { ...env, QUORATE_OPERATOR: '/run/quorate/operator' }
+  try {
+    // No command runs, so none needs input or output.
+    return await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io)
+  } finally {
+    process.env = env
+  }
+}
+
+function listBelow(command: AnyCommand, name: string): Documented[] {
+  const visible = command.createHelp().visibleCommands(command) as AnyCommand[]
+  const below = visible.flatMap((each) => listBelow(each, `${name} ${each.name()}`))
+  return [{ name, command, help: readHelp(command) }, ...below]
 }
 
 function readHelp(command: AnyCommand): string {
@@ -51,10 +72,7 @@ function readHelp(command: AnyCommand): string {
   const writeOut = (text: string): void => {
     help += text
   }
-  command
-    .configureOutput({ writeOut, getOutHelpWidth: () => 100 })
-    .helpCommand(false)
-    .outputHelp()
+  command.configureOutput({ writeOut, getOutHelpWidth: () => 100 }).outputHelp()
   return help
 }
 
