@@ -107,6 +107,7 @@ export type {
   VoteHeld,
   Warning,
 } from './replica/events.ts'
+export type { InspectedEntry, Inspection } from './replica/inspection.ts'
 export type { Metadata } from './replica/metadata.ts'
 export { openReplica } from './replica/open-replica.ts'
 export type { ForceOrder, ReplicaOptions } from './replica/options.ts'

@@ -18,6 +18,7 @@ import type { DrainOptions, ResumeOptions } from './drains.ts'
 import type { Term } from './effects/leadership.ts'
 import { type EffectHandlers, type PerformOptions, workOf } from './effects/perform-options.ts'
 import type { EmittedStream, ReplicaEventMap, ReplicaEventName } from './events.ts'
+import { type Inspection, inspectReplica } from './inspection.ts'
 import type { Metadata } from './metadata.ts'
 import type { ForceOrder } from './options.ts'
 import type { ReplicaRuntime } from './runtime.ts'
@@ -206,6 +207,14 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   get status(): ReplicaStatus {
     return statusOf(this.#runtime)
+  }
+
+  /**
+   * Returns the last entries of the log, and the digest of the state, for debugging. Unlike `history`, it includes
+   * entries that are not committed yet. The digest takes longer the more has changed since the last one.
+   */
+  inspect(entriesMax: number): Inspection {
+    return inspectReplica(this.#runtime, entriesMax)
   }
 
   /**
