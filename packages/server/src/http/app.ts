@@ -80,6 +80,8 @@ export interface AccessOptions extends EndpointOptions {
   readonly insecure?: boolean | undefined
   /** Further host names by which clients reach this node. Web pages on these hosts may use it. Default: none. */
   readonly allowedHosts?: readonly string[]
+  /** URL of a page that may use this node, although no node serves it. Default: none. */
+  readonly pageUrl?: string | undefined
   /** How long a client may leave an answer unread before it is disconnected, in milliseconds. Default: 60,000. */
   readonly unreadMs?: number
   /** True: clients get the message and the stack of a bug in the service. Only for development. Default: false. */
@@ -130,7 +132,7 @@ export async function openApp<M extends Machine>(
     checkEncrypted(raw.socket, endpoint)
     done()
   })
-  const names = { hosts: allowedHosts, urls: () => status.urls }
+  const names = { hosts: allowedHosts, urls: () => status.urls.concat(options.pageUrl ?? []) }
   await allowOwnPages(app, names)
   const admission = new Admission(node, insecure, options.authenticate)
   app.addHook('onClose', async () => admission.close())

@@ -1,15 +1,15 @@
 // Three nodes of a service in this process, for development, demonstrations and tests. They need no Corosync, and lose
 // everything when they end.
 
-import { type Machine, MemoryNetwork } from '@quorate/core'
+import { type Machine, MemoryNetwork, type Transport } from '@quorate/core'
 import type { TokenOptions } from '../access/identities.ts'
 import { generateToken } from '../access/tokens.ts'
 import { type NodeOptions, type OpenNode, openNode, type Service } from './node.ts'
 
 export interface DevOptions
   extends Omit<NodeOptions, 'group' | 'transport' | 'voters' | 'storage' | 'signal'> {
-  /** Creates the map of a node, at each of its starts. Default: all nodes use `map`. */
-  readonly createMap?: (nodeid: number) => NonNullable<NodeOptions['map']>
+  /** Returns the options that differ between the nodes, such as `map`. Called at each start of a node. */
+  readonly optionsOf?: (nodeid: number, transport: Transport) => Partial<NodeOptions>
   /** Default: `dev`. */
   readonly group?: string
   /** False: requests need a token, as they do outside of development. Default: true. */
@@ -91,7 +91,7 @@ export class DevGroup<M extends Machine> {
     return token
   }
 
-  /** Kills a node. It loses its state. */
+  /** Kills a node. Without a storage backend, it loses its state. */
   async crash(nodeid: number): Promise<void> {
     const node = this.node(nodeid)
     this.#open.delete(nodeid)
@@ -113,19 +113,20 @@ export class DevGroup<M extends Machine> {
       group = 'dev',
       insecure = true,
       log,
-      createMap,
+      optionsOf,
       ...options
     } = this.#options
     const needed = this.nodes[0]?.replica.version
     if (service !== undefined && needed) checkRuns(service.machine, needed)
+    const transport = this.network.node(nodeid)
     const node = await openNode((service as Service<M> | undefined) ?? this.#service, {
       ...options,
-      ...(createMap && { map: createMap(nodeid) }),
       group,
       insecure,
-      transport: this.network.node(nodeid),
+      transport,
       voters: nodeids,
       log: log?.child({}, { msgPrefix: `Node ${nodeid}: ` }) ?? log,
+      ...optionsOf?.(nodeid, transport),
     })
     this.#open.set(nodeid, node)
     const before = this.#urls.get(nodeid)

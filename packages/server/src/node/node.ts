@@ -60,6 +60,10 @@ export interface NodeOptions extends AccessOptions {
   readonly storage?: (Storage & Partial<Pick<FileStorage, 'onSync'>>) | undefined
   /** As in `openReplica`. */
   readonly acceptHistory?: ReplicaOptions['acceptHistory']
+  /** As in `openReplica`. They become the defaults of the settings `limits.*` and `timeouts.*`. */
+  readonly bounds?: Pick<ReplicaOptions, 'limits' | 'timeouts'>
+  /** Name of the node in /status. Default: the host name. */
+  readonly name?: string | undefined
   /** Limits of the entries and past states that /log shows. Default: `defaultHistoryLimits`. */
   readonly history?: ReplicaOptions['history']
   /**
@@ -86,6 +90,8 @@ export interface OpenNode<M extends Machine> {
   readonly replica: Replica<M>
   readonly service: ServiceNode<M>
   readonly app: FastifyInstance
+  /** The events of /timeline. */
+  readonly timeline: Pick<Timeline, 'since'>
   /**
    * Starts to answer clients. Returns the URL.
    *
@@ -167,6 +173,7 @@ async function open<M extends Machine>(
       acceptHistory,
       history,
       signal,
+      ...options.bounds,
     }),
   )
   const timeline = keep(new Timeline(log && options.isQuiet ? log.child({}, { level: 'warn' }) : log))
@@ -175,6 +182,7 @@ async function open<M extends Machine>(
   measureSyncs(metrics, storage)
   const listNodes = () => listed?.value.nodes ?? []
   const status = keep(new GroupStatus(replica, machine, version ?? null, listNodes, timeline))
+  status.name = options.name ?? null
   const endReport = recordReplica(replica, timeline, status)
   const settings: Settings = keep(
     new Settings({
@@ -255,7 +263,7 @@ async function open<M extends Machine>(
   settings.start()
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
   keep({ close: endReport })
-  return { replica, service, app, listen: (port, host) => served.endpoint.listen(port, host) }
+  return { replica, service, app, timeline, listen: (port, host) => served.endpoint.listen(port, host) }
 }
 
 function openMap({ map, group, prefix = `quorate.${group}.`, limits = {} }: NodeOptions): Promise<LocalMap> {

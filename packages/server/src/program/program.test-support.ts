@@ -16,6 +16,9 @@ await main(
       await counterRoutes(app, node)
       app.get('/greeting', allow('reader'), ({ identity }) => ({ greeting, dev, identity }))
     },
-    examples: (urls, token) => [`curl -H "authorization: Bearer ${token}" ${urls[0]}/greeting`],
+    examples: (urls, token) => {
+      if (process.argv.includes('fail')) throw new Error('The examples have failed')
+      return [`curl -H "authorization: Bearer ${token}" ${urls[0]}/greeting`]
+    },
   }),
 )

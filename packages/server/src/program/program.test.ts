@@ -71,7 +71,7 @@ test('--dev prints a token that proves who the client is, and routes get the opt
   let printed = ''
   for await (const line of createInterface(child.stdout)) {
     printed += line
-    ;[, url, token] = /Open (\S+)\/#token=(\w+) in a browser/.exec(printed) ?? []
+    ;[, url, token] = /Node 1 answers at ([^[]+).*#token=(\w+) in a browser/.exec(printed) ?? []
     if (token !== undefined) break
   }
   match(printed, `curl -H "authorization: Bearer ${token}" ${url}/greeting`)
@@ -85,6 +85,12 @@ test('--dev prints a token that proves who the client is, and routes get the opt
   const exit = once(child, 'exit')
   child.kill('SIGTERM')
   equal(await exit, [0, null])
+})
+
+test('--dev stops its nodes and exits if its start fails after they are open', async () => {
+  const [code, output] = await run('--dev', '--port', '0', '--greeting', 'fail')
+  is(code, 1)
+  match(output, /Node 3 answers at .*The examples have failed/s)
 })
 
 test('a replica that stops while the program is still starting makes the program fail', async () => {

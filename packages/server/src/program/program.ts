@@ -1,6 +1,5 @@
 // The program of a service: one node on this host's Corosync, or three nodes in one process for development.
 
-import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { Cmap, CorosyncError, liveConfig, nodeList } from '@quorate/cmap-config'
@@ -25,10 +24,11 @@ import type { DefinedService } from '../derived/define-service.ts'
 import { addVerbs } from '../derived/verbs.ts'
 import type { AccessOptions, ServiceRoutes } from '../http/app.ts'
 import { isLoopback } from '../http/listen.ts'
-import { DevGroup } from '../node/dev-group.ts'
 import { openNode, type Service } from '../node/node.ts'
 import { drainBeforeStop } from '../operator/drains.ts'
 import { openOperatorSocket } from '../operator/operator-socket.ts'
+import { servePlayground } from '../playground/serve.ts'
+import { openMemoryStage } from '../playground/stage.ts'
 import { watchDisk } from '../status/disk.ts'
 import { notifySystemd } from '../systemd/index.ts'
 import { Tls } from '../tls/files.ts'
@@ -194,7 +194,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
     .addOption(
       new Option(
         '--dev',
-        'run three nodes in this process, without Corosync, at --port and the next two ports. They lose their data when they end',
+        'run three nodes in this process, without Corosync, at --port and the next two ports, and a playground to crash them at the port after these. They lose their data when they stop',
       ).conflicts([
         'directPort',
         'advertise',
@@ -321,23 +321,20 @@ async function readAddresses(map: Cmap): Promise<string[]> {
   return Object.values(config.value.local?.addresses ?? {})
 }
 
-async function runThree<M extends Machine>(
+function runThree<M extends Machine>(
   service: Service<M> & Pick<ServiceProgram<M>, 'examples'>,
   { host, port }: Options,
   access: Access,
   log: Logger,
 ): Promise<void> {
-  const interrupted = interruption()
-  const group = await DevGroup.open(service, { ...access, host, port, log, isQuiet: true, showsBugs: true })
-  const token = await group.createToken('developer', { role: 'operator' })
-  const urls = group.nodes.map(({ service: { nodeid } }) => group.url(nodeid))
-  for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} answers at ${url}`)
-  const examples = service.examples?.(urls, token) ?? []
-  if (examples.length > 0) log.info(`Try these commands in another terminal:\n\n  ${examples.join('\n  ')}\n`)
-  const page = `${urls[0]}/#token=${token}`
-  log.info(`Open ${page} in a browser. Press Ctrl-C to end these nodes, which then lose their data`)
-  if (!interrupted.aborted) await once(interrupted, 'abort')
-  await group.close()
+  const options = { ...access, host, port, log, isQuiet: true, showsBugs: true }
+  return servePlayground({
+    openStage: (pageUrl) => openMemoryStage(service, { ...options, pageUrl }),
+    port,
+    log,
+    signal: interruption(),
+    examples: service.examples,
+  })
 }
 
 /** Files that are read again while the service runs. */

@@ -30,6 +30,8 @@ export class GroupStatus {
   readonly problems: Problems
   /** URL of this node for clients on other hosts; `null` if they cannot reach it. */
   url: string | null = null
+  /** Name of this node. `null` stands for the current host name. */
+  name: string | null = null
   /** See `NodeReport.settings`; `null` until they are known. */
   settings: Report['settings'] = null
   readonly #replica: Replica
@@ -222,7 +224,7 @@ export class GroupStatus {
     const { role, primary, catchingUp, applied, stored, pending } = status
     const listed = this.#listNodes().map(({ nodeid }) => nodeid)
     return {
-      name: hostname(),
+      name: this.name ?? hostname(),
       url: this.url,
       version: this.#version,
       role,

@@ -13,7 +13,7 @@ test("settings and problems of a node need an identity without prefixes, and err
   const createMap = () => new MemoryMap({ 'q.http.deadlineMs': 654_321, 'q.http.pollsPerClientMax': 'wrong' })
   await using group = await DevGroup.open(
     { machine, routes: () => {}, prefixKinds: ['keys'] },
-    { log: null, createMap, prefix: 'q.' },
+    { log: null, optionsOf: () => ({ map: createMap() }), prefix: 'q.' },
   )
   const operator = await group.createToken('ann', { role: 'operator' })
   const reader = await group.createToken('bob', { role: 'reader' })
