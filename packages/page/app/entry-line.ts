@@ -6,7 +6,14 @@ import { duration } from './format.ts'
 import { untag } from './plain-values.ts'
 
 /** Returns a line that starts with the record's name. It ends with the reason if the record was rejected or has failed. */
-export function formatEntryLine({ kind, service, name, input, outcome, detail }: LogRecord): string {
+export function formatEntryLine({
+  kind,
+  service,
+  name,
+  input,
+  outcome,
+  detail,
+}: Omit<LogRecord, 'index' | 'place' | 'timeMs' | 'node'>): string {
   const given = untag(input)
   const format = formats.get(kind === 'membership' || kind === 'effect' ? kind : `${service} ${name}`)
   const { code, message } = read(untag(detail))

@@ -8,7 +8,15 @@ import { type Follower, isTemporary, type RequestOptions, Requests, retryMs } fr
 
 const tokenName = 'quorate-token'
 
-export const nodes = new Requests(new URL('.', location.href).href, sessionStorage.getItem(tokenName))
+/** URLs of the nodes, if a playground has served this page. Empty if a node has. */
+export const playgroundUrls =
+  document.querySelector<HTMLMetaElement>('meta[name=playground]')?.content.split(' ') ?? []
+
+export const nodes = new Requests(
+  playgroundUrls[0] ?? new URL('.', location.href).href,
+  sessionStorage.getItem(tokenName),
+)
+nodes.know(playgroundUrls)
 
 /** The newest report of the node in use; `null` until there is one. */
 export const status = signal<Status | null>(null)

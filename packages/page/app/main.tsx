@@ -16,6 +16,7 @@ import {
   isRestricted,
   nodes,
   notice,
+  playgroundUrls,
   prefixesOf,
   status,
   tokenWanted,
@@ -26,6 +27,7 @@ import { Locks } from './locks.tsx'
 import { Log } from './log.tsx'
 import { listUserServices, Machine } from './machine.tsx'
 import { Overview } from './overview.tsx'
+import { Playground } from './playground.tsx'
 import { StandingText } from './problems.tsx'
 import { Settings } from './settings.tsx'
 import { scheme, switchScheme } from './theme.ts'
@@ -44,6 +46,12 @@ interface Tab {
 const hasAny = (kind: string) => (): boolean => prefixesOf(kind).length > 0
 
 const allTabs: readonly Tab[] = [
+  {
+    names: ['playground'],
+    title: 'Playground',
+    View: Playground,
+    isPermitted: () => playgroundUrls.length > 0,
+  },
   { names: ['overview'], title: 'Overview', View: Overview },
   {
     names: ['locks', 'sessions'],
@@ -90,6 +98,8 @@ function Page(): JSX.Element {
       (service === undefined || status.value?.services.includes(service)) && isPermitted?.() !== false,
   )
   const tab = tabs.find(({ names }) => names.includes(route.value[0] ?? '')) ?? tabs[0]
+  // The playground shows the faults itself, and works while all nodes are down.
+  const isPlayground = tab?.View === Playground
   useTitle(tab?.title)
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => pressed(event, tabs, () => setIsHelping(true))
@@ -129,14 +139,14 @@ function Page(): JSX.Element {
             ?
           </button>
         </div>
-        <Standing showsOk={tab === allTabs[0]} />
         <Drafts />
+        {!isPlayground && <Standing showsOk={tab?.View === Overview} />}
       </header>
       <main id="main" tabIndex={-1}>
         {tokenWanted.value !== null ? (
           <TokenForm reason={tokenWanted.value} />
         ) : (
-          status.value !== null && isIdentified.value && tab && <tab.View />
+          (isPlayground || (status.value !== null && isIdentified.value)) && tab && <tab.View />
         )}
       </main>
       <Notice />

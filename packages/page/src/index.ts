@@ -1,3 +1,5 @@
+export type * from './playground.ts'
+
 /** A file of the web page. */
 export interface PageFile {
   /** Value of the header `content-type`. */
