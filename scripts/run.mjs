@@ -18,6 +18,7 @@ const programs = {
   docs: 'scripts/docs.ts',
   pack: 'scripts/pack.ts',
   release: 'scripts/release.ts',
+  recording: 'scripts/recording.ts',
   'package:deb': 'scripts/package-deb.ts',
 }
 const tools = {

@@ -6,8 +6,8 @@ import { DevGroup } from '@quorate/server'
 import { storeService } from '@quorate/store'
 import * as uvu from 'uvu'
 import { is, match } from 'uvu/assert'
-import { changes } from '../../services/store/tour/visitor.ts'
 import { hasNginx, Nginx } from '../support/nginx.ts'
+import { changes } from '../support/store-visitor.ts'
 
 const test = hasNginx ? uvu.test : uvu.test.skip
 

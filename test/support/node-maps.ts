@@ -2,7 +2,7 @@
 
 import { MemoryMap } from '@quorate/cmap-config'
 
-/** Returns a function for `createMap`. It gives each node a map of its own, and the same one at each call. */
+/** Returns a function that gives each node its own map, and the same one at each call. */
 export function createNodeMaps(): (nodeid: number) => MemoryMap {
   const maps = new Map<number, MemoryMap>()
   return (nodeid) => {

@@ -161,7 +161,11 @@ testIncident(
 
 test('a setting that is refused: QuorateSettingRefused', async () => {
   const createMap = createNodeMaps()
-  await using nodes = await DevGroup.open(service, { log: null, createMap, prefix: 'quorate.' })
+  await using nodes = await DevGroup.open(service, {
+    log: null,
+    optionsOf: (node) => ({ map: createMap(node) }),
+    prefix: 'quorate.',
+  })
   const before = hold(await scrapeAll(nodes), 5)
   createMap(2).change({ 'quorate.locks.ttlMaxMs': 'soon' })
   await expectAlerts([before, hold(await scrapeAll(nodes, 'setting-refused'))], ['QuorateSettingRefused'])

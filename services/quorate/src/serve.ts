@@ -43,11 +43,11 @@ export const service: Service<Services> = {
 }
 
 /** Returns commands that can be pasted in this order. Those with a comment run until Ctrl-C. */
-export function examples(urls: readonly string[], token: string | null = null): readonly string[] {
+export function examples(urls: readonly string[], token: string): readonly string[] {
   // `npm start` and `npx` set this variable, and `quorate` is not in the PATH then.
   const quorate = process.env['npm_lifecycle_event'] === undefined ? 'quorate' : 'npx quorate'
   return [
-    `export QUORATE_URL="${urls.join(' ')}"${token === null ? '' : ` QUORATE_TOKEN=${token}`}`,
+    `export QUORATE_URL="${urls.join(' ')}" QUORATE_TOKEN=${token}`,
     `${quorate} kv put app/size 10`,
     `${quorate} kv get app/size`,
     `${quorate} lock run backup -- echo "I have the lock"`,

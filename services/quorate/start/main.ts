@@ -1,85 +1,86 @@
-// `npm start` runs three nodes with all services until Ctrl-C. With `--once` or `--corosync`, it shows a tour of
-// what they do when nodes fail.
+// `npm start` runs the playground: three nodes with all services, a sample load and a guided tour, until Ctrl-C.
 
-import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
 import { interruption } from '@quorate/server'
-import { createProgram, main, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { createProgram, main, ProgramError, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { openLog, openMemoryStage, Playground, type Stage, servePlayground } from '@quorate/server/playground'
 import { clusterUnavailable } from '@quorate/testkit'
-import { type Tell, tellJson, tellText } from '../../store/tour/narrator.ts'
-import { nodes, type Stage, takeTour } from '../../store/tour/tour.ts'
-import { examples, serve } from '../src/serve.ts'
-import { openMemoryStage } from './in-memory.ts'
-import { CorosyncStage } from './on-corosync.ts'
+import { examples, service } from '../src/serve.ts'
+import { openCorosyncStage } from './on-corosync.ts'
+import { runSampleLoad } from './sample-load.ts'
+import { tour } from './tour.ts'
 
-const nodeProgram = fileURLToPath(new URL('./corosync-node.ts', import.meta.url))
-/** Exit code of a program that was ended by SIGINT. */
+/** Exit code of a process that was stopped by SIGINT. */
 const interruptedCode = 130
 
-interface TourOptions {
-  readonly corosync?: true | undefined
-  readonly once?: true | undefined
-  readonly json?: true | undefined
-}
-
-function openStage(corosync: boolean, port: number): Promise<Stage> {
-  if (!corosync) return openMemoryStage(port)
-  console.error('Starting three corosync daemons, each in a network namespace of its own ...')
-  return CorosyncStage.open(nodeProgram, port)
-}
-
-async function play(options: TourOptions, port: number, interrupted: AbortSignal): Promise<void> {
-  const tell: Tell = options.json ? tellJson : tellText
-  const stage = await openStage(options.corosync === true, port)
-  tell({ event: 'stage', stage: options.corosync ? 'corosync' : 'memory' })
+/** Prints each step of the tour with the events that node 1 has recorded meanwhile. */
+async function printTour(stage: Stage, isJson: boolean, signal: AbortSignal): Promise<void> {
+  const playground = new Playground(stage, tour, signal)
+  const listEvents = () => playground.until('node 1 reports', ([first]) => first?.events)
   try {
-    await takeTour(stage, tell, interrupted)
-    if (options.once) return
-    const urls = nodes.map((node) => stage.url(node))
-    tell({ event: 'serving', urls, examples: examples(urls) })
-    await once(interrupted, 'abort')
+    await playground.recover()
+    for (const [place, { title }] of tour.entries()) {
+      const lastId = (await listEvents()).at(-1)?.id ?? 0
+      const outcome = await playground.runStep()
+      const events = (await listEvents()).filter(({ id }) => id > lastId)
+      const lines = events.map(({ kind, message }) => `   ${kind}: ${message}\n`).join('')
+      console.log(
+        isJson
+          ? JSON.stringify({ title, events, outcome })
+          : `${place + 1}. ${title}\n${lines}   ${outcome}\n`,
+      )
+    }
+  } catch (error) {
+    throw signal.aborted
+      ? new ProgramError(interruptedCode, 'Interrupted before the end of the tour.')
+      : error
   } finally {
-    await stage.close()
+    await playground.close()
   }
 }
 
 const program = createProgram(
   'npm start --',
-  'Runs three nodes with all services in one process, without Corosync, until Ctrl-C, as quorate serve --dev does.',
+  'Runs a playground until Ctrl-C: three nodes with all services in one process, and a web page to crash them.',
 )
-  .option(
-    '--once',
-    'show a tour of what the nodes do during a change of a setting, a crash and a partition, and then exit',
-  )
-  .option(
-    '--corosync',
-    'show the tour on three real Corosync daemons on this host, and then run until Ctrl-C (needs root and Corosync)',
-  )
+  .option('--corosync', 'run the nodes on three real Corosync daemons on this host (needs root and Corosync)')
+  .option('--once', 'print the guided tour instead, and exit')
   .option(
     '--port <n>',
-    'use the ports N, N + 1 and N + 2; 0 stands for any free ones; default: 8090, or 0 with --once',
-    wholeNumber({ max: 65_533 }),
+    'the nodes use the ports N to N + 2, and the page N + 3; 0 stands for any free ones; default: 8090, or 0 with --once',
+    wholeNumber({ max: 65_532 }),
   )
   .option(
     '--json',
-    "print the tour as one JSON object per line; to omit npm's own output: npm run --silent start -- --once --json",
+    "print each step of the tour as a line of JSON; to omit npm's own output: npm run --silent start -- --once --json",
   )
-  .action(async ({ port, ...options }) => {
-    if (!options.once && !options.corosync) {
-      if (options.json) throw new UsageError('--json needs --once or --corosync.')
-      await serve.parseAsync(['--dev', '--port', `${port ?? 8090}`], { from: 'user' })
-      return
-    }
-    const unavailable = options.corosync ? clusterUnavailable() : null
-    if (unavailable !== null) throw new Error(`Cannot start a corosync cluster: ${unavailable}`)
-    const interrupted = interruption()
-    try {
-      await play(options, port ?? (options.once ? 0 : 8090), interrupted)
-    } catch (error) {
-      if (!interrupted.aborted) throw error
-      console.error('Interrupted before the end of the tour.')
-      process.exitCode = interruptedCode
-    }
+  .action(async ({ corosync, once, json = false, port = once ? 0 : 8090 }) => {
+    if (json && !once) throw new UsageError('--json needs --once.')
+    const unavailable = corosync ? clusterUnavailable() : null
+    if (unavailable !== null) throw new Error(`Cannot start a Corosync cluster: ${unavailable}`)
+    const signal = interruption()
+    const openStage = (pageUrl?: string): Promise<Stage> =>
+      corosync
+        ? openCorosyncStage(port, pageUrl)
+        : openMemoryStage(service, {
+            group: 'quorate',
+            prefix: 'quorate.',
+            port,
+            pageUrl,
+            log: null,
+            showsBugs: true,
+          })
+    if (corosync) console.error('Starting three Corosync daemons, each in its own network namespace ...')
+    if (once) await printTour(await openStage(), json, signal)
+    else
+      await servePlayground({
+        openStage,
+        port,
+        log: await openLog('text'),
+        signal,
+        examples,
+        tour,
+        load: runSampleLoad,
+      })
   })
 
 await main(program)

@@ -1,93 +1,111 @@
-// The nodes of `npm start -- --corosync`: three real Corosync daemons, each in a network namespace of its own, and one
+// The nodes of `npm start -- --corosync`: three real Corosync daemons, each in its own network namespace, and one
 // process per replica.
 //
-// Clients outside a namespace cannot reach the sockets that its processes open. So this program opens the listening
-// sockets and passes them to the processes. A socket stays in the network in which it was opened.
+// Clients outside a namespace cannot reach the sockets that its processes open. So this process opens the listening
+// sockets and passes them to the nodes. A socket stays in the network in which it was opened.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { createServer } from 'node:net'
+import { rm } from 'node:fs/promises'
+import { createServer, type Server } from 'node:net'
+import { fileURLToPath } from 'node:url'
 import { listen } from '@quorate/server'
+import { nodeids, type Stage } from '@quorate/server/playground'
 import { CorosyncCluster } from '@quorate/testkit'
-import { nodes, type Stage } from '../../store/tour/tour.ts'
+import type { Methods } from './corosync-node.ts'
 
-export class CorosyncStage implements Stage {
-  readonly network: CorosyncCluster
-  readonly #program: string
-  readonly #processes = new Map<number, ChildProcess>()
-  /** Port of each node. A node keeps its port when it restarts. */
-  readonly #ports: Map<number, number>
+const nodeScript = fileURLToPath(new URL('./corosync-node.ts', import.meta.url))
 
-  private constructor(cluster: CorosyncCluster, program: string, port: number) {
-    this.network = cluster
-    this.#program = program
-    this.#ports = new Map(nodes.map((node, place) => [node, port === 0 ? 0 : port + place]))
-  }
+/** Each namespace has its own /run, which disappears with the cluster. */
+const dataDirectory = '/run/playground'
 
-  /**
-   * @param program path of the program that runs one replica. The program asks for its socket with a message of any
-   *   content, and receives the socket with the message `listen`
-   * @throws {Error} no cluster can be started here, or a port is in use. Nothing is left running then
-   */
-  static async open(program: string, port: number): Promise<CorosyncStage> {
-    const stage = new CorosyncStage(await CorosyncCluster.start({ nodes: nodes.length }), program, port)
-    try {
-      await Promise.all(nodes.map((node) => stage.#startReplica(node)))
-      return stage
-    } catch (error) {
-      await stage.close()
-      throw error
-    }
-  }
+class NodeProcess {
+  readonly child: ChildProcess
+  /** True once the node is open; false if the process exits first. */
+  readonly opened: Promise<boolean>
+  readonly exited: Promise<null>
+  readonly #waiting = new Map<number, (result: never) => void>()
+  #lastId = 0
 
-  url(node: number): string {
-    return `http://127.0.0.1:${this.#ports.get(node)}`
-  }
-
-  async configure(node: number, key: string, value: number): Promise<void> {
-    const { code, stderr } = await this.network
-      .node(node)
-      .exec('corosync-cmapctl', ['-s', key, 'u32', `${value}`])
-    if (code !== 0) throw new Error(`corosync-cmapctl has failed on node ${node}: ${stderr}`)
-  }
-
-  async restart(node: number): Promise<void> {
-    await this.network.node(node).daemon.start()
-    await this.#startReplica(node)
-  }
-
-  async #startReplica(node: number): Promise<void> {
-    const child = this.network.node(node).spawn(process.execPath, [...process.execArgv, this.#program], {
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  constructor(child: ChildProcess) {
+    this.child = child
+    this.exited = once(child, 'exit').then(() => null)
+    this.opened = this.#receive(0).then((result) => result !== null)
+    child.on('message', ([id, result]: [number, never]) => this.#waiting.get(id)?.(result))
+    void this.exited.then(() => {
+      for (const resolve of this.#waiting.values()) resolve(null as never)
     })
-    this.#processes.set(node, child)
-    await untilSocketRequested(child, node)
-    // Until the process has the socket, clients are disconnected as if it did not run.
-    const listener = createServer((socket) => socket.destroy())
-    this.#ports.set(node, await listen(listener, this.#ports.get(node) ?? 0))
-    child.send('listen', listener, () => listener.close())
   }
 
-  async crash(node: number): Promise<void> {
-    await this.network.node(node).daemon.kill()
-    const child = this.#processes.get(node)
-    if (child === undefined || !child.kill('SIGKILL')) return
-    await once(child, 'exit')
+  /** Returns `null` if the process exits first. */
+  async call<Name extends keyof Methods>(name: Name, input: Parameters<Methods[Name]>[0], listener?: Server) {
+    const id = ++this.#lastId
+    const result = this.#receive<ReturnType<Methods[Name]>>(id)
+    this.child.send([id, name, input], listener, (error) => error && this.#waiting.get(id)?.(null as never))
+    return result
   }
 
-  close(): Promise<void> {
-    return this.network.close()
+  #receive<T>(id: number): Promise<T | null> {
+    return new Promise<T>((resolve) => this.#waiting.set(id, resolve)).finally(() => this.#waiting.delete(id))
   }
 }
 
 /**
- * Waits until the process asks for its socket. If the socket were opened earlier, nobody would serve its clients.
- *
- * @throws {Error} the process ends first
+ * @param port port of the first node; 0 stands for any free ones
+ * @throws {Error} no cluster can be started here, or a port is in use. Nothing is left running then
  */
-async function untilSocketRequested(child: ChildProcess, node: number): Promise<void> {
-  const ended = once(child, 'exit').then(([code, signal]) => {
-    throw new Error(`The replica of node ${node} ended with ${code ?? signal} before it could serve`)
+export async function openCorosyncStage(port: number, pageUrl = ''): Promise<Stage> {
+  const cluster = await CorosyncCluster.start({ nodes: nodeids.length })
+  const processes = new Map<number, NodeProcess>()
+  const ports = new Map(nodeids.map((node) => [node, port && port + node - 1]))
+  const url = (node: number): string => `http://127.0.0.1:${ports.get(node)}`
+
+  async function startReplica(node: number): Promise<void> {
+    // Until the process has the socket, clients are disconnected as if it did not run.
+    const listener = createServer((socket) => socket.destroy())
+    ports.set(node, await listen(listener, ports.get(node) ?? 0))
+    try {
+      const args = [...process.execArgv, nodeScript, `${node}`, dataDirectory, url(node), pageUrl]
+      const started = new NodeProcess(
+        cluster.node(node).spawn(process.execPath, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] }),
+      )
+      if (!(await started.opened)) throw new Error(`The replica of node ${node} exited before it could serve`)
+      processes.set(node, started)
+      await started.call('listen', null, listener)
+    } finally {
+      listener.close()
+    }
+  }
+
+  await Promise.all(nodeids.map(startReplica)).catch(async (error) => {
+    await cluster.close()
+    throw error
   })
-  await Promise.race([once(child, 'message'), ended])
+  return {
+    kind: 'corosync',
+    url,
+    async addToken(token) {
+      await processes.get(1)?.call('addToken', token)
+    },
+    report: async (node, isSlow) => (await processes.get(node)?.call('report', isSlow)) ?? null,
+    async crash(node) {
+      const crashed = processes.get(node)
+      await cluster.node(node).daemon.kill()
+      crashed?.child.kill('SIGKILL')
+      await crashed?.exited
+    },
+    wipe: (node) => rm(cluster.node(node).path(dataDirectory), { recursive: true, force: true }),
+    async restart(node) {
+      await cluster.node(node).daemon.start()
+      await startReplica(node)
+    },
+    partition: (components) => cluster.partition(components),
+    async setKey(node, key, value) {
+      const { code, stderr } = await cluster
+        .node(node)
+        .exec('corosync-cmapctl', ['-s', key, 'u32', `${value}`])
+      if (code !== 0) throw new Error(`corosync-cmapctl has failed on node ${node}: ${stderr}`)
+    },
+    close: () => cluster.close(),
+  }
 }

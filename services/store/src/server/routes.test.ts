@@ -6,14 +6,15 @@ import { text } from 'node:stream/consumers'
 import { DevGroup } from '@quorate/server'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { nodes } from '../../tour/tour.ts'
-import { asJson } from '../../tour/visitor.ts'
+import { asJson } from '../../../../test/support/store-visitor.ts'
 import { store } from '../machine/machine.ts'
 import { keyContent } from './schemas.ts'
 import { storeService } from './service.ts'
 import { type Context, openNodes, patient } from './three-nodes.test-support.ts'
 
 const ifVersion = (version: number | undefined): Record<string, string> => ({ 'if-match': `"${version}"` })
+
+const nodes = [1, 2, 3]
 
 const test = suite<Context>('HTTP')
 
@@ -26,7 +27,7 @@ test('a value written on one replica is read on another, with its version as ent
   group,
   visitor,
 }) => {
-  const put = await visitor.askQuietly(1, 'PUT /keys/a/b', { value: 'x' })
+  const put = await visitor.ask(1, 'PUT /keys/a/b', { value: 'x' })
   is(put.status, 201)
   const response = await fetch(`${group.url(2)}/keys/a/b`)
   is(response.headers.get('etag'), `"${put.body.version}"`)
@@ -46,18 +47,18 @@ test('keys and values are stored unchanged', async ({ group }) => {
 })
 
 test('a second put returns 200 with a higher version, and a deleted key returns 404', async ({ visitor }) => {
-  const first = await visitor.askQuietly(1, 'PUT /keys/a', { value: 'x' })
-  const second = await visitor.askQuietly(2, 'PUT /keys/a', { value: 'y' })
+  const first = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+  const second = await visitor.ask(2, 'PUT /keys/a', { value: 'y' })
   is(second.status, 200)
   ok((second.body.version ?? 0) > (first.body.version ?? 0))
-  is((await visitor.askQuietly(3, 'DELETE /keys/a')).status, 200)
-  is((await visitor.askQuietly(1, 'GET /keys/a')).body.error?.code, 'not-found')
-  is((await visitor.askQuietly(1, 'DELETE /keys/a')).status, 404)
+  is((await visitor.ask(3, 'DELETE /keys/a')).status, 200)
+  is((await visitor.ask(1, 'GET /keys/a')).body.error?.code, 'not-found')
+  is((await visitor.ask(1, 'DELETE /keys/a')).status, 404)
 })
 
 test('the keys with a prefix are listed in order', async ({ visitor }) => {
-  for (const key of ['b/2', 'a/1', 'b/1']) await visitor.askQuietly(1, `PUT /keys/${key}`, { value: key })
-  const { body } = await visitor.askQuietly(2, 'POST /queries/store/list', asJson({ prefix: 'b/' }))
+  for (const key of ['b/2', 'a/1', 'b/1']) await visitor.ask(1, `PUT /keys/${key}`, { value: key })
+  const { body } = await visitor.ask(2, 'POST /queries/store/list', asJson({ prefix: 'b/' }))
   equal(
     body.result?.items.map(({ key }) => key),
     ['b/1', 'b/2'],
@@ -65,11 +66,10 @@ test('the keys with a prefix are listed in order', async ({ visitor }) => {
 })
 
 test('a page ends at its limit, or when it is large', async ({ visitor }) => {
-  for (let key = 0; key < 10; key++)
-    await visitor.askQuietly(1, `PUT /keys/${key}`, { value: '.'.repeat(120_000) })
+  for (let key = 0; key < 10; key++) await visitor.ask(1, `PUT /keys/${key}`, { value: '.'.repeat(120_000) })
   const sizes = []
   for (const input of [{ limit: 3 }, {}, { prefix: '1', limit: 1 }]) {
-    const { result } = (await visitor.askQuietly(1, 'POST /queries/store/list', asJson(input))).body
+    const { result } = (await visitor.ask(1, 'POST /queries/store/list', asJson(input))).body
     sizes.push([result?.items.length, result?.cursor !== null])
   }
   equal(sizes, [
@@ -80,8 +80,8 @@ test('a page ends at its limit, or when it is large', async ({ visitor }) => {
 })
 
 test('HEAD and GET send the same Content-Length, or both send none', async ({ group, visitor }) => {
-  await visitor.askQuietly(1, 'PUT /keys/small', { value: '.' })
-  await visitor.askQuietly(1, 'PUT /keys/large', { value: '.'.repeat(1_500_000) })
+  await visitor.ask(1, 'PUT /keys/small', { value: '.' })
+  await visitor.ask(1, 'PUT /keys/large', { value: '.'.repeat(1_500_000) })
   for (const path of ['/keys/small', '/keys/large', '/status/events']) {
     const [head, get] = await Promise.all(
       ['HEAD', 'GET'].map(async (method) => {
@@ -95,26 +95,26 @@ test('HEAD and GET send the same Content-Length, or both send none', async ({ gr
 })
 
 test('a put or delete with an old version is refused with 412 and changes nothing', async ({ visitor }) => {
-  const { body } = await visitor.askQuietly(1, 'PUT /keys/a', { value: 'x' })
-  await visitor.askQuietly(2, 'PUT /keys/a', { value: 'y', headers: ifVersion(body.version) })
-  const late = await visitor.askQuietly(3, 'PUT /keys/a', { value: 'z', headers: ifVersion(body.version) })
+  const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+  await visitor.ask(2, 'PUT /keys/a', { value: 'y', headers: ifVersion(body.version) })
+  const late = await visitor.ask(3, 'PUT /keys/a', { value: 'z', headers: ifVersion(body.version) })
   is(late.status, 412)
   match(late.body.error?.message ?? '', /has version 3, not 2/)
-  is((await visitor.askQuietly(3, 'DELETE /keys/a', { headers: ifVersion(body.version) })).status, 412)
-  is((await visitor.askQuietly(1, 'GET /keys/a')).body.value, 'y')
+  is((await visitor.ask(3, 'DELETE /keys/a', { headers: ifVersion(body.version) })).status, 412)
+  is((await visitor.ask(1, 'GET /keys/a')).body.value, 'y')
 })
 
 test('If-Match accepts a weak entity tag, because proxies that compress answers make tags weak', async ({
   visitor,
 }) => {
-  const { body } = await visitor.askQuietly(1, 'PUT /keys/a', { value: 'x' })
+  const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
   const headers = { 'if-match': `W/"${body.version}"` }
-  is((await visitor.askQuietly(1, 'PUT /keys/a', { value: 'y', headers })).status, 200)
-  is((await visitor.askQuietly(1, 'PUT /keys/a', { value: 'z', headers })).status, 412)
+  is((await visitor.ask(1, 'PUT /keys/a', { value: 'y', headers })).status, 200)
+  is((await visitor.ask(1, 'PUT /keys/a', { value: 'z', headers })).status, 412)
 })
 
 test('HEAD is answered like GET, without the body', async ({ group, visitor }) => {
-  await visitor.askQuietly(1, 'PUT /keys/a', { value: 'x' })
+  await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
   for (const [path, status] of [
     ['/healthz', 200],
     ['/status', 200],
@@ -144,35 +144,35 @@ test('requests from foreign web pages are refused, but /healthz accepts any host
   is(await status('PUT', '/keys/a', { origin: 'https://evil.example' }), 403)
   is(await status('GET', '/keys/a', { 'sec-fetch-site': 'cross-site' }), 403)
   is(await status('GET', '/healthz', { host: 'node1.example' }), 200)
-  is((await visitor.askQuietly(1, 'GET /keys/a')).status, 404)
+  is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })
 
 test('only one of several clients can create a key', async ({ visitor }) => {
   const create = { value: 'x', headers: { 'if-none-match': '*' } }
-  const answers = await Promise.all(nodes.map((node) => visitor.askQuietly(node, 'PUT /keys/lock', create)))
+  const answers = await Promise.all(nodes.map((node) => visitor.ask(node, 'PUT /keys/lock', create)))
   equal(answers.map(({ status }) => status).sort(), [201, 412, 412])
 })
 
 test('a lease expires unless it is renewed', async ({ visitor }) => {
   const watched = visitor.watch(3, 'short')
   await watched.next()
-  await visitor.askQuietly(1, 'PUT /keys/kept?ttlMs=60000', { value: 'x' })
+  await visitor.ask(1, 'PUT /keys/kept?ttlMs=60000', { value: 'x' })
   const expiry = async (request: string): Promise<number> => {
-    const { status, body } = await visitor.askQuietly(2, request)
+    const { status, body } = await visitor.ask(2, request)
     is(status, 200)
     return (body as { expiresAtMs: number }).expiresAtMs
   }
   const before = await expiry('GET /keys/kept')
   ok((await expiry('PATCH /keys/kept?ttlMs=600000')) >= before + 540_000)
-  await visitor.askQuietly(1, 'PUT /keys/short?ttlMs=2000', { value: 'x' })
+  await visitor.ask(1, 'PUT /keys/short?ttlMs=2000', { value: 'x' })
   for await (const { change } of watched) if (change === 'delete') break
-  is((await visitor.askQuietly(3, 'GET /keys/short')).status, 404)
-  is((await visitor.askQuietly(2, 'GET /keys/kept')).status, 200)
+  is((await visitor.ask(3, 'GET /keys/short')).status, 404)
+  is((await visitor.ask(2, 'GET /keys/kept')).status, 200)
 })
 
 test('a key without a lease cannot be renewed', async ({ visitor }) => {
-  await visitor.askQuietly(1, 'PUT /keys/a', { value: 'x' })
-  const { status, body } = await visitor.askQuietly(1, 'PATCH /keys/a?ttlMs=1000')
+  await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
+  const { status, body } = await visitor.ask(1, 'PATCH /keys/a?ttlMs=1000')
   is(status, 409)
   is(body.error?.code, 'no-lease')
 })
@@ -201,11 +201,11 @@ test('an invalid request is refused, and the error says what is wrong', async ({
     [400, /unknown parameter version$/, 'DELETE /keys/a?version=1'],
   ]
   for (const [status, message, request, question] of cases) {
-    const answer = await visitor.askQuietly(1, request, question)
+    const answer = await visitor.ask(1, request, question)
     is(answer.status, status, request)
     match(answer.body.error?.message ?? '', message)
   }
-  is((await visitor.askQuietly(1, 'GET /keys/a')).status, 404)
+  is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })
 
 test('all places accept the same keys', async ({ visitor }) => {
@@ -228,7 +228,7 @@ test('all places accept the same keys', async ({ visitor }) => {
     if (key !== '') places.push(['POST /queries/store/list', { prefix: key }])
     if (key !== '' && !isValid) places.push(['POST /watches/store/changes', { prefix: key }])
     for (const [request, input] of places) {
-      const { status } = await visitor.askQuietly(1, request, input && asJson(input))
+      const { status } = await visitor.ask(1, request, input && asJson(input))
       is(status < 300 ? 'accepted' : status, isValid ? 'accepted' : 400, `${request} ${JSON.stringify(key)}`)
     }
     is(keyContent.safeParse({ key, value: '' }).success, isValid, 'a line of an import file')
@@ -237,7 +237,7 @@ test('all places accept the same keys', async ({ visitor }) => {
 
 test('the longest key that is not UTF-8 can be exported and imported', async ({ visitor }) => {
   const putAll = async (content: object): Promise<number> =>
-    (await visitor.askQuietly(1, 'POST /commands/store/putAll', asJson({ keys: [content] }))).status
+    (await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys: [content] }))).status
   const contentOf = (bytes: number) => ({
     key: '?',
     keyBase64: Buffer.alloc(bytes, 0xff).toString('base64'),
@@ -249,20 +249,20 @@ test('the longest key that is not UTF-8 can be exported and imported', async ({ 
     [1_000, 200],
   ] as const)
     is(await putAll(contentOf(bytes)), status)
-  const [listed] = (await visitor.askQuietly(1, 'POST /queries/store/list')).body.result?.items ?? []
+  const [listed] = (await visitor.ask(1, 'POST /queries/store/list')).body.result?.items ?? []
   is(await putAll({ key: listed?.key, keyBase64: listed?.keyBase64, value: '' }), 200)
 })
 
 test('too many keys are rejected before each of them is checked', async ({ visitor }) => {
   const keys = Array.from({ length: 100_001 }, () => 0)
-  const { body } = await visitor.askQuietly(1, 'POST /commands/store/putAll', asJson({ keys }))
+  const { body } = await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys }))
   match(`${body.error?.message}`, /keys: A request may have at most 100000 keys \(got 100001\)$/)
 })
 
 test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', async ({ group, visitor }) => {
   for (const value of ['', 'é'.repeat(786_432)]) {
-    is((await visitor.askQuietly(1, 'PUT /keys/a', { value })).status < 300, true)
-    is((await visitor.askQuietly(1, 'GET /keys/a')).body.value, value)
+    is((await visitor.ask(1, 'PUT /keys/a', { value })).status < 300, true)
+    is((await visitor.ask(1, 'GET /keys/a')).body.value, value)
   }
   is((await fetch(`${group.url(1)}/keys/a`, { method: 'PUT' })).status, 200)
   await fetch(`${group.url(1)}/keys/a`, { method: 'PUT', body: Buffer.from([0xff]) })
@@ -270,16 +270,16 @@ test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', asyn
 })
 
 test('a node without a majority returns its last state only on request', async ({ group, visitor }) => {
-  await visitor.askQuietly(1, 'PUT /keys/a', { value: 'old' })
-  await visitor.askQuietly(1, 'GET /keys/a')
+  await visitor.ask(1, 'PUT /keys/a', { value: 'old' })
+  await visitor.ask(1, 'GET /keys/a')
   group.network.partition([[1], [2, 3]])
   await visitor.untilUnhealthy(1)
   await visitor.untilHealthy([2, 3])
-  is((await visitor.askQuietly(2, 'PUT /keys/a', { value: 'new' })).status, 200)
-  is((await visitor.askQuietly(1, 'GET /keys/a?stale=true')).body.value, 'old')
+  is((await visitor.ask(2, 'PUT /keys/a', { value: 'new' })).status, 200)
+  is((await visitor.ask(1, 'GET /keys/a?stale=true')).body.value, 'old')
   group.network.heal()
   await visitor.untilHealthy([1])
-  is((await visitor.askQuietly(1, 'GET /keys/a')).body.value, 'new')
+  is((await visitor.ask(1, 'GET /keys/a')).body.value, 'new')
 })
 
 test('a reader can only read keys, a client can also change them, and the log names the client', async () => {
@@ -324,7 +324,7 @@ test('a request changes nothing if its client disconnects before sending all of 
   const asked = fetch(`${group.url(1)}/keys/a`, options).catch((error: Error) => error.name)
   setTimeout(() => client.abort(), 50)
   is(await asked, 'AbortError')
-  is((await visitor.askQuietly(1, 'GET /keys/a')).status, 404)
+  is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })
 
 test.run()

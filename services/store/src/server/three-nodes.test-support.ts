@@ -1,7 +1,7 @@
 // Three nodes of the store in this process, and a client that visits them.
 
 import { DevGroup, type DevOptions } from '@quorate/server'
-import { Visitor } from '../../tour/visitor.ts'
+import { Visitor } from '../../../../test/support/store-visitor.ts'
 import type { store } from '../machine/machine.ts'
 import { storeService } from './service.ts'
 
@@ -10,10 +10,10 @@ export const patient = { log: null, limits: { deadlineMs: 60_000 }, unreadMs: 30
 
 export interface Context {
   group: DevGroup<typeof store>
-  visitor: Visitor<DevGroup<typeof store>>
+  visitor: Visitor
 }
 
 export async function openNodes(options: DevOptions = {}): Promise<Context> {
   const group = await DevGroup.open(storeService, { ...patient, ...options })
-  return { group, visitor: new Visitor(group, () => {}, new AbortController().signal) }
+  return { group, visitor: new Visitor(group) }
 }

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { KeyChange } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
-import { asJson, type Change } from '../../tour/visitor.ts'
+import { asJson, type Change } from '../../../../test/support/store-visitor.ts'
 import type { StoreReplica } from '../machine/machine.ts'
 import { type Context, openNodes } from './three-nodes.test-support.ts'
 import { Watches } from './watches.ts'
@@ -32,13 +32,13 @@ async function changesTo(watched: AsyncIterable<Change>, revision: number): Prom
 }
 
 test('a watcher receives the present keys with its prefix, and then their changes', async ({ visitor }) => {
-  await visitor.askQuietly(1, 'PUT /keys/a/1', { value: 'x' })
+  await visitor.ask(1, 'PUT /keys/a/1', { value: 'x' })
   const watched = visitor.watch(1, 'a/')
   const first = await watched.next()
   equal(first.value, { change: 'put', data: { key: 'a/1', value: 'x', version: 2 } })
-  await visitor.askQuietly(2, 'PUT /keys/b/1', { value: 'not below' })
-  await visitor.askQuietly(2, 'PUT /keys/a/2', { value: 'y' })
-  await visitor.askQuietly(2, 'DELETE /keys/a/1')
+  await visitor.ask(2, 'PUT /keys/b/1', { value: 'not below' })
+  await visitor.ask(2, 'PUT /keys/a/2', { value: 'y' })
+  await visitor.ask(2, 'DELETE /keys/a/1')
   equal(await changesTo(watched, 5), [
     { change: 'put', data: { key: 'a/2', value: 'y', version: 4 } },
     { change: 'delete', data: { key: 'a/1', version: 5 } },
@@ -50,7 +50,7 @@ test('the current keys arrive in parts, all from one revision, and a transaction
   visitor,
 }) => {
   const keys = Array.from({ length: 10 }, (_, key) => ({ key: `${key}`, value: '.'.repeat(40_000) }))
-  const putAll = () => visitor.askQuietly(1, 'POST /commands/store/putAll', asJson({ keys }))
+  const putAll = () => visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys }))
   await putAll()
   const { body } = await openStream(group.url(1))
   await putAll()
@@ -97,7 +97,7 @@ test('a slow watcher receives every value, in order', async ({ visitor }) => {
   const versions = Array.from({ length: 100 }, (_, place) => place + 2)
   const watched = visitor.watch(1, '')
   await watched.next()
-  for (const _ of versions) await visitor.askQuietly(1, 'PUT /keys/big', { value: 'x'.repeat(100_000) })
+  for (const _ of versions) await visitor.ask(1, 'PUT /keys/big', { value: 'x'.repeat(100_000) })
   equal(
     (await changesTo(watched, 101)).map(({ data }) => data.version),
     versions,
@@ -105,7 +105,7 @@ test('a slow watcher receives every value, in order', async ({ visitor }) => {
 })
 
 test('a watch continues after any revision that is not compacted', async ({ group, visitor }) => {
-  for (const value of 'abc') await visitor.askQuietly(1, 'PUT /keys/a', { value })
+  for (const value of 'abc') await visitor.ask(1, 'PUT /keys/a', { value })
   await group.node(1).replica.submit.compact({ revision: 3 })
   const ask = async (after: number): Promise<string> => {
     const { status, body } = await openStream(group.url(2), { after })
@@ -123,14 +123,14 @@ test('a watcher receives the changes that its replica has missed during a partit
   group,
   visitor,
 }) => {
-  await visitor.askQuietly(1, 'PUT /keys/gone', { value: 'x' })
-  await visitor.askQuietly(1, 'GET /keys/gone')
+  await visitor.ask(1, 'PUT /keys/gone', { value: 'x' })
+  await visitor.ask(1, 'GET /keys/gone')
   const watched = visitor.watch(1, '')
   await watched.next()
   group.network.partition([[1], [2, 3]])
   await visitor.untilHealthy([2, 3])
-  await visitor.askQuietly(2, 'DELETE /keys/gone')
-  await visitor.askQuietly(2, 'PUT /keys/new', { value: 'y' })
+  await visitor.ask(2, 'DELETE /keys/gone')
+  await visitor.ask(2, 'PUT /keys/new', { value: 'y' })
   group.network.heal()
   const seen = await changesTo(watched, 4)
   // A stream does not always report a short loss of the majority.
@@ -158,10 +158,7 @@ test('after `force`, no revision is used again, and each watch must start over',
   group.network.heal()
   // The stream ends without the new value.
   for await (const part of parts) is(part.includes('"type":"put"'), false)
-  is(
-    (await visitor.askQuietly(1, 'POST /watches/store/changes', asJson({ after: lost.version }))).status,
-    410,
-  )
+  is((await visitor.ask(1, 'POST /watches/store/changes', asJson({ after: lost.version }))).status, 410)
 })
 
 test.run()

@@ -1,14 +1,20 @@
-// The client of the tour. It sends requests to the nodes over HTTP, as any client does, and reports the answers.
+// A client for tests of the store. It sends requests to the nodes over HTTP, as any client does.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { GroupEvent, KeyChange } from '@quorate/client'
-import type { Body, Exchange, Tell } from './narrator.ts'
-import type { Stage } from './tour.ts'
+import type { KeyChange, KeyPage } from '@quorate/client'
 
-const patienceMs = 60_000
+/** Fields that a response of the store may have. */
+interface Body {
+  readonly version?: number
+  readonly value?: string
+  readonly result?: KeyPage
+  readonly error?: { readonly code: string; readonly message: string }
+}
+
+const timeoutMs = 60_000
 const pollMs = 20
 
-export interface Question {
+interface Question {
   readonly value?: string
   readonly headers?: Readonly<Record<string, string>>
 }
@@ -19,79 +25,23 @@ export const asJson = (input: object): Required<Question> => ({
   headers: { 'content-type': 'application/json' },
 })
 
-export class Visitor<Own extends Pick<Stage, 'url'> = Stage> {
-  readonly stage: Own
-  readonly tell: Tell
-  readonly #signal: AbortSignal
+export class Visitor {
+  readonly #group: { url(node: number): string }
 
-  constructor(stage: Own, tell: Tell, signal: AbortSignal) {
-    this.stage = stage
-    this.tell = tell
-    this.#signal = signal
+  constructor(group: { url(node: number): string }) {
+    this.#group = group
   }
 
-  chapter(title: string): void {
-    this.tell({ event: 'chapter', title })
-  }
-
-  note(text: string): void {
-    this.tell({ event: 'note', text })
-  }
-
-  /** Sends a request, such as `GET /keys/a`, and reports it with its answer. */
-  async ask(node: number, request: string, question: Question = {}): Promise<Exchange> {
-    const exchange = await this.askQuietly(node, request, question)
-    this.tell(exchange)
-    return exchange
-  }
-
-  async askQuietly(node: number, request: string, { value, headers = {} }: Question = {}): Promise<Exchange> {
+  /** Sends a request, such as `GET /keys/a`. */
+  async ask(node: number, request: string, { value, headers = {} }: Question = {}) {
     const [method = '', path = ''] = request.split(' ')
     const response = await this.#fetch(node, path, { method, headers, body: value ?? null })
-    const body = (await response.json()) as Body
-    return {
-      event: 'request',
-      node,
-      method,
-      path,
-      headers,
-      value: value ?? null,
-      status: response.status,
-      body,
-    }
+    return { status: response.status, body: (await response.json()) as Body }
   }
 
   /** Yields the keys with `prefix` and then their changes, as a client of the node receives them. */
   watch(node: number, prefix: string): AsyncGenerator<Change, void, void> {
-    return changes(this.stage.url(node), { prefix }, this.#signal)
-  }
-
-  async readTimeline(node: number): Promise<GroupEvent[]> {
-    return (await (await this.#fetch(node, '/timeline')).json()) as GroupEvent[]
-  }
-
-  /**
-   * Waits until a node has recorded a new event of the last of these kinds. Reports its new events of all of them.
-   *
-   * @param earlier the node's timeline before
-   */
-  async tellEvents(node: number, earlier: readonly GroupEvent[], ...kinds: readonly string[]): Promise<void> {
-    const lastId = earlier.at(-1)?.id ?? 0
-    for (
-      const endMs = performance.now() + patienceMs;
-      ;
-      await sleep(pollMs, undefined, { signal: this.#signal })
-    ) {
-      const events = (await this.readTimeline(node)).filter(
-        ({ id, kind }) => id > lastId && kinds.includes(kind),
-      )
-      if (events.some(({ kind }) => kind === kinds.at(-1))) {
-        for (const { kind, message } of events) this.tell({ event: 'timeline', node, kind, message })
-        return
-      }
-      if (performance.now() > endMs)
-        throw new Error(`Node ${node} has recorded no event of the kind ${kinds.at(-1)}`)
-    }
+    return changes(this.#group.url(node), { prefix }, new AbortController().signal)
   }
 
   /** Waits until all of `nodes` are part of a majority. */
@@ -105,18 +55,17 @@ export class Visitor<Own extends Pick<Stage, 'url'> = Stage> {
   }
 
   async #until(nodes: readonly number[], healthy: boolean): Promise<void> {
-    const endMs = performance.now() + patienceMs
+    const endMs = performance.now() + timeoutMs
     for (const node of nodes) {
       while ((await this.#isHealthy(node)) !== healthy) {
         if (performance.now() > endMs) throw await this.#timeoutError(node, healthy)
-        await sleep(pollMs, undefined, { signal: this.#signal })
+        await sleep(pollMs)
       }
     }
   }
 
   #fetch(node: number, path: string, init: RequestInit = {}): Promise<Response> {
-    const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(patienceMs)])
-    return fetch(`${this.stage.url(node)}${path}`, { ...init, signal })
+    return fetch(`${this.#group.url(node)}${path}`, { ...init, signal: AbortSignal.timeout(timeoutMs) })
   }
 
   /** Returns `undefined` if the node does not answer, for example while it starts. */
@@ -133,7 +82,7 @@ export class Visitor<Own extends Pick<Stage, 'url'> = Stage> {
       (error: Error) => `no answer (${(error.cause as Error | undefined)?.message ?? error.message})`,
     )
     const expected = healthy ? 'healthy' : 'unhealthy'
-    return new Error(`Node ${node} did not become ${expected} within ${patienceMs} ms: ${found}`)
+    return new Error(`Node ${node} did not become ${expected} within ${timeoutMs} ms: ${found}`)
   }
 }
 

@@ -1,0 +1,89 @@
+// The guided tour of the playground, which `npm start -- --once` prints. Visitors may cause faults between the steps,
+// so each step first restores what it needs.
+
+import { StoreClient } from '@quorate/client'
+import { formatBytes } from '@quorate/client/base'
+import type { Playground, TourStep } from '@quorate/server/playground'
+
+async function put({ stage }: Playground, key: string, value: string): Promise<void> {
+  await using client = new StoreClient({ urls: [stage.url(1)], deadlineMs: 60_000 })
+  await client.put(key, value)
+}
+
+async function write(playground: Playground): Promise<string> {
+  const applied = await playground.recover()
+  const isWrite = ({ index, input }: { readonly index: number; readonly input: unknown }): boolean =>
+    index > applied && JSON.stringify(input).includes('greeting')
+  const [, { index }] = await Promise.all([
+    put(playground, 'greeting', 'Hello'),
+    playground.until('all nodes have committed the write', (reports) => {
+      const found = reports.map((each) => each?.entries.find(isWrite))
+      return found.every((each) => each?.isCommitted && each.chain === found[0]?.chain) && found[0]
+    }),
+  ])
+  return `The write to node 1 was delivered to all three nodes as entry ${index}, and committed once a majority had it on disk.`
+}
+
+async function isolate(playground: Playground): Promise<string> {
+  await playground.recover()
+  await playground.act('isolate', 3)
+  await playground.until('node 3 has lost its majority', ([, , third]) => !third?.isPrimary)
+  for (const count of [1, 2, 3]) await put(playground, 'missed', `${count}`)
+  return playground.until('node 3 is behind', ([first, , third]) => {
+    const [ahead, behind] = [first?.applied ?? 0, third?.applied ?? 0]
+    return (
+      ahead > behind &&
+      `Nodes 1 and 2 are a majority and have reached entry ${ahead}, while node 3 is stuck at entry ${behind} and rejects writes.`
+    )
+  })
+}
+
+async function wipe(playground: Playground): Promise<string> {
+  await playground.act('crash', 3)
+  for (const action of ['reconnect', 'restart'] as const)
+    for (const node of [1, 2]) await playground.act(action, node)
+  await playground.until(
+    'nodes 1 and 2 are a majority',
+    ([first, second]) => first?.isPrimary && second?.isPrimary,
+  )
+  await playground.act('wipe', 3)
+  await put(playground, 'missed', 'everything')
+  const applied = await playground.until('node 1 reports', ([first]) => first?.applied)
+  return `Node 3 has lost its process and its disk, but nodes 1 and 2 still have all ${applied} entries and keep committing.`
+}
+
+async function restart(playground: Playground): Promise<string> {
+  const isWiped = await playground.until('the nodes report', (_, { nodes }) => [
+    nodes[2]?.process === 'wiped',
+  ])
+  if (!isWiped[0]) await wipe(playground)
+  await playground.recover()
+  return playground.until('node 3 has received the state', ([, , third], { agreement }) => {
+    const { donor, bytes } = third?.events.findLast(({ kind }) => kind === 'transfer')?.facts ?? {}
+    return (
+      agreement &&
+      bytes !== undefined &&
+      `A totem confchg announced node 3, a round chose one log, node ${donor} sent ${formatBytes(Number(bytes))}, and now all three have the digest ${agreement.digest}.`
+    )
+  })
+}
+
+async function configure(playground: Playground): Promise<string> {
+  await playground.recover()
+  const key = 'quorate.store.requestBytesMax'
+  const before = await playground.until('node 2 reports', ([, second]) => second?.settings[key])
+  const value = before === 500_000 ? 1_000_000 : 500_000
+  await playground.setKey(2, key, value)
+  await playground.until('all nodes use the new value', (reports) =>
+    reports.every((each) => each?.settings[key] === value),
+  )
+  return `${key} changed in the CMAP of node 2 only, passed through the log, and is now ${value} on all three nodes.`
+}
+
+export const tour: readonly TourStep[] = [
+  { title: 'Write a key', run: write },
+  { title: 'Isolate node 3', run: isolate },
+  { title: 'Crash and wipe it', run: wipe },
+  { title: 'Bring it back', run: restart },
+  { title: 'Change a CMAP key', run: configure },
+]
