@@ -1,5 +1,5 @@
 export type { Identity } from '@quorate/client'
-// These two modules add fields to the types of Fastify, which the published declarations would otherwise lack.
+// The modules with an empty export add fields to the types of Fastify, which the published declarations would otherwise lack.
 export type {} from './access/audit.ts'
 export { describeRequest, writeAudit } from './access/audit.ts'
 export type {} from './access/authenticate.ts'
@@ -7,6 +7,7 @@ export type { Identities, TokenOptions } from './access/identities.ts'
 export { checkUnrestricted, type PrefixRule, Scope } from './access/prefixes.ts'
 export { allow, checkRole, type Role } from './access/rules.ts'
 export type { Authenticate, User } from './access/users.ts'
+export type {} from './bounds/bound-clients.ts'
 export { limitGarbage } from './bounds/garbage.ts'
 export { main } from './command-line/index.ts'
 export type { Call, Collector, WatchCall } from './derived/call.ts'
