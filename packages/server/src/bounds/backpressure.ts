@@ -30,8 +30,12 @@ export interface Responder extends Pick<Holder, 'client'> {
 
 export interface RepeatableResponse<Message> {
   readonly requestBytes: number
-  /** Returns the encoded response. It is called up to twice, so it must change nothing. */
-  build(): Message | Promise<Message>
+  /**
+   * Returns the encoded response. It is called up to twice, so it must change nothing.
+   *
+   * @param mustWait if this is true for a lower bound of the length, `build` may return that bound and skip the encoding
+   */
+  build(mustWait: (length: number) => boolean): Message | Promise<Message | number>
   /** Must add the message to the backlog before it returns. */
   send(message: Message): void
 }
@@ -62,7 +66,7 @@ export class Backpressure {
     if (bytes === null) return
     call.keep(decodedFactor * response.requestBytes)
     const send = async (): Promise<void> => {
-      if (call.isOpen) response.send(await response.build())
+      if (call.isOpen) response.send((await response.build(() => false)) as Message)
     }
     const queue = this.#queues.get(call.client) ?? new Set()
     await new Promise((resolve, reject) => {
@@ -76,11 +80,14 @@ export class Backpressure {
     call: Responder,
     { requestBytes, build, send }: RepeatableResponse<Message>,
   ): Promise<number | null> {
-    const message = await build()
-    const { length } = message
     // Waiting saves nothing if the request takes more memory than the response.
-    const mayWait = length >= longBytes && length > decodedFactor * requestBytes
-    if (mayWait && (this.#queues.has(call.client) || !this.#hasRoom(call, length))) return length
+    const mustWait = (length: number): boolean =>
+      length >= longBytes &&
+      length > decodedFactor * requestBytes &&
+      (this.#queues.has(call.client) || !this.#hasRoom(call, length))
+    const message = await build(mustWait)
+    if (typeof message === 'number') return message
+    if (mustWait(message.length)) return message.length
     send(message)
     return null
   }

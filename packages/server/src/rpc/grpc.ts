@@ -153,9 +153,13 @@ export class GrpcServer {
       if (typeof answer !== 'function') return step('encode', () => exchange.finish(method.encode(answer)))
       return backpressure.respond(exchange, {
         requestBytes: bytes.length,
-        async build() {
+        async build(mustWait) {
           const response: object = await step('handle', () => answer())
-          return step('encode', () => method.encode(response))
+          return step('encode', () => {
+            // Responses that are encoded only to be dropped would be hundreds of megabytes of garbage.
+            const lengthMin = countBufferBytes(response)
+            return mustWait(lengthMin) ? lengthMin : method.encode(response)
+          })
         },
         send: (message) => void exchange.finish(message),
       })
@@ -225,4 +229,11 @@ export class GrpcServer {
     for (const { isKnown, openedMs, socket } of this.#connections)
       if (!isKnown && openedMs < beforeMs) socket.destroy()
   }
+}
+
+/** Returns the total length of the byte arrays in a message. */
+function countBufferBytes(value: unknown): number {
+  if (value instanceof Uint8Array) return value.length
+  if (typeof value !== 'object' || value === null) return 0
+  return Object.values(value).reduce((sum: number, each) => sum + countBufferBytes(each), 0)
 }
