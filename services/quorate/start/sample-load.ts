@@ -5,6 +5,7 @@ import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { type ClientOptions, JobClient, LockClient, ServiceError, StoreClient } from '@quorate/client'
 import { pause } from '@quorate/client/base'
+import { findFirstError } from '@quorate/server/command-line'
 
 const rooms = ['kitchen', 'lab', 'office', 'cellar']
 
@@ -66,6 +67,6 @@ async function print(client: LockClient, name: string, signal: AbortSignal): Pro
 async function repeat(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
   for (; !signal.aborted; await pause(2_000, signal))
     await work().catch((error) => {
-      if (!(error instanceof ServiceError) && !signal.aborted) throw error
+      if (!(findFirstError(error) instanceof ServiceError) && !signal.aborted) throw error
     })
 }

@@ -1,5 +1,5 @@
 import { test } from 'uvu'
-import { equal, is, match } from 'uvu/assert'
+import { equal, is, match, unreachable } from 'uvu/assert'
 import { duration } from './duration.ts'
 import {
   createProgram,
@@ -23,6 +23,10 @@ async function run(...args: string[]) {
     .action((name, options) => {
       if (name === 'nobody') throw new UsageError('This name is reserved.')
       if (name === 'ghost') throw new Error('The ghost is not there.')
+      if (name === 'untidy') {
+        using _ = { [Symbol.dispose]: () => unreachable('The cleanup has failed.') }
+        throw new UsageError('This name is too messy.')
+      }
       received = { name, ...options }
     })
   const code = await runProgram(program, args, {
@@ -35,6 +39,12 @@ async function run(...args: string[]) {
   })
   return { code, ...printed, received }
 }
+
+test('a cleanup that fails does not hide the first error', async () => {
+  const { code, err } = await run('untidy')
+  is(code, 2)
+  match(err, 'too messy')
+})
 
 test('arguments and options arrive with their types', async () => {
   const { code, received } = await run('ann', '--times', '3', '--seconds', '0.5')

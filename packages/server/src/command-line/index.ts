@@ -59,6 +59,10 @@ export async function main(program: AnyCommand): Promise<void> {
   if (code !== 0) process.exitCode = code
 }
 
+/** If a block with `using` throws and its cleanup fails too, a `SuppressedError` hides the cause. Returns that cause. */
+export const findFirstError = (error: unknown): unknown =>
+  error instanceof Error && 'suppressed' in error ? findFirstError(error.suppressed) : error
+
 /** Returns the exit code: 0 for success, 2 for wrong arguments, 1 for other errors, or that of a `ProgramError`. */
 export async function runProgram(
   program: AnyCommand,
@@ -80,7 +84,8 @@ export async function runProgram(
   try {
     await program.parseAsync([...args], { from: 'user' })
     return 0
-  } catch (error) {
+  } catch (thrown) {
+    const error = findFirstError(thrown)
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2 // commander has printed it.
     // Under jest, the errors of Node.js are not instances of `Error`.
     if (!(error instanceof Error || types.isNativeError(error))) throw error
