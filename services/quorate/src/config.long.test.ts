@@ -30,6 +30,9 @@ test('the shell shows, changes and completes the settings of all services', asyn
   )
   is((await config(3, 'unset', 'jobs.jobsMax')).out, 'jobs.jobsMax is 20000 (the default) on all nodes')
   match((await config(2, 'set', 'jobs.tags.a/b', 'ssd')).out, /^jobs\.tags\.a\/b is ssd on node 2 only/)
+  const both = ['--url', nodes.url(1), '--url', nodes.url(2)]
+  is((await finish('config', 'set', 'jobs.tags.disk', 'ssd', ...both)).code, 2)
+  is((await finish('config', 'unset', 'jobs.jobsMax', ...both)).code, 0)
   is((await config(2, 'set', 'jobs.jobsMax', 'many')).code, 2)
   is((await config(2, 'get', 'jobsMax')).code, 3)
   is((await config(2, 'ls', 'lcks')).code, 3)

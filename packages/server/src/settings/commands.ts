@@ -45,7 +45,7 @@ export function configCommands(program: Command, shell: Shell): void {
     .option('--json', 'print the setting with its default, source and meaning as JSON')
     .action((name, { stale, json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const setting = await askSetting(nodes, name, { method: 'GET' }, stale)
+        const setting = await askSetting(nodes, name, { method: 'GET' }, `stale=${stale === true}`)
         await shell.out(json ? JSON.stringify(setting) : `${setting.value ?? ''}`)
         if (!json) warnOfRefusal(setting)
       }),
@@ -60,7 +60,7 @@ export function configCommands(program: Command, shell: Shell): void {
     .addHelpText('after', notes)
     .action((name, value, { json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const setting = await askSetting(nodes, name, { method: 'PUT', body: { value } })
+        const setting = await changeSetting(nodes, name, { method: 'PUT', body: { value } })
         await shell.out(json ? JSON.stringify(setting) : describeChange(setting))
       }),
     )
@@ -73,7 +73,7 @@ export function configCommands(program: Command, shell: Shell): void {
     .addHelpText('after', notes)
     .action((name, { json }, self) =>
       shell.withNodes(self, async (nodes) => {
-        const setting = await askSetting(nodes, name, { method: 'DELETE' })
+        const setting = await changeSetting(nodes, name, { method: 'DELETE' })
         await shell.out(json ? JSON.stringify(setting) : describeChange(setting))
       }),
     )
@@ -95,11 +95,23 @@ async function askSetting(
   nodes: Nodes,
   name: string,
   request: Pick<Request, 'method' | 'body'>,
-  stale = false,
+  query: string,
 ): Promise<Setting> {
   if (name === '') throw new UsageError('The name is empty. "config ls" lists all settings.')
-  const path = `/settings/${encodeURIComponent(name)}${stale ? '?stale=true' : ''}`
+  const path = `/settings/${encodeURIComponent(name)}?${query}`
   return resultOf(await nodes.ask(() => ({ ...request, path })))
+}
+
+/** A change of one node's setting never fails over to another node. */
+async function changeSetting(
+  nodes: Nodes,
+  name: string,
+  request: Pick<Request, 'method' | 'body'>,
+): Promise<Setting> {
+  const { node } = await askSetting(nodes, name, { method: 'GET' }, 'stale=true')
+  if (node !== null && nodes.all.length > 1)
+    throw new UsageError(`${name} is a setting of one node. Choose that node with a single --url.`)
+  return askSetting(nodes, name, request, node === null ? '' : `node=${node}`)
 }
 
 const formatSettings = (settings: readonly Setting[]): string =>
