@@ -135,6 +135,7 @@ export interface StoreOperations {
       readonly value: string
       readonly encoding?: 'base64' | undefined
       readonly ttlMs?: number | undefined
+      readonly keepLease?: boolean | undefined
     }): {
       /** Revision of the store at which the change was made. */
       readonly version: number

@@ -13,6 +13,8 @@ import { keysPerPage, watchKeys } from './watch.ts'
 export interface PutOptions extends ChangeOptions {
   /** Time until the key expires, in milliseconds. Default: it does not. */
   readonly ttlMs?: number | undefined
+  /** True: the key stays attached to its current lease. It excludes `ttlMs`. */
+  readonly keepLease?: boolean | undefined
 }
 
 /**
@@ -63,8 +65,10 @@ export class StoreClient implements AsyncDisposable {
    *
    * @throws {ServiceError} `version-mismatch`: the condition does not hold. `full`: the store is full
    */
-  async put(key: string, value: string | Uint8Array, { condition, ttlMs }: PutOptions = {}): Promise<number> {
-    return (await this.#calls.submit('put', { key, ...encodeValue(value), condition, ttlMs })).version
+  async put(key: string, value: string | Uint8Array, options: PutOptions = {}): Promise<number> {
+    const { condition, ttlMs, keepLease } = options
+    return (await this.#calls.submit('put', { key, ...encodeValue(value), condition, ttlMs, keepLease }))
+      .version
   }
 
   /**

@@ -128,6 +128,9 @@ test('an export restores deleted keys exactly, without those that have a lease',
   const imported = start(['kv', 'import', '-'], { input: lines.join('\n') })
   equal([await imported.code, imported.out], [0, ['Imported 3 keys']])
   await done('put', 'copy/lock', 'x', '--ttl', '600')
+  await done('put', 'copy/lock', 'y', '--ttl', '600')
+  // A rollback keeps the lease.
+  await done('rollback', 'copy/lock')
   equal(await finish('kv', 'export', 'copy/'), {
     code: 0,
     out: lines,

@@ -43,7 +43,10 @@ export function historyCommands(group: Command, io: Io): void {
           await client.delete(key, { condition })
           return io.out(json ? JSON.stringify({ key, version: null }) : `${key}: deleted`)
         }
-        const version = await client.put(key, decodeValue({ value, encoding }), { condition })
+        const version = await client.put(key, decodeValue({ value, encoding }), {
+          condition,
+          keepLease: true,
+        })
         await io.out(json ? JSON.stringify({ key, version }) : `${key}: version ${version}`)
       }),
     )

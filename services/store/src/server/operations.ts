@@ -95,7 +95,8 @@ export const operations = {
     input: keyPut,
     result: z.object({ version }),
     run(input, { node, identity, submit }) {
-      const { condition, ttlMs = null } = input
+      const { condition } = input
+      const ttlMs = input.keepLease ? 'keep' : (input.ttlMs ?? null)
       const { key, value } = readContent(input)
       checkValue(node, value)
       return submit.put({ key, condition, caller: callerOf(identity), value, ttlMs })

@@ -19,7 +19,16 @@ import { encodeKey } from '../machine/state.ts'
 import { callerOf } from './key-scope.ts'
 import { checkValue, type StoreNode } from './key-value-store.ts'
 import { findEntry } from './pages.ts'
-import { expiresAtMs, key, keyValue, ttlMsMax, version } from './schemas.ts'
+import {
+  expiresAtMs,
+  hasOneLease,
+  keepLeaseMeaning,
+  key,
+  keyValue,
+  leaseRule,
+  ttlMsMax,
+  version,
+} from './schemas.ts'
 
 /** The key is the rest of the path, whose slashes need not be encoded. */
 const keyPath = strict({ '*': key })
@@ -31,7 +40,7 @@ const ttlMs = z.coerce
   .max(ttlMsMax)
   .describe('Time until the key expires, in milliseconds')
 
-const keepLease = z.stringbool().default(false).describe('True: the key stays attached to its current lease')
+const keepLease = z.stringbool().default(false).describe(keepLeaseMeaning)
 
 /** A request without a body puts an empty value. */
 const value = z.preprocess((given) => given ?? Buffer.alloc(0), z.custom<Buffer>().meta({ type: 'string' }))
@@ -80,10 +89,7 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
         summary: 'Sets the value of a key to the body. With ttlMs, the key expires',
         consumes: ['text/plain'],
         params: keyPath,
-        querystring: strict({ ttlMs: ttlMs.optional(), keepLease }).refine(
-          ({ ttlMs, keepLease }) => ttlMs === undefined || !keepLease,
-          'ttlMs and keepLease exclude each other. Give only one of them',
-        ),
+        querystring: strict({ ttlMs: ttlMs.optional(), keepLease }).refine(hasOneLease, leaseRule),
         body: value,
         headers: idempotencyHeaders,
         response: { 200: changed, 201: changed, ...failures },

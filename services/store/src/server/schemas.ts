@@ -57,12 +57,22 @@ const encodingRule = 'The value must be in base64, as its encoding says'
 
 export const keyTarget = strict({ key, condition: condition.default('any') })
 
+export const keepLeaseMeaning = 'True: the key stays attached to its current lease'
+
+export const hasOneLease = (put: { ttlMs?: number | undefined; keepLease?: boolean | undefined }): boolean =>
+  put.ttlMs === undefined || !put.keepLease
+
+export const leaseRule = 'ttlMs and keepLease exclude each other. Give only one of them'
+
 export const keyPut = strict({
   ...keyTarget.shape,
   value: text,
   encoding,
   ttlMs: z.int().min(1).max(ttlMsMax).optional().describe('Time until the key expires, in milliseconds'),
-}).refine(isEncoded, encodingRule)
+  keepLease: z.boolean().optional().describe(keepLeaseMeaning),
+})
+  .refine(isEncoded, encodingRule)
+  .refine(hasOneLease, leaseRule)
 
 /** A key with its value, as in `putAll` and in the files of `quorate kv export`. */
 export const keyContent = strict({ ...contentFields, key: text, value: text })
