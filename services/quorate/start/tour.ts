@@ -14,13 +14,14 @@ async function write(playground: Playground): Promise<string> {
   const applied = await playground.recover()
   const isWrite = ({ index, input }: { readonly index: number; readonly input: unknown }): boolean =>
     index > applied && JSON.stringify(input).includes('greeting')
-  const [, { index }] = await Promise.all([
-    put(playground, 'greeting', 'Hello'),
-    playground.until('all nodes have committed the write', (reports) => {
-      const found = reports.map((each) => each?.entries.find(isWrite))
-      return found.every((each) => each?.isCommitted && each.chain === found[0]?.chain) && found[0]
-    }),
-  ])
+  await put(playground, 'greeting', 'Hello')
+  const entries = await playground.until('node 1 reports', ([first]) => first?.entries)
+  const { index, chain } = entries.find(isWrite) ?? {}
+  // The write can share its entry with another command, which the entry then shows instead.
+  if (index === undefined) return write(playground)
+  await playground.until('all nodes have committed the write', (reports) =>
+    reports.every((each) => each?.entries.some((entry) => entry.isCommitted && entry.chain === chain)),
+  )
   return `The write to node 1 was delivered to all three nodes as entry ${index}, and committed once a majority had it on disk.`
 }
 
@@ -58,10 +59,12 @@ async function restart(playground: Playground): Promise<string> {
   ])
   if (!isWiped[0]) await wipe(playground)
   await playground.recover()
-  return playground.until('node 3 has received the state', ([, , third], { agreement }) => {
-    const { donor, bytes } = third?.events.findLast(({ kind }) => kind === 'transfer')?.facts ?? {}
+  return playground.until('node 3 has received the state', ([first, , third], { agreement }) => {
+    const transfer = third?.events.findLast(({ kind }) => kind === 'transfer')
+    const { donor, bytes } = transfer?.facts ?? {}
     return (
       agreement &&
+      first?.events.some(({ message }) => message === transfer?.message) &&
       bytes !== undefined &&
       `A totem confchg announced node 3, a round chose one log, node ${donor} sent ${formatBytes(Number(bytes))}, and now all three have the digest ${agreement.digest}.`
     )
