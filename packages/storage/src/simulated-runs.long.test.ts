@@ -32,7 +32,7 @@ const seedsPerTest = 4
 const steps = 1500
 
 /** A run with this seed archives a state, which few runs do. */
-const firstSeed = 13
+const firstSeed = 8
 
 const seedsOf = (number: number): number[] =>
   Array.from({ length: seedsPerTest }, (_, place) => firstSeed + number * seedsPerTest + place)

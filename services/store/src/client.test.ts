@@ -65,7 +65,7 @@ test('a stale read succeeds on a node without a majority', async ({ client, grou
   group.network.partition([[1], [2, 3]])
   await visitor.untilUnhealthy(1)
   await visitor.untilHealthy([2, 3])
-  await visitor.askQuietly(2, 'PUT /keys/a', { value: 'new' })
+  await visitor.ask(2, 'PUT /keys/a', { value: 'new' })
   const linearizable = alone.get('a')
   is((await alone.get('a', { stale: true }))?.value, 'old')
   group.network.heal()

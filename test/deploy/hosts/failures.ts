@@ -61,8 +61,8 @@ test('/healthz fails with `no-answer` until corosync has excluded a dead host, a
     seen.push(await healthOf(1))
     return seen.length > 1 && seen.at(-1) === 'ok'
   })
-  // On a busy host, corosync may have excluded host 3 before the first check.
-  if (seen[0] !== 'ok') is(seen[0], 'no-answer')
+  // On a busy host, corosync may have excluded host 3 before the first check, which may then meet the handshake.
+  if (seen[0] !== 'ok' && seen[0] !== 'no-quorum') is(seen[0], 'no-answer')
   is((await put).code, 0, (await put).stderr)
 })
 

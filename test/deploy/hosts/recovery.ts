@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { is, match } from 'uvu/assert'
+import { is, match, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { run } from '../../../scripts/tools.ts'
 import { home } from '../../support/deploy/host.ts'
@@ -102,6 +102,8 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
   await mountDisk(1)
   host(1).write(`${home}/backup.txt`, backup)
   await host(1).run('base64 -d backup.txt | gunzip | tee quorate.backup | quorate restore - /tmp/trial')
+  const empty = await host(1).exec('quorate cluster init --from-backup - < /dev/null')
+  ok(empty.code !== 0, empty.stdout)
   await runCase('disaster')
   for (const id of [2, 3]) await host(id).run(await invite(1))
   is(await greeting(3), 'hello')

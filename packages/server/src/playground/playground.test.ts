@@ -97,7 +97,7 @@ test('an entry is delivered to all nodes in the same place, and committed later'
 })
 
 test('the state survives a crash of all nodes, and a second disk cannot be wiped', async () => {
-  const before = await (await fetch(`${urls[0]}/value`)).json()
+  const before = (await (await fetch(`${urls[0]}/value`)).json()) as { value: number }
   ok(before.value > 0)
   await act('wipe', 3)
   const second = await fetch(`${pageUrl}/playground/nodes/2/wipe?token=${token}`, json({}))

@@ -27,8 +27,8 @@ const listCommands = (parent: AnyCommand, above: readonly string[] = []): typeof
   })
 
 test.before(async () => {
-  const createMap = (nodeid: number) => (nodeid === 1 ? map : new MemoryMap())
-  nodes = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 }, createMap })
+  const optionsOf = (nodeid: number) => ({ map: nodeid === 1 ? map : new MemoryMap() })
+  nodes = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 }, optionsOf })
   await nodes.createToken('ann', { role: 'operator', token })
   Object.assign(process.env, { QUORATE_URL: nodes.url(1), QUORATE_TOKEN: token })
   tree = listCommands(await createQuorate(['serve', 'doctor', 'cluster', 'job'], {} as Io))

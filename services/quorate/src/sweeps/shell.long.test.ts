@@ -238,7 +238,10 @@ test('an empty argument or option, as from an unset variable, is refused', async
 test('a command whose input is empty, as from a failed program, fails and changes nothing', async () => {
   const faults = new Faults()
   await using clients = new Clients(stage.url)
-  const readers = [...fields()].filter(({ own }) => own.description.includes('standard input'))
+  // The commands of `cluster` need systemd. test/deploy gives them an empty input.
+  const readers = [...fields()].filter(
+    ({ own, words }) => own.description.includes('standard input') && words[0] !== 'cluster',
+  )
   for (const field of readers) {
     const isFile = field.own.name() === 'file'
     for (const input of isFile ? ['', '\n', '# Generated\n', '---\n', 'null\n', '{}\n', '[]\n'] : ['']) {
