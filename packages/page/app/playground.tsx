@@ -60,6 +60,7 @@ export function Playground(): JSX.Element | null {
       </p>
     )
   const last = Math.max(0, ...state.nodes.map(({ report }) => report?.entries.at(-1)?.index ?? 0))
+  const hasMajority = state.nodes.filter(({ report, isIsolated }) => report && !isIsolated).length > 1
   return (
     <div class="playground">
       {state.tour.length > 0 && <Tour steps={state.tour} />}
@@ -74,7 +75,13 @@ export function Playground(): JSX.Element | null {
       </div>
       <div class="columns">
         {state.nodes.map((each) => (
-          <NodeColumn key={each.node} {...each} last={last} agreement={state.agreement} />
+          <NodeColumn
+            key={each.node}
+            {...each}
+            last={last}
+            hasMajority={hasMajority}
+            agreement={state.agreement}
+          />
         ))}
       </div>
       <CmapForm nodes={state.nodes} />
@@ -115,19 +122,23 @@ function Tour({ steps }: { readonly steps: readonly PlaygroundStep[] }): JSX.Ele
   )
 }
 
-function describeNode({
-  process,
-  isIsolated,
-  report,
-}: PlaygroundNode): readonly [level: string, text: string] {
+function describeNode(
+  { process, isIsolated, report }: PlaygroundNode,
+  hasMajority: boolean,
+): readonly [level: string, text: string] {
   if (report === null)
     return process === 'starting' ? ['warn', process] : ['bad', process === 'running' ? 'exited' : process]
   if (isIsolated) return ['bad', 'isolated']
   if (report.transfer !== null) return ['warn', 'catching up']
-  return report.isPrimary ? ['good', 'in the majority'] : ['warn', 'no majority']
+  return report.isPrimary ? ['good', 'in the majority'] : ['warn', hasMajority ? 'in a round' : 'no majority']
 }
 
 const rowsMax = 10
+
+const disks: Readonly<Record<string, string>> = {
+  wiped: 'Its disk is empty',
+  crashed: 'Its log is on its disk',
+}
 
 /** Corosync calls a new ring a change of the totem configuration. */
 const labels: Readonly<Record<string, string>> = { ring: 'confchg', settings: 'CMAP' }
@@ -135,11 +146,16 @@ const labels: Readonly<Record<string, string>> = { ring: 'confchg', settings: 'C
 function NodeColumn({
   last,
   agreement,
+  hasMajority,
   ...own
-}: PlaygroundNode & Pick<PlaygroundState, 'agreement'> & { readonly last: number }): JSX.Element {
+}: PlaygroundNode &
+  Pick<PlaygroundState, 'agreement'> & {
+    readonly last: number
+    readonly hasMajority: boolean
+  }): JSX.Element {
   const { node, process, isIsolated, report } = own
   const { isRunning, failure, send } = useRequest()
-  const [level, text] = describeNode(own)
+  const [level, text] = describeNode(own, hasMajority)
   const button = (action: string, title: string, isDisabled = false) => (
     <button
       type="button"
@@ -171,11 +187,7 @@ function NodeColumn({
       </ol>
       <div class="digest">
         {report === null ? (
-          process === 'wiped' ? (
-            'Its disk is empty'
-          ) : (
-            'Its log is on its disk'
-          )
+          disks[process]
         ) : report.transfer !== null ? (
           <Transfer {...report.transfer} />
         ) : agreement !== null ? (
