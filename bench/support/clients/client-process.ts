@@ -5,18 +5,9 @@
 import { measureCalls } from '../callers.ts'
 import { eventually } from '../eventually.ts'
 import { type Commands, serveCommands } from '../line-program.ts'
-import type { LockClient, StoreClient, System } from './client.ts'
+import type { StoreClient, System } from './client.ts'
 import { etcdClients } from './etcd.ts'
-import {
-  fill,
-  handOver,
-  loadedKey,
-  loadedValue,
-  putKeys,
-  uncontended,
-  untilRecovered,
-  untilUpToDate,
-} from './loads.ts'
+import { fill, loadedKey, loadedValue, putKeys, untilRecovered, untilUpToDate } from './loads.ts'
 import { quorateClients } from './quorate.ts'
 import { zookeeperClients } from './zookeeper.ts'
 
@@ -41,10 +32,6 @@ function once<T>(connect: () => T): () => T {
 
 const store = once((): StoreClient => system.store(leader))
 const follower = once((): StoreClient => system.store(addresses.find((each) => each !== leader) as string))
-/** Two sessions that compete for a lock. */
-const contenders = once(
-  (): Promise<[LockClient, LockClient]> => Promise.all([system.locks(leader), system.locks(leader)]),
-)
 const write = (): Promise<unknown> => store().put(loadedKey, loadedValue)
 const addressOf = (node: number): string => addresses[node - 1] as string
 
@@ -63,8 +50,6 @@ const commands: Commands = {
   fill: (node = 1, megabytes = 1) => fill(system.store(addressOf(node)), megabytes),
   untilUpToDate: (node = 1, megabytes = 1) => untilUpToDate(() => system.store(addressOf(node)), megabytes),
   untilRecovered: (...nodes) => untilRecovered(nodes.map((node) => system.store(addressOf(node)))),
-  uncontended: async (milliseconds = 1000) => uncontended((await contenders())[0], milliseconds),
-  handOver: async (milliseconds = 1000) => handOver(await contenders(), milliseconds),
 }
 await serveCommands(commands)
 process.exit()

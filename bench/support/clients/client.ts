@@ -9,16 +9,8 @@ export interface StoreClient {
   close(): void
 }
 
-/** One session of a lock service. */
-export interface LockClient {
-  /** Waits until this session has the lock. Returns the function that releases it. */
-  acquire(lock: string): Promise<() => Promise<unknown>>
-  close(): Promise<void>
-}
-
 export interface System {
   store(address: string): StoreClient
-  locks(address: string): Promise<LockClient>
   /** Further commands of the client process. */
   commands?(address: string): Commands
   /** Returns true if clients should connect to this node: the leader, or in Quorate any node. */

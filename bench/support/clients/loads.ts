@@ -1,10 +1,9 @@
-// The loads by which stores and lock services are compared.
+// The loads by which stores are compared.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { inParallel, type Measured, measureCalls } from '../callers.ts'
+import { inParallel } from '../callers.ts'
 import { eventually, timeoutMs } from '../eventually.ts'
-import { quantile } from '../figures.ts'
-import type { LockClient, StoreClient } from './client.ts'
+import type { StoreClient } from './client.ts'
 
 /** Loads write and read one key. compare/go-client/etcd.go has the same constants. */
 export const loadedKey = 'key'
@@ -74,36 +73,4 @@ export async function untilRecovered(clients: readonly StoreClient[]): Promise<v
     )
     await sleep(Math.max(probeIntervalMs, probeIntervalRatio * elapsedMs))
   }
-}
-
-/** One caller acquires and releases a lock that nobody else wants. */
-export function uncontended(client: LockClient, milliseconds: number): Promise<Measured> {
-  return measureCalls(async () => (await client.acquire('alone'))(), 1, milliseconds)
-}
-
-/** Time after which a request has certainly reached the lock's queue. */
-const queuedMs = 30
-
-/** Returns the median time in µs from the call that releases a lock until the next client in the queue has it. */
-export async function handOver(
-  clients: readonly [LockClient, LockClient],
-  milliseconds: number,
-): Promise<number> {
-  const eachUs: number[] = []
-  const endMs = performance.now() + milliseconds
-  let release = await clients[0].acquire('wanted')
-  for (let turn = 1; turn === 1 || performance.now() < endMs; turn++) {
-    const next = (clients[turn % 2] as LockClient)
-      .acquire('wanted')
-      .then((it) => [it, performance.now()] as const)
-    await sleep(queuedMs)
-    const beginMs = performance.now()
-    const released = release()
-    const [taken, takenMs] = await next
-    await released
-    eachUs.push((takenMs - beginMs) * 1000)
-    release = taken
-  }
-  await release()
-  return quantile(eachUs, 0.5)
 }

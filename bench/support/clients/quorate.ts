@@ -1,10 +1,10 @@
 // Our configuration store and our lock service, through `@quorate/client`.
 
-import { LockClient as Client, type Session, StoreClient as Store } from '@quorate/client'
+import { LockClient, type Session, StoreClient as Store } from '@quorate/client'
 import { type Measured, measureCalls } from '../callers.ts'
 import { timeoutMs } from '../eventually.ts'
 import type { Commands } from '../line-program.ts'
-import type { LockClient, StoreClient, System } from './client.ts'
+import type { StoreClient, System } from './client.ts'
 import { rangeKeys, rangePrefix } from './loads.ts'
 
 export const servicePort = 8090
@@ -26,21 +26,9 @@ function store(address: string): StoreClient {
   }
 }
 
-async function locks(address: string): Promise<LockClient> {
-  const client = new Client(optionsFor(address))
-  const session = await client.openSession({ ttlMs: sessionMs })
-  return {
-    async acquire(lock) {
-      const held = await session.acquire(lock)
-      return () => held.release()
-    },
-    close: () => client.close(),
-  }
-}
-
 /** Each caller has a session, and acquires and releases one of the locks. */
 async function cycleLocks(address: string, locks: number, callers: number, ms: number): Promise<Measured> {
-  await using client = new Client(optionsFor(address))
+  await using client = new LockClient(optionsFor(address))
   const sessions = await Promise.all(
     Array.from({ length: callers }, () => client.openSession({ ttlMs: sessionMs })),
   )
@@ -65,4 +53,4 @@ function commands(address: string): Commands {
   }
 }
 
-export const quorateClients: System = { store, locks, commands, leads: async () => true }
+export const quorateClients: System = { store, commands, leads: async () => true }

@@ -4,13 +4,12 @@ import { connect as connectSocket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import zookeeper, { type Client } from 'node-zookeeper-client'
 import { clientPort } from '../servers/zookeeper.ts'
-import type { LockClient, StoreClient, System } from './client.ts'
+import type { StoreClient, System } from './client.ts'
 import { sync } from './zookeeper-sync.ts'
 
 /** Delay between two attempts to connect, in ms. The default of 1,000 would distort the measured times. */
 const spinDelay = 10
 const sessionTimeout = 30_000
-const { EPHEMERAL_SEQUENTIAL } = zookeeper.CreateMode
 const { NO_NODE, NODE_EXISTS } = zookeeper.Exception
 
 function connect(address: string): Client {
@@ -52,54 +51,8 @@ function store(address: string): StoreClient {
   }
 }
 
-async function locks(address: string): Promise<LockClient> {
-  const client = connect(address)
-  return {
-    async acquire(lock) {
-      await result((done) => client.create(`/${lock}`, done), NODE_EXISTS)
-      return acquire(client, `/${lock}`)
-    },
-    async close() {
-      client.close()
-    },
-  }
-}
-
-/** ZooKeeper's own recipe: each client draws a number, and has the lock once all lower numbers are gone. */
-async function acquire(client: Client, lock: string): Promise<() => Promise<unknown>> {
-  const none = Number.NaN // No error has this code, so all are thrown.
-  const path = (await result(
-    (done: Done<string>) => client.create(`${lock}/place`, EPHEMERAL_SEQUENTIAL, done),
-    none,
-  )) as string
-  const own = path.slice(lock.length + 1)
-  for (;;) {
-    const names = await result((done: Done<string[]>) => client.getChildren(lock, done), none)
-    const before = (names as string[])
-      .filter((name) => name < own)
-      .sort()
-      .at(-1)
-    if (before === undefined) return () => result((done: Done<void>) => client.remove(path, done), none)
-    await gone(client, `${lock}/${before}`)
-  }
-}
-
-function gone(client: Client, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    client.exists(
-      path,
-      () => resolve(),
-      (error, stat) => {
-        if (error) reject(error)
-        else if (!stat) resolve()
-      },
-    )
-  })
-}
-
 export const zookeeperClients: System = {
   store,
-  locks,
   async leads(address) {
     const socket = connectSocket(clientPort, address)
     socket.end('srvr')
