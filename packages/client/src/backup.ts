@@ -4,7 +4,7 @@ import { errorOf, ServiceError } from './base/errors.ts'
 import { type ClientOptions, Nodes } from './base/nodes.ts'
 
 export interface BackupOptions extends ClientOptions {
-  /** Ends the download, which then throws the signal's reason. */
+  /** Aborts the download, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -14,7 +14,7 @@ export interface BackupOptions extends ClientOptions {
  * are complete.
  *
  * @throws {ServiceError} `identity-needed` or `forbidden`: the client is not a proven operator; `unavailable`: no node
- * can answer; `interrupted`: the node or its connection failed during the download
+ * can respond; `interrupted`: the node or its connection failed during the download
  */
 export async function* downloadBackup({
   urls,

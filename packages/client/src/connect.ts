@@ -45,25 +45,25 @@ export interface ConnectOptions extends NodesOptions {
 }
 
 /**
- * A client of one service. Every call can throw a `ServiceError`. Its code is `unavailable` if no node has answered
+ * A client of one service. Every call can throw a `ServiceError`. Its code is `unavailable` if no node has responded
  * within `deadlineMs`, and `bad-request` if the input does not fit its schema.
  */
 export interface Connection<Service extends TypedService> extends AsyncDisposable {
   /**
-   * One function for each exposed command. It repeats the command until a node answers, and the group applies it only
+   * One function for each exposed command. It repeats the command until a node responds, and the group applies it only
    * once. If it throws, the `outcome` of the error says whether the command may have been applied.
    *
    * Concurrent commands are applied in any order. To order two commands, await the first.
    */
   readonly submit: Calls<TypesOf<Service>['commands'], OnceOptions & HoldOptions>
-  /** One function for each query. The answer includes every command that was confirmed before the call. */
+  /** One function for each query. The response includes every command that was confirmed before the call. */
   readonly query: Calls<TypesOf<Service>['queries'], QueryOptions>
   /** One function for each query that returns a page. It yields the items of all pages. */
   readonly list: Lists<TypesOf<Service>['queries']>
   /**
    * One function for each watch. For a table, it yields each entry and then each change. For another value, it yields
    * the value and then each new one. After a lost connection, it continues at any node without a gap, and never goes
-   * back. Once it has started, it waits for a node without a time limit.
+   * back. Once it has started, it waits for a node without a timeout.
    */
   readonly watch: Watches<TypesOf<Service>['watches']>
   /**
@@ -83,7 +83,7 @@ export interface Connection<Service extends TypedService> extends AsyncDisposabl
 
 type TypesOf<Service extends TypedService> = NonNullable<Service['types']>
 
-/** A command expires with the deadline. When a host dies, a group with a token of 10 s stands still for 22 s. */
+/** A command expires with the deadline. When a host dies, a group with a token of 10 s stalls for 22 s. */
 const defaultDeadlineMs = 30_000
 
 /**
@@ -97,7 +97,7 @@ const defaultDeadlineMs = 30_000
  * for await (const { key, after } of ipam.watch.leases()) console.log(key, after)
  * ```
  *
- * @param urls of the nodes, the nearest first. The client asks the same node until that node stops answering
+ * @param urls of the nodes, the nearest first. The client asks the same node until that node stops responding
  * @param options `deadlineMs` defaults to 30,000 here
  * @throws {TypeError} the list is empty, or an entry is not a URL
  */

@@ -12,12 +12,12 @@ import { allowManyListeners } from './listeners.ts'
 /** A lease as its holder sees it. `spawnLeased` of `@quorate/lease/process` accepts it. */
 export interface HeldLease {
   /**
-   * Fires when the holder must end its work. If the lease ended while the process was paused, `aborted` is true even
+   * Fires when the holder must stop its work. If the lease expired while the process was paused, `aborted` is true even
    * before any timer has run.
    */
   readonly signal: AbortSignal
   /**
-   * Returns the time by which all work must have ended, on the clock of `process.hrtime.bigint()`. 0 if that time has
+   * Returns the time by which all work must have stopped, on the clock of `process.hrtime.bigint()`. 0 if that time has
    * passed. Each renewal postpones this time.
    */
   expiresAtNs(): bigint
@@ -44,7 +44,7 @@ interface Clock {
 const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   setTimer(delayMs, fire) {
-    // A timer fires at once if it is set to more than 24 days.
+    // A timer fires immediately if it is set to more than 24 days.
     const timer = setTimeout(fire, Math.min(Math.ceil(delayMs), 2 ** 31 - 1))
     return () => clearTimeout(timer)
   },
@@ -52,7 +52,7 @@ const systemClock: Clock = {
 
 /** Options of a {@link Lease}. */
 export interface LeaseOptions {
-  /** Default: the lease does not expire by itself. */
+  /** Default: the lease does not expire automatically. */
   readonly expiry?: Expiry
   /** Other leases. This one ends with the first of them, and with the same reason. */
   readonly within?: readonly HeldLease[]
@@ -137,7 +137,7 @@ export class Lease implements HeldLease, Disposable {
 
 /**
  * A lease that somebody else grants and renews. The grantor counts from the moment at which it receives a request. The
- * holder must count from the moment at which it sent that request, so that its own lease ends first.
+ * holder must count from the moment at which it sent that request, so that its own lease expires first.
  */
 export class RenewableLease extends Lease {
   readonly #term: { expiresAtMs: number }

@@ -25,7 +25,10 @@ export async function programProblems(folder: string): Promise<string[]> {
       /^0: (.*\n)*2 of 2 seeds, .* all well\n/,
     ],
     [['quorate', 'serve', '--help'], /^0: Usage: quorate serve /],
-    [['quorate', 'kv', 'ls', '--url', 'http://127.0.0.1:1'], /^1: No node could answer\. .*"quorate doctor"/],
+    [
+      ['quorate', 'kv', 'ls', '--url', 'http://127.0.0.1:1'],
+      /^1: No node could respond\. .*"quorate doctor"/,
+    ],
   ]
   const problems: string[] = []
   for (const [[program = '', ...args], outcome] of expected) {

@@ -1,5 +1,5 @@
-// Sends short requests together, as the calls of one `POST /batch`. Each call keeps its own answer. A request over HTTP
-// costs both sides more than the command in it, and commands that arrive together share a log entry and a sync.
+// Sends short requests together, as the calls of one `POST /batch`. Each call keeps its own response. A request over
+// HTTP costs both sides more than the command in it, and commands that arrive together share a log entry and a sync.
 
 import { parseJson } from './json.ts'
 import { type Exchange, type Message, NoAnswer, type Reply, type Transport } from './transport.ts'
@@ -13,10 +13,10 @@ const inFlightMax = 2
 /** A request that has taken this many milliseconds no longer holds up further calls. */
 const holdUpMs = 50
 
-/** After a batch was refused, for example by a proxy, calls go alone for this many milliseconds. */
+/** After a batch was rejected, for example by a proxy, calls go alone for this many milliseconds. */
 const refusedMs = 60_000
 
-/** The answer to one call of a batch. A string means that the call must be sent alone, and says what became of it. */
+/** The response to one call of a batch. A string means that the call must be sent alone, and says what became of it. */
 export type CallAnswer = readonly [status: number, body: string] | 'not-run' | 'answer-too-long'
 
 /** The outcome of a call that must be repeated alone, or with new credentials. It is no failure of the node. */
@@ -31,7 +31,7 @@ interface Call {
   readonly json: string
   readonly onPart: () => void
   readonly settle: (reply: Reply | NoAnswer | Exchange['reply']) => void
-  /** Ends the call in the way that its present stage needs. */
+  /** Aborts the call, whether it is queued or in flight. */
   abort(reason: Error): void
 }
 
@@ -56,7 +56,7 @@ export class Batches {
   /**
    * Like `Transport.send`. The reply can also be `SendAlone`.
    *
-   * @param onPart called whenever a part of the batch's answer has arrived
+   * @param onPart called whenever a part of the batch's response has arrived
    */
   send(message: Message, onPart: () => void): Exchange {
     const json = performance.now() < this.#refusedUntilMs ? null : encodeCall(message)
@@ -103,7 +103,7 @@ export class Batches {
     try {
       await (calls.length === 1 ? this.#sendOne(calls[0] as Call) : this.#sendAll(calls))
     } catch (error) {
-      // The transport has refused the request, for example because of a token with a line break.
+      // The transport has rejected the request, for example because of a token with a line break.
       for (const { settle } of calls) settle(Promise.reject(error))
     }
     clearTimeout(timer)
@@ -161,7 +161,7 @@ export class Batches {
     if (status >= 500) return () => new WholeReply(status, type, text)
     const { answers } = Object(parseJson(text)) as { readonly answers?: readonly (CallAnswer | undefined)[] }
     if (status === 200 && Array.isArray(answers)) return (place) => decodeAnswer(answers[place])
-    // Only the answer to the call itself tells its caller what is wrong.
+    // Only the response to the call itself tells its caller what is wrong.
     this.#refusedUntilMs = performance.now() + refusedMs
     return () => new SendAlone(status < 300)
   }

@@ -1,4 +1,4 @@
-// Calls the operations of a service by their names. `connect` and the clients of our own services are built on this.
+// Calls the operations of a service by their names. `connect` and the clients of our services are built on this.
 
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
@@ -54,20 +54,23 @@ export interface HoldOptions {
 }
 
 export interface QueryOptions extends HoldOptions {
-  /** Ends the call, which then throws the signal's reason. */
+  /** Aborts the call, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
-  /** True: the node answers from its own state, even without a majority. The answer may be out of date. Default: false. */
+  /**
+   * True: the node responds from its own state, even without a majority. The response may be out of date. Default:
+   * false.
+   */
   readonly stale?: boolean | undefined
 }
 
 export interface StreamOptions {
-  /** Ends the iteration, which then throws the signal's reason. Leaving the loop ends it, too. */
+  /** Stops the iteration, which then throws the signal's reason. Leaving the loop stops it, too. */
   readonly signal?: AbortSignal | undefined
 }
 
 export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
   /**
-   * Called if no node can continue the watch without a gap. The watch then yields the present state again. For a table,
+   * Called if no node can continue the watch without a gap. The watch then yields the current state again. For a table,
    * it first yields the deletions that were missed, so a copy of the table becomes right even without this function.
    */
   onStartOver?(): void
@@ -93,7 +96,7 @@ interface Item {
 }
 
 /**
- * If a node lacks the entries after a stream's position, the others are asked. While some do not answer, this is
+ * If a node lacks the entries after a stream's position, the others are asked. While some do not respond, this is
  * repeated so often, because they may have the entries.
  */
 const roundsMax = 5
@@ -238,7 +241,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
 
   /**
    * Yields the events of a stream, each time that they lead to a position. After a lost connection, continues from the
-   * last position. The first events describe the present state.
+   * last position. The first events describe the current state.
    *
    * @param isPatient whether to wait without a limit for the first stream, too
    * @throws {ServiceError} see `isGap`

@@ -11,7 +11,7 @@ const units = [
 /** Matches a duration such as `90s`, `0.5s` or `1h 30m`, or a bare number of seconds. It is always whole milliseconds. */
 export const durationForm: RegExp = /^\s*(\d+(\.\d{1,3})?\s*|(\d+\s*(ms|m|h|d)\s*|\d+(\.\d{1,3})?\s*s\s*)+)$/
 
-/** Returns the milliseconds of a text that matches `durationForm`. */
+/** Returns the milliseconds of a string that matches `durationForm`. */
 export const parseDuration = (text: string): number =>
   [...text.matchAll(/([\d.]+)\s*([a-z]+)?/g)].reduce(
     (sum, [, count, symbol = 's']) =>

@@ -1,5 +1,5 @@
 // Encodes what a caller gives to a client. URLs, UTF-8 and JSON silently change some values, such as NaN into null. The
-// service would then do something that nobody has asked for, so the functions here refuse these values.
+// service would then do something that nobody has asked for, so the functions here reject these values.
 
 import { ServiceError } from './errors.ts'
 
@@ -18,7 +18,7 @@ function show(given: unknown): string {
   return Array.isArray(given) ? 'a list' : 'an object'
 }
 
-/** Returns a text that UTF-8 can express. @throws {ServiceError} `bad-request`: it is anything else */
+/** Returns a string that UTF-8 can express. @throws {ServiceError} `bad-request`: it is anything else */
 export function checkText(field: string, text: string): string {
   if (typeof text !== 'string') refuseField(field, 'be a string', text)
   return /\p{Cs}/u.test(text) ? refuseField(field, 'not contain half of a surrogate pair', text) : text
@@ -52,14 +52,14 @@ function checkParts(value: unknown, path: readonly string[]): void {
     refuseField(path.join('.'), 'be a finite number', value)
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return
   for (const [key, part] of Object.entries(value)) {
-    // Many programs lose this key, so the service refuses the whole body.
+    // Many parsers lose this key, so the service rejects the whole body.
     if (key === '__proto__') refuseField(path.join('.') || 'A name', 'have no key __proto__', value)
     checkParts(part, [...path, key])
   }
 }
 
 /**
- * Checks a duration that the client counts by itself, in milliseconds.
+ * Checks a duration that the client counts itself, in milliseconds.
  *
  * @throws {ServiceError} `bad-request`: it is no number from `least` to `most`
  */

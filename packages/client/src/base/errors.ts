@@ -1,4 +1,4 @@
-// The error class of all clients, and how an answer of a service becomes a result or an error.
+// The error class of all clients, and how a response of a service becomes a result or an error.
 
 import type { Answer } from './node.ts'
 
@@ -8,15 +8,15 @@ interface ServiceErrorOptions extends ErrorOptions {
   readonly details?: ServiceError['details']
 }
 
-/** Thrown when a service refuses a request, or no node can answer it. */
+/** Thrown when a service rejects a request, or no node can respond to it. */
 export class ServiceError extends Error {
   override readonly name = 'ServiceError'
   /**
    * Kind of the error, for programs. Each service has its own codes, besides these:
    *
-   * - `unavailable`: no node could answer in time.
+   * - `unavailable`: no node could respond in time.
    * - `unauthorized`, `forbidden`, `bad-request`: the token or the request is wrong.
-   * - `unexpected-answer`: the answer does not come from the service, or the service has a bug.
+   * - `unexpected-answer`: the response does not come from the service, or the service has a bug.
    */
   readonly code: string
   /**
@@ -44,25 +44,25 @@ interface Failure {
 /** Code of a failure that does not come from the service. */
 const unknownError = 'unknown-error'
 
-/** Returns the failure that an answer reports, or `null` if it reports none. */
+/** Returns the failure that a response reports, or `null` if it reports none. */
 export function failureOf({ body }: Answer): Failure | null {
   const error = (body as { readonly error?: Failure } | null)?.error ?? null
   if (error === null || typeof error.code === 'string') return error
-  // Other web servers answer, for example, `{"error": "Not Found"}`.
+  // Other web servers return, for example, `{"error": "Not Found"}`.
   return { code: unknownError, message: JSON.stringify(error) }
 }
 
-/** Returns whether an answer reports a failure in the format of our services. */
+/** Returns whether a response reports a failure in the format of our services. */
 export const isFromService = (answer: Answer): boolean =>
   (failureOf(answer)?.code ?? unknownError) !== unknownError
 
-/** Returns the body of an answer. @throws {ServiceError} the answer reports a failure, or is unexpected */
+/** Returns the body of a response. @throws {ServiceError} the response reports a failure, or is unexpected */
 export function resultOf<T>(answer: Answer): T {
   if (hasResult(answer)) return answer.body as T
   throw errorOf(answer)
 }
 
-/** Some routes answer 409 with a result instead of an error. A success without a body has the status 204. */
+/** Some routes return 409 with a result instead of an error. A success without a body has the status 204. */
 export function hasResult(answer: Answer): boolean {
   const { status, body } = answer
   return failureOf(answer) === null && (status === 204 || (body !== null && (status < 300 || status === 409)))
@@ -75,13 +75,13 @@ export function hasResult(answer: Answer): boolean {
 export const reasonOf = ({ message, errors = [] }: Error & { readonly errors?: readonly Error[] }): string =>
   message || errors.map((error) => error.message).join(', ')
 
-/** Describes an answer in one line, for error messages. */
+/** Describes a response in one line, for error messages. */
 export function describe(answer: Answer): string {
   const failure = failureOf(answer)
   return failure === null ? `status ${answer.status}` : `${failure.code}, ${failure.message}`
 }
 
-/** @param mayBeDone whether an earlier copy of the request had no answer */
+/** @param mayBeDone whether an earlier copy of the request had no response */
 export function errorOf(answer: Answer, mayBeDone = false): ServiceError {
   const {
     code,
@@ -92,7 +92,7 @@ export function errorOf(answer: Answer, mayBeDone = false): ServiceError {
   const outcome = told === 'unknown' || (told === undefined && mayBeDone) ? 'unknown' : 'unapplied'
   if (!['internal', unknownError].includes(code)) return new ServiceError(code, message, { outcome, details })
   const hint = code === unknownError ? '. Is this the address of a node?' : ''
-  const text = `${answer.node.url} answered: ${describe(answer)}${hint}`
+  const text = `${answer.node.url} responded: ${describe(answer)}${hint}`
   return new ServiceError('unexpected-answer', text, {
     outcome: answer.status < 500 || told === 'unapplied' ? outcome : 'unknown',
   })

@@ -1,7 +1,7 @@
 // Follows the events of a service. If a stream ends, continues on another node. Changes that happen between two streams
 // can be missed. The events `current` and `missed` tell the caller to check the state for such changes.
 //
-// Most streams begin with an event. If a stream ends without any event, a proxy may have held its events back. The
+// Most streams start with an event. If a stream ends without any event, a proxy may have held its events back. The
 // caller then gets `missed`, whose data is `{}`.
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
@@ -22,13 +22,13 @@ export interface ServiceEvent<Data = Readonly<Record<string, unknown>>> {
 
 export interface FollowOptions {
   /**
-   * When to give up if no node answers at the start. Default: after `nodes.deadlineMs`. Once there was a stream, there
+   * When to give up if no node responds at the start. Default: after `nodes.deadlineMs`. Once there was a stream, there
    * is no limit: a caller must not fail because a node restarts, or because a host has died.
    */
   readonly untilMs?: number
-  /** Codes of refusals after which the other nodes are asked, besides `too-many-streams`. */
+  /** Codes of rejections after which the other nodes are asked, besides `too-many-streams`. */
   readonly tryOthersOn?: readonly string[]
-  /** Called whenever a stream begins, before its first event. */
+  /** Called whenever a stream starts, before its first event. */
   onOpen?(): void
 }
 
@@ -39,7 +39,7 @@ const retryMs = { first: 200, most: 1_000 }
  * Yields events until the signal fires.
  *
  * @param request the path of the stream, or a function that creates the request for each attempt to open one
- * @throws {ServiceError} the service refuses the stream, no node answers at the start, or the client was closed
+ * @throws {ServiceError} the service rejects the stream, no node responds at the start, or the client was closed
  * @throws the signal's reason
  */
 export async function* follow<Data = ServiceEvent['data']>(
@@ -67,7 +67,7 @@ export async function* follow<Data = ServiceEvent['data']>(
       isFirst = false
     }
     signal.throwIfAborted()
-    nodes.leave(node, 'its event stream has ended')
+    nodes.leave(node, 'its event stream has closed')
     if (isFirst && hasMajority) yield { event: 'missed', data: {} as Data, id: undefined, isFirst, node }
     if (hasMajority || !isFirst) pauseMs = retryMs.first
     await pause(pauseMs, signal)
@@ -75,7 +75,7 @@ export async function* follow<Data = ServiceEvent['data']>(
   }
 }
 
-/** Yields the events of one stream, until its connection ends for any reason. */
+/** Yields the events of one stream, until its connection closes for any reason. */
 async function* parseEvents(stream: AsyncIterable<Uint8Array>): AsyncGenerator<EventSourceMessage> {
   const decoder = new TextDecoder()
   const events: EventSourceMessage[] = []

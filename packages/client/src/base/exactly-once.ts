@@ -1,6 +1,6 @@
-// Sends a command so that the group applies it only once, although the client repeats it until a node answers. Each
+// Sends a command so that the group applies it only once, although the client repeats it until a node responds. Each
 // command gets an idempotency key, and a deadline in cluster time. The group remembers the key until after the deadline,
-// and refuses copies that come later (R10.8 of docs/protocol.md).
+// and rejects copies that come later (R10.8 of docs/protocol.md).
 
 import { refuseField } from './encode.ts'
 import { errorOf, failureOf, hasResult, resultOf, ServiceError } from './errors.ts'
@@ -9,7 +9,7 @@ import type { Nodes, Patience, Request } from './nodes.ts'
 import { randomId } from './random-id.ts'
 
 export interface OnceOptions {
-  /** Ends the attempts. The call then throws the signal's reason, and the command may still be applied. */
+  /** Aborts the attempts. The call then throws the signal's reason, and the command may still be applied. */
   readonly signal?: AbortSignal | undefined
   /**
    * Names the command, in 1 to 255 ASCII characters without spaces. A later call with this key gets the first outcome,
@@ -26,10 +26,10 @@ export interface OnceOptions {
 const lifetimeMs = { least: 10_000, most: 600_000 }
 
 /**
- * Sends a request until an answer says what became of its command. The route must use `ServiceNode.submitFor`.
+ * Sends a request until a response says what became of its command. The route must use `ServiceNode.submitFor`.
  *
- * @throws {ServiceError} `unavailable`: no node could answer; or a node has refused the request, and the group may have
- * applied an earlier copy. The outcome is then `unknown`
+ * @throws {ServiceError} `unavailable`: no node could respond; or a node has rejected the request, and the group may
+ * have applied an earlier copy. The outcome is then `unknown`
  */
 export async function askOnce(
   nodes: Nodes,
@@ -59,7 +59,7 @@ export async function askOnce(
   return settle(await sendAsNew())
 }
 
-/** Keys begin with the time. So the group adds them at the end of its sorted table, which is twice as fast. */
+/** Keys start with the time. So the group adds them at the end of its sorted table, which is twice as fast. */
 const generateKey = (): string => Date.now().toString(36) + randomId()
 
 interface Sent {
@@ -89,7 +89,7 @@ function isLateAndUnapplied({ answer, mayBeDone }: Sent): boolean {
   return isLate && (!mayBeDone || failure['outcome'] === 'unapplied')
 }
 
-/** A refusal without an outcome, such as `unauthorized`, says nothing about earlier copies. */
+/** A rejection without an outcome, such as `unauthorized`, says nothing about earlier copies. */
 function settle({ answer, mayBeDone }: Sent): Answer {
   if (mayBeDone && !hasResult(answer) && failureOf(answer)?.['outcome'] === undefined)
     throw errorOf(answer, true)
@@ -109,7 +109,7 @@ const readings = new WeakMap<Nodes, { readonly aheadMs: number; readonly atMs: n
 /** A reading is used for this long, in milliseconds. */
 const readingMs = 60_000
 
-/** Returns cluster time minus `performance.now()`. A wrong value is safe: the group then only refuses the command. */
+/** Returns cluster time minus `performance.now()`. A wrong value is safe: the group then only rejects the command. */
 async function clusterTimeAheadMs(nodes: Nodes, patience: Patience): Promise<number> {
   const known = readings.get(nodes)
   if (known !== undefined && performance.now() - known.atMs < readingMs) return known.aheadMs

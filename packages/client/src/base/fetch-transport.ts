@@ -9,7 +9,7 @@ export const describeProgram = (_file?: string): string | undefined => undefined
 export function openTransport(url: string): Transport {
   const { protocol, origin, pathname } = new URL(url)
   if (!['http:', 'https:'].includes(protocol))
-    throw new TypeError(`In a browser, the URL of a node must begin with http: or https: (got '${url}')`)
+    throw new TypeError(`In a browser, the URL of a node must start with http: or https: (got '${url}')`)
   const root = origin + pathname.replace(/\/$/, '')
   return {
     send(message) {
@@ -34,7 +34,7 @@ function send(
     cache: 'no-store',
     redirect: 'manual',
   } as const
-  // This throws at once if a header is not valid. Such a request must not count as one without an answer.
+  // This throws immediately if a header is not valid. Such a request must not count as one without a response.
   const request = new Request(root + path, options)
   return fetch(request).then(
     ({ status, headers, body }) => ({
@@ -55,7 +55,7 @@ async function* readParts(body: ReadableStream<Uint8Array> | null): AsyncGenerat
 }
 
 async function readText(parts: AsyncIterable<Uint8Array>, onPart: () => void): Promise<string> {
-  // By default, a decoder drops U+FEFF at the beginning of a text.
+  // By default, a decoder drops U+FEFF at the start of a string.
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
   let text = ''
   for await (const part of parts) {

@@ -70,7 +70,7 @@ function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): 
     }
     if (sent.reusedSocket) return connected()
     socket.once(connect, connected)
-    // Node.js removes its own `error` listener once an answer is complete. Without this one, an abort at that moment
+    // Node.js removes its own `error` listener once a response is complete. Without this one, an abort at that moment
     // would end the process.
     socket.on('error', () => {})
   })

@@ -1,4 +1,4 @@
-// Talks to one node of the service over HTTP. An attempt ends with an answer, or with `NoAnswer`.
+// Talks to one node of the service over HTTP. An attempt ends with a response, or with `NoAnswer`.
 
 import { allowManyListeners } from '@quorate/lease'
 import { openTransport } from '#transport'
@@ -33,7 +33,7 @@ export interface NodeRequest {
   readonly headers?: Readonly<Record<string, string>> | undefined
   /** Bytes and strings are sent as they are, and other objects as JSON. `headers` may have another `content-type`. */
   readonly body?: object | string | undefined
-  /** How long to wait for the answer, and then for each further part of it, in milliseconds. */
+  /** How long to wait for the response, and then for each further part of it, in milliseconds. */
   readonly answerMs: number
   /** Whether the attempt continues when the client switches to another node. */
   readonly stays?: boolean | undefined
@@ -51,10 +51,10 @@ export interface Answer {
   readonly stream?: AsyncIterable<Uint8Array>
 }
 
-/** Longest time to wait for a node. Timers fire at once if they are set to more than 24 days. */
+/** Longest time to wait for a node. Timers fire immediately if they are set to more than 24 days. */
 export const dayMs = 86_400_000
 
-/** Content type of the answer to `GET /backup`. */
+/** Content type of the response to `GET /backup`. */
 export const backupType = 'application/vnd.quorate.backup'
 
 export class Node {
@@ -169,7 +169,7 @@ class OpenAttempt {
   /** Aborts the attempt after `ms`, unless this is called again before. */
   wait(ms: number): void {
     this.stopWaiting()
-    if (this.reason === null) this.#timer = setTimeout(() => this.abort(`no answer in ${ms} ms`), ms)
+    if (this.reason === null) this.#timer = setTimeout(() => this.abort(`no response in ${ms} ms`), ms)
   }
 
   stopWaiting(): void {

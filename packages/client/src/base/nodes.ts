@@ -1,5 +1,5 @@
-// The nodes of a service. The client asks the same node until that node stops answering, and then the next. A request
-// that a node has not answered is sent again to another node. So each request must be harmless when it is applied
+// The nodes of a service. The client asks the same node until that node stops responding, and then the next. A request
+// that a node has not responded to is sent again to another node. So each request must be harmless when it is applied
 // twice, or be sent with `askOnce`.
 
 import { allowManyListeners } from '@quorate/lease'
@@ -11,16 +11,16 @@ import { NoAnswer } from './transport.ts'
 
 export interface Request
   extends Pick<NodeRequest, 'method' | 'path' | 'headers' | 'body' | 'stays' | 'batchable'> {
-  /** How long the service may delay the answer while there is no news. Default: not at all. */
+  /** How long the service may delay the response while there is no news. Default: not at all. */
   readonly holdMs?: number
-  /** How long to wait for the answer of a node, in milliseconds. Default: `Nodes.answerMs`. */
+  /** How long to wait for the response of a node, in milliseconds. Default: `Nodes.answerMs`. */
   readonly answerMs?: number
-  /** Called after an attempt without an answer, if the node may have applied the request or may still apply it. */
+  /** Called after an attempt without a response, if the node may have applied the request or may still apply it. */
   unanswered?(): void
 }
 
 export interface Patience {
-  /** Ends the attempts. The call then throws the signal's reason. */
+  /** Aborts the attempts. The call then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /**
    * Time after which a failed attempt is not repeated, on the clock of `performance.now()`. Each node is asked at least
@@ -36,7 +36,7 @@ interface Choice {
   readonly tryOthersOn: readonly string[]
 }
 
-/** Pause after all nodes have failed to answer. It doubles each time, up to `most`. */
+/** Pause after all nodes have failed to respond. It doubles each time, up to `most`. */
 const pauseMs = { first: 50, most: 1_000 }
 
 /**
@@ -45,16 +45,16 @@ const pauseMs = { first: 50, most: 1_000 }
  */
 const patienceMax = 5
 
-/** Time that a group gets after a standstill to find its majority again, in milliseconds. */
+/** Time that a group gets after a stall to find its majority again, in milliseconds. */
 const handshakeMs = 5_000
 
 export interface NodesOptions extends NodeOptions {
   /** How long to wait for a node before the next one is asked, in milliseconds. Default: 2,000. */
   readonly answerMs?: number
-  /** How long to try all nodes while none answers, in milliseconds. Default: 10,000. */
+  /** How long to try all nodes while none responds, in milliseconds. Default: 10,000. */
   readonly deadlineMs?: number
   /**
-   * Replaces `deadlineMs` while a node says that its group stands still, as it does until Corosync has excluded a dead
+   * Replaces `deadlineMs` while a node says that its group is stalled, as it does until Corosync has excluded a dead
    * host. In milliseconds. Default: 60,000, or `deadlineMs` if that is given.
    */
   readonly standstillMs?: number
@@ -78,7 +78,7 @@ export const longWaitMs = 5_000
 export interface ClientOptions extends NodesOptions {
   /**
    * URLs of the nodes, such as `https://node1.example:8090`, the nearest first. The client asks the same node until
-   * that node stops answering, and then the next.
+   * that node stops responding, and then the next.
    */
   readonly urls: readonly string[]
 }
@@ -86,7 +86,7 @@ export interface ClientOptions extends NodesOptions {
 export class Nodes {
   readonly answerMs: number
   readonly deadlineMs: number
-  /** Time by which a standstill extends the deadline of a request, in milliseconds. */
+  /** Time by which a stall extends the deadline of a request, in milliseconds. */
   readonly #extensionMs: number
   #options: NodesOptions
   /** The nodes of `urls`. */
@@ -121,11 +121,11 @@ export class Nodes {
   }
 
   /**
-   * Sends a request until an answer says what became of it.
+   * Sends a request until a response says what became of it.
    *
    * @param next creates the request for each attempt
-   * @throws {ServiceError} `unavailable`: no node could answer, or the client was closed. If a node has said why it
-   * cannot serve the request, such as for lack of a majority, its refusal is the `cause`
+   * @throws {ServiceError} `unavailable`: no node could respond, or the client was closed. If a node has said why it
+   * cannot serve the request, such as for lack of a majority, its rejection is the `cause`
    */
   ask(next: () => Request, patience?: Patience): Promise<Answer> {
     const { onWait } = this.#options
@@ -147,7 +147,7 @@ export class Nodes {
   ): Promise<Answer> {
     let mayBeDone = false
     let refusal: ServiceError | undefined
-    // The nodes that seem to stand still, with the time of the last sign of it.
+    // The nodes that seem to be stalled, with the time of the last sign of it.
     const waiting = new Map<Node, number>()
     for (let failures = 1, isFirst = true; ; isFirst = false) {
       signal?.throwIfAborted()
@@ -174,7 +174,7 @@ export class Nodes {
       else if (!mayBeHandshake(answer, waiting.get(node))) waiting.delete(node)
       const endMs = untilMs + (waiting.size > 0 ? this.#extensionMs : 0)
       if (failures >= this.all.length && performance.now() >= endMs)
-        throw unavailable(`No node could answer. ${this.problems}`, mayBeDone, refusal)
+        throw unavailable(`No node could respond. ${this.problems}`, mayBeDone, refusal)
       const rounds = failures++ / this.all.length
       if (Number.isInteger(rounds))
         await pause(Math.min(pauseMs.first * 2 ** (rounds - 1), pauseMs.most), signal)
@@ -182,8 +182,8 @@ export class Nodes {
   }
 
   /**
-   * Opens an event stream. If the present node refuses it with `too-many-streams` or a code in `tryOthersOn`, asks the
-   * others. If none serves it, returns the first refusal. The client's other requests stay with the present node.
+   * Opens an event stream. If the current node rejects it with `too-many-streams` or a code in `tryOthersOn`, asks the
+   * others. If none serves it, returns the first rejection. The client's other requests stay with the current node.
    */
   async openStream(next: () => Request, patience: Patience, { last, tryOthersOn }: Choice): Promise<Answer> {
     const refusal = await this.ask(next, patience)
@@ -204,7 +204,7 @@ export class Nodes {
     return all[this.#place % all.length] as Node
   }
 
-  /** Makes one attempt. An answer after which another node should be asked also counts as `NoAnswer`. */
+  /** Makes one attempt. A response after which another node should be asked also counts as `NoAnswer`. */
   async attempt(node: Node, request: Request, signal?: AbortSignal): Promise<Answer | NoAnswer> {
     if (this.#isClosed) return new NoAnswer('the client was closed', false)
     const { path, holdMs = 0, answerMs = this.answerMs, ...rest } = request
@@ -238,7 +238,7 @@ export class Nodes {
     for (const node of replaced) node.close()
   }
 
-  /** Problem of each node that did not answer when it was last asked, in words. Empty if all answered. */
+  /** Problem of each node that did not respond when it was last asked, in words. Empty if all responded. */
   get problems(): string {
     return [...this.#problems].map(([{ url }, problem]) => `${url}: ${problem}`).join('; ')
   }
@@ -249,8 +249,8 @@ export class Nodes {
   }
 
   /**
-   * Switches to the next node, and aborts what the old one has not answered, except for requests with `stays`. Has no
-   * effect if the client has already left that node.
+   * Switches to the next node, and aborts what the old one has not responded to, except for requests with `stays`. Has
+   * no effect if the client has already left that node.
    */
   leave(node: Node, problem: string): void {
     if (this.current !== node) return
@@ -267,23 +267,25 @@ const unavailable = (message: string, mayBeDone: boolean, cause?: ServiceError):
     ...(cause && { cause }),
   })
 
-/** An answer after which another node is asked. Only a node's own 503 proves that the request was not applied. */
+/** A response after which another node is asked. Only a node's own 503 proves that the request was not applied. */
 class Unavailable extends NoAnswer {
   readonly answer: Answer
 
   constructor(answer: Answer) {
-    // A proxy may answer 503 after it has passed the request on.
+    // A proxy may return 503 after it has passed the request on.
     super(describe(answer), answer.status !== 503 || !isFromService(answer))
     this.answer = answer
   }
 
-  /** True if the node has waited for its group in vain. A node without a majority refuses at once instead. */
+  /**
+   * True if the node has waited for its group in vain. A node without a majority rejects requests immediately instead.
+   */
   get isStandstill(): boolean {
     return this.answer.status === 504 || failureOf(this.answer)?.code === 'Deadline'
   }
 }
 
-/** A standstill ends with a new view. Until the members have ended their handshake, no node has a majority. */
+/** A stall ends with a new view. Until the members have ended their handshake, no node has a majority. */
 const mayBeHandshake = (answer: NoAnswer, standstillAtMs = Number.NEGATIVE_INFINITY): boolean =>
   answer instanceof Unavailable &&
   failureOf(answer.answer)?.code === 'NoQuorum' &&

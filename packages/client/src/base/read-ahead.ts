@@ -1,4 +1,4 @@
-/** Highest number of unread items. An item that would exceed it waits until the caller takes another one. */
+/** Maximum number of unread items. An item that would exceed it waits until the caller takes another one. */
 const unreadMax = 10_000
 
 /**

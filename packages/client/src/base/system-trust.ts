@@ -1,5 +1,5 @@
 // The certificate authorities that this host trusts. By default, Node.js trusts only a list that was compiled into it,
-// and so refuses the servers of a company that has its own authority.
+// and so rejects the servers of a company that has its own CA.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
@@ -31,7 +31,7 @@ let last: { readonly version: string; readonly options: SecureContextOptions } |
 const contexts = new WeakMap<SecureContextOptions, SecureContext>()
 
 /**
- * Returns a TLS context that trusts the same authorities as `curl`: those in the system's file and folder of
+ * Returns a TLS context that trusts the same CAs as `curl`: those in the system's file and folder of
  * certificates. `SSL_CERT_FILE` replaces the file, `SSL_CERT_DIR` the folder, and `NODE_EXTRA_CA_CERTS` adds a file. On
  * a system without certificates, the list of Node.js applies. Each call notices changes, such as those of
  * `update-ca-certificates`.

@@ -100,7 +100,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
 }
 
 test('a browser refuses the URL of a socket file', () => {
-  throws(() => withFetch.openTransport('unix:/run/quorate/operator'), /must begin with http: or https:/)
+  throws(() => withFetch.openTransport('unix:/run/quorate/operator'), /must start with http: or https:/)
 })
 
 test.run()

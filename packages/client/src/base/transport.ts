@@ -27,13 +27,13 @@ export interface Message {
 
 /** A request in flight. */
 export interface Exchange {
-  /** Resolves when the answer begins, or the request fails. */
+  /** Resolves when the response starts, or the request fails. */
   readonly reply: Promise<Reply | NoAnswer>
-  /** Ends the request, and the reading of its reply. */
+  /** Aborts the request, and the reading of its reply. */
   abort(reason: Error): void
 }
 
-/** An answer that has begun. Read its body in one of the two ways. Both throw if the connection ends too early. */
+/** A response that has started. Read its body in one of the two ways. Both throw if the connection closes too early. */
 export interface Reply {
   readonly status: number
   /** The content type; empty if there is none. */
@@ -43,7 +43,7 @@ export interface Reply {
   readText(onPart: () => void): Promise<string>
 }
 
-/** The outcome of an attempt that has ended without an answer. */
+/** The outcome of an attempt that has ended without a response. */
 export class NoAnswer {
   readonly message: string
   /** Whether the node may have received the request. */

@@ -18,7 +18,7 @@ export interface Codec {
   decode(json: unknown): unknown
 }
 
-/** Highest number of nested levels. A replica allows 500, and queries and watches add their own. */
+/** Maximum number of nested levels. A replica allows 500, and queries and watches add their own. */
 const depthMax = 600
 
 type Kind = 'undefined' | 'number' | 'bigint' | 'date' | 'bytes' | 'map' | 'set' | 'object'
@@ -85,7 +85,7 @@ function encodeObject(value: unknown, wrap: Wrap, path: unknown[]): unknown {
   }
   const keys = Object.keys(value as object)
   const json = mapFields(value as object, keys, inner)
-  // Such an object would be taken for a value of another type. Many parsers refuse or lose the key `__proto__`.
+  // Such an object would be taken for a value of another type. Many parsers reject or lose the key `__proto__`.
   return keys.some((key) => key[0] === '$' || key === '__proto__')
     ? wrap('object', Object.entries(json))
     : json
@@ -165,7 +165,7 @@ export function fromPlainForm(kind: string, form: unknown): unknown {
   return undefined
 }
 
-/** Refuses days that do not exist. `Date` would turn 30 February into a day in March. */
+/** Rejects days that do not exist. `Date` would turn 30 February into a day in March. */
 function parseTime(text: string): Date | undefined {
   const [day = ''] = text.split('T')
   const time = new Date(text)

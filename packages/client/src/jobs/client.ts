@@ -58,7 +58,7 @@ export class JobClient implements AsyncDisposable {
     this.#options = options
   }
 
-  /** Yields the jobs whose names begin with `prefix`, ordered by name. */
+  /** Yields the jobs whose names start with `prefix`, ordered by name. */
   list(prefix = ''): AsyncGenerator<JobInfo> {
     return this.#calls.list('list', { prefix, limit: 1_000 })
   }
@@ -81,7 +81,7 @@ export class JobClient implements AsyncDisposable {
   }
 
   /**
-   * Deletes a job with its history, and ends its runs. Returns false if it did not exist.
+   * Deletes a job with its history, and stops its runs. Returns false if it did not exist.
    *
    * @throws {ServiceError} `revision-mismatch`: the condition does not hold
    */
@@ -94,7 +94,7 @@ export class JobClient implements AsyncDisposable {
     await this.#calls.submit('pause', { job, paused: true })
   }
 
-  /** Ends a pause. @throws {ServiceError} `not-found` */
+  /** Resumes a paused job. @throws {ServiceError} `not-found` */
   async resume(job: string): Promise<void> {
     await this.#calls.submit('pause', { job, paused: false })
   }
@@ -113,7 +113,7 @@ export class JobClient implements AsyncDisposable {
     return (await this.#calls.submit('run', { job })).runs
   }
 
-  /** Ends a run. Has no effect if it has ended already. @throws {ServiceError} `not-found` */
+  /** Stops a run. Has no effect if it has ended already. @throws {ServiceError} `not-found` */
   async stop(run: number): Promise<void> {
     await this.#calls.submit('stop', { run })
   }
@@ -135,7 +135,7 @@ export class JobClient implements AsyncDisposable {
 
   /**
    * Yields the output so far, then each new part, and finally the end of the run. If the node fails, the client
-   * continues on another one, or waits until a node answers again.
+   * continues on another one, or waits until a node responds again.
    *
    * @throws {ServiceError} `not-found`
    * @throws the signal's reason, when the signal fires
@@ -171,14 +171,14 @@ export class JobClient implements AsyncDisposable {
   }
 
   /**
-   * Performs jobs with handlers in this process, until the signal fires. Then waits until the last run has ended.
+   * Performs jobs with handlers in this process, until the signal fires. Then waits until the last run has finished.
    *
    * ```ts
    * await client.work({ 'send-mail': ({ input, signal }) => sendMail(input.to, { signal }) }, signal)
    * ```
    *
-   * The group gives each run to one of the applications that have its handler. If no node answers, the client tries
-   * again without a time limit.
+   * The group gives each run to one of the applications that have its handler. If no node responds, the client tries
+   * again without a timeout.
    */
   work(handlers: Readonly<Record<string, Handler>>, signal: AbortSignal): Promise<void> {
     // Separate connections, because `performWork` may have to switch to a node that permits handlers.

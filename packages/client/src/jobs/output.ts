@@ -8,7 +8,7 @@ export class Output {
   #omitted = 0
 
   /**
-   * @param lengthMax highest number of characters that wait to be reported. Older ones are omitted
+   * @param lengthMax maximum number of characters that wait to be reported. Older ones are omitted
    * @param added called after output was added
    */
   constructor(lengthMax: number, added: () => void = () => {}) {
@@ -36,7 +36,7 @@ export class Output {
     this.#added()
   }
 
-  /** Returns the next part of the output. It begins with a note if characters before it were omitted. */
+  /** Returns the next part of the output. It starts with a note if characters before it were omitted. */
   take(lengthMax: number): string {
     const omitted = this.#omitted === 0 ? '' : `\n[${this.#omitted} characters omitted]\n`
     const text = this.#waiting.slice(0, lengthMax)

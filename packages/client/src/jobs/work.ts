@@ -1,6 +1,6 @@
 // Runs jobs in the process of an application.
 //
-// The node that hands a run over also gives the application a lease. The application begins the handler only with a
+// The node that hands a run over also gives the application a lease. The application starts the handler only with a
 // lease, and aborts the handler when the lease ends. So a run is not performed twice at the same time, even if the
 // application or the node is cut off.
 
@@ -20,7 +20,7 @@ export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
   /** The `input` of the job. */
   // biome-ignore lint/suspicious/noExplicitAny: only the author of the job knows its type.
   readonly input: any
-  /** Fires when the handler must end at once: the run was stopped, took too long, or may soon begin elsewhere. */
+  /** Fires when the handler must stop immediately: the run was stopped, took too long, or may soon start elsewhere. */
   readonly signal: AbortSignal
   /** Adds a line to the output of the run. */
   log(line: string): void
@@ -35,19 +35,19 @@ const renewalMsMin = 500
 /** How long to ask a silent node for the first lease, in milliseconds. The node has then normally given the run up. */
 const firstLeaseMs = 10_000
 
-/** Highest number of characters of output in one request. */
+/** Maximum number of characters of output in one request. */
 const outputMax = 10_000
 
 /**
- * Highest number of characters of output that wait to be sent. The node's own `waitingMax` (in `@quorate/jobs`) is 100
+ * Maximum number of characters of output that wait to be sent. The node's own `waitingMax` (in `@quorate/jobs`) is 100
  * higher, so that the node has room for our note about omitted characters.
  */
 const waitingMax = 64 * 1024 - 200
 
-/** Pause after a request without an answer, in milliseconds. */
+/** Pause after a request without a response, in milliseconds. */
 const retryMs = 200
 
-/** Performs runs until the signal fires, and then waits until the last one has ended. */
+/** Performs runs until the signal fires, and then waits until the last one has finished. */
 export async function performWork(
   calls: JobCalls,
   handlers: Readonly<Record<string, Handler>>,
@@ -76,7 +76,7 @@ export async function performWork(
 
 type Outcome = { readonly ok: boolean; readonly message?: string }
 
-const nodeLost = (): Error => new Error('The node that sent this run does not answer')
+const nodeLost = (): Error => new Error('The node that sent this run does not respond')
 
 /** Performs one run. */
 class Performer {
@@ -90,13 +90,13 @@ class Performer {
   readonly #wanted = new Lease({})
   readonly #finished = new AbortController()
   #leaseMs = 0
-  /** When the node last answered, on the clock of `performance.now()`. */
+  /** When the node last responded, on the clock of `performance.now()`. */
   #heardAtMs = performance.now()
   /** Output that was not sent. */
   readonly #output = new Output(waitingMax)
   /** Output that was sent, but not confirmed by the node. */
   #unconfirmed = ''
-  /** The last request. The next one waits for its answer. Otherwise, both would contain the same output. */
+  /** The last request. The next one waits for its response. Otherwise, both would contain the same output. */
   #last: Promise<unknown> = Promise.resolve()
 
   /** @param node node that sent the run. Only this node can renew the lease */
@@ -113,7 +113,7 @@ class Performer {
 
   async perform(handler: Handler): Promise<void> {
     const isSilent = (): boolean => performance.now() > this.#heardAtMs + firstLeaseMs
-    // The node grants a lease once the group knows that the run begins. A dead host can delay this for long.
+    // The node grants a lease once the group knows that the run starts. A dead host can delay this for long.
     do await this.#renew()
     while (this.#lease === null && !this.#wanted.signal.aborted && !isSilent())
     using lease = this.#lease
@@ -152,7 +152,7 @@ class Performer {
     const sentAtMs = performance.now()
     const answer = await this.#send()
     if (answer instanceof NoAnswer) {
-      // If the node was shut down, the connection is refused. The run can then begin elsewhere before the lease ends.
+      // If the node was shut down, the connection is refused. The run can then start elsewhere before the lease ends.
       if (answer.isRefused) (this.#lease ?? this.#wanted).end(nodeLost())
       // Otherwise, the lease ends soon, unless the next request succeeds.
       return
@@ -162,14 +162,14 @@ class Performer {
     const { leaseMs, isStopped } = this.#calls.read<RunLease>(answer)
     if (isStopped) this.abort(new Error('The run was stopped'))
     const expiresAtMs = sentAtMs + leaseMs
-    // The lease has already ended if the answer is late, for example because this process was suspended.
+    // The lease has already ended if the response is late, for example because this process was suspended.
     if (expiresAtMs <= performance.now()) return
     this.#leaseMs = leaseMs
     this.#lease ??= new RenewableLease(expiresAtMs, { graceMs: 0, reason: nodeLost })
     this.#lease.extend(expiresAtMs)
   }
 
-  /** Reports the outcome. Repeats this until the node answers or the lease ends, even if the run was stopped. */
+  /** Reports the outcome. Repeats this until the node responds or the lease ends, even if the run was stopped. */
   async #report(outcome: Outcome, { signal: lost }: Lease): Promise<void> {
     await this.#last
     // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest first.

@@ -9,7 +9,7 @@ import { Session, type SessionOptions } from './session.ts'
 
 export interface LockClientOptions extends ClientOptions {
   /**
-   * Receives the warning that a session is too short to outlast a dead host. The same text does not come twice in a
+   * Receives the warning that a session is too short to survive a dead host. The same text does not come twice in a
    * row. Default: a process warning with the code `QUORATE_SHORT_SESSION`, or `console.warn` in a browser.
    */
   readonly warn?: (message: string) => void
@@ -65,7 +65,7 @@ export class LockClient implements AsyncDisposable {
   async openSession(options: SessionOptions = {}): Promise<Session> {
     const session = await Session.open(this.#calls, options, this.#warn)
     const { signal } = session
-    // The session may have expired before the answer arrived.
+    // The session may have expired before the response arrived.
     if (signal.aborted) return session
     this.#sessions.add(session)
     const forget = (): void => void this.#sessions.delete(session)
@@ -75,7 +75,7 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Checks whether the token belongs to a present holder. A resource that cannot ask each time can use a `Fence`
+   * Checks whether the token belongs to a current holder. A resource that cannot ask each time can use a `Fence`
    * instead.
    */
   validate(lock: string, token: number): Promise<boolean> {
@@ -83,7 +83,7 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Follows an election. Yields the present leader, and then the leader after each change; `null` if there is none.
+   * Follows an election. Yields the current leader, and then the leader after each change; `null` if there is none.
    *
    * @throws the signal's reason
    */
@@ -103,7 +103,7 @@ export class LockClient implements AsyncDisposable {
   }
 
   /**
-   * Lists the locks in use whose names begin with `prefix`, sorted by name. Each has only its first holders and
+   * Lists the locks in use whose names start with `prefix`, sorted by name. Each has only its first holders and
    * waiters.
    */
   list(prefix = ''): AsyncGenerator<LockInfo> {
@@ -132,7 +132,7 @@ export class LockClient implements AsyncDisposable {
   /**
    * Closes all sessions, which releases their locks.
    *
-   * @param signal when it fires, the client stops trying. Sessions that are still open then expire by themselves
+   * @param signal when it fires, the client stops trying. Sessions that are still open then expire automatically
    */
   async close(signal?: AbortSignal): Promise<void> {
     const stop = (): void => this.#calls.nodes.close()

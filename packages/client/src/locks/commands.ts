@@ -1,7 +1,7 @@
-// Sends a session's commands. If a node does not answer, the client sends the same command to another node. The id of
+// Sends a session's commands. If a node does not respond, the client sends the same command to another node. The id of
 // the lock request ensures that the command takes effect once. But the first node may apply its copy late, after the
-// lock was released. Therefore the session increases its generation after each missing answer. The service then refuses
-// late commands with a lower generation.
+// lock was released. Therefore the session increases its generation after each missing response. The service then
+// rejects late commands with a lower generation.
 
 import { allowManyListeners, type RenewableLease } from '@quorate/lease'
 import { type InputOf, type ResultOf, type ServiceCalls, ServiceRejection } from '../base/calls.ts'
@@ -12,7 +12,7 @@ export type LockCalls = ServiceCalls<LocksOperations>
 
 type All = LocksOperations['commands']
 
-/** How long a node may delay its answer while nothing changes. The client then asks again. */
+/** How long a node may delay its response while nothing changes. The client then asks again. */
 export const holdMs = 15_000
 
 /** Pause before the client tries again to withdraw a request. */
@@ -30,16 +30,16 @@ export class Commands {
     this.session = session
   }
 
-  /** Increases when a command gets no answer: that command may still be applied. */
+  /** Increases when a command gets no response: that command may still be applied. */
   get generation(): number {
     return this.#generation
   }
 
   /**
-   * Sends a command until a node answers it.
+   * Sends a command until a node responds to it.
    *
    * @param fields returns the input for each attempt
-   * @throws {ServiceError} the service refuses it, or no node answers
+   * @throws {ServiceError} the service rejects it, or no node responds
    * @throws the signal's reason
    */
   async send<Name extends 'acquire' | 'release' | 'proclaim' | 'setValue'>(
@@ -72,12 +72,12 @@ export class Commands {
     })
   }
 
-  /** Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to answer. */
+  /** Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to respond. */
   patience(signal: AbortSignal = this.lease.signal, waitMs: number = Number.POSITIVE_INFINITY): Patience {
     return { signal, untilMs: performance.now() + waitMs + this.calls.nodes.deadlineMs }
   }
 
-  /** Ends a lock request, whether it waits or was granted. */
+  /** Cancels a lock request, whether it waits or was granted. */
   async takeBack(id: string, patience?: Patience): Promise<void> {
     try {
       await this.send('release', () => ({ id }), patience)
@@ -88,7 +88,7 @@ export class Commands {
   }
 
   /**
-   * Ends a lock request that nobody needs any more. If this fails, tries again in the background until the session
+   * Cancels a lock request that nobody needs any more. If this fails, tries again in the background until the session
    * ends. Otherwise the service could later grant a lock that nobody would release.
    */
   async withdraw(id: string): Promise<void> {

@@ -1,18 +1,18 @@
 // Protects a resource, such as a file store or a database, from former holders of a lock. A holder that was paused may
 // write after another process has got the lock. The late write has a lower token than the new holder, so the resource
-// can refuse it.
+// can reject it.
 
 import { ServiceError } from '../base/errors.ts'
 
-/** A store for the highest tokens. A `Map` loses them when the process ends. */
+/** A store for the highest tokens. A `Map` loses them when the process exits. */
 export interface Seen {
   get(lock: string): number | undefined
   set(lock: string, token: number): unknown
 }
 
 /**
- * Remembers the highest token of each lock, and refuses lower ones. Works only for exclusive locks. The holders of a
- * shared lock have different tokens, and the lower ones would be refused although they are valid.
+ * Remembers the highest token of each lock, and rejects lower ones. Works only for exclusive locks. The holders of a
+ * shared lock have different tokens, and the lower ones would be rejected although they are valid.
  *
  * ```ts
  * const fence = new Fence()

@@ -1,4 +1,4 @@
-// Keeps a session alive. Each confirmed renewal extends the client's lease, and names the lifetime by which it does.
+// Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it does.
 
 import { ServiceError } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
@@ -15,20 +15,20 @@ export interface Opening {
   readonly graceMs: number
 }
 
-/** Longest wait for an answer, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
+/** Longest wait for a response, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
 const answerPart = 1 / 5
 /** Pause before a retry, as a part of the usable time, and its maximum in milliseconds. */
 const retry = { part: 1 / 20, msMax: 500 }
 
 export class KeepAlive {
-  /** The lifetime that the service named last. */
+  /** The TTL that the service named last. */
   ttlMs: number
   readonly #commands: Commands
   readonly #graceMs: number
 
   /**
-   * Keeps a session alive until it ends. If a node does not answer soon, the client continues with the next one. A late
-   * answer still counts: a session must not end because all nodes are slow.
+   * Keeps a session alive until it ends. If a node does not respond soon, the client continues with the next one. A
+   * late response still counts: a session must not expire because all nodes are slow.
    */
   constructor(commands: Commands, { sentAtMs, ttlMs, graceMs }: Opening) {
     this.ttlMs = ttlMs
@@ -53,7 +53,7 @@ export class KeepAlive {
       const answerMs = Math.min(nodes.answerMs, this.#safeMs * answerPart)
       const isConfirmed = await Promise.race([this.#confirm(node), pause(answerMs, signal)])
       if (isConfirmed === undefined && !signal.aborted)
-        nodes.leave(node, `no answer in ${Math.round(answerMs)} ms`)
+        nodes.leave(node, `no response in ${Math.round(answerMs)} ms`)
       const retryMs = Math.min(this.#safeMs * retry.part, retry.msMax)
       await pause(isConfirmed === true ? this.#safeMs * renewalPart : retryMs, signal)
     }
@@ -76,7 +76,7 @@ export class KeepAlive {
       return true
     } catch (error) {
       if (error instanceof ServiceError && error.code === 'session-ended') lease.end(error)
-      // Another node may accept a token that this node refuses, for example because its clock is wrong.
+      // Another node may accept a token that this node rejects, for example because its clock is wrong.
       else if (!lease.signal.aborted) calls.nodes.leave(node, (error as Error | NoAnswer).message)
       return false
     }

@@ -1,4 +1,4 @@
-// How the holders of sessions divide their lifetime: the client, the shell, and a node for its own jobs.
+// How the holders of sessions divide their TTL: the client, the shell, and a node for its own jobs.
 
 /** Returns how long before the end of a session its holder stops, unless the holder has asked for another time. */
 export const defaultGraceMs = (ttlMs: number): number => Math.min(ttlMs / 3, 5_000)
@@ -10,7 +10,7 @@ export const renewalPart: number = 1 / 3
 export interface Outage {
   /** How long nobody can renew a session when a host dies; 0 if that is unknown. */
   readonly failureDetectionMs: number
-  /** Lifetime of a session whose client names none. It outlasts a dead host. */
+  /** TTL of a session whose client names none. It survives a dead host. */
   readonly defaultTtlMs: number
 }
 
@@ -24,8 +24,8 @@ export function shortSessionWarning(
   if (!(failureDetectionMs > 0) || ttlMs - graceMs >= defaultSafeMs) return null
   const grace = graceMs === defaultGraceMs(ttlMs) ? '' : ` and a grace of ${seconds(graceMs)}`
   return (
-    `With a ttl of ${seconds(ttlMs)}${grace}, the death of any host can end this session and its locks: nobody can ` +
-    `renew a session for about ${seconds(failureDetectionMs)} then. The default ttl of ${seconds(defaultTtlMs)} outlasts that`
+    `With a ttl of ${seconds(ttlMs)}${grace}, the death of any host can expire this session and its locks: nobody can ` +
+    `renew a session for about ${seconds(failureDetectionMs)} then. The default ttl of ${seconds(defaultTtlMs)} survives that`
   )
 }
 

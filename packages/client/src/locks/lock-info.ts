@@ -18,14 +18,14 @@ export async function* changes(
   }
 }
 
-/** Yields all locks whose names begin with `prefix`, and then each one again when it has changed. */
+/** Yields all locks whose names start with `prefix`, and then each one again when it has changed. */
 export async function* watch(
   calls: LockCalls,
   prefix: string,
   signal: AbortSignal,
 ): AsyncGenerator<LockInfo> {
   const seen = new Set<string>()
-  // A watch that has begun outlasts a dead host.
+  // A watch that has started survives a dead host.
   const patience = { signal, untilMs: Number.POSITIVE_INFINITY }
   async function* readNames(end: AbortSignal): AsyncGenerator<string | null> {
     for await (const { value } of calls.stream('changes', () => ({ prefix }), end)) yield* value ?? [null]

@@ -29,16 +29,16 @@ export function wantsOf(given: Want | readonly Want[]): WantedLock[] {
 export interface AcquireOptions {
   /** How long to wait, in milliseconds, up to a year. Default: `Infinity`. */
   readonly waitMs?: number
-  /** Ends the wait. The call then throws the signal's reason. */
+  /** Aborts the wait. The call then throws the signal's reason. */
   readonly signal?: AbortSignal
   /**
    * Name of the task that acquires the lock. If this owner would wait for itself, the call fails with `deadlock` or
-   * `upgrade-refused`. Default: each call has an owner of its own, so calls of one session wait for each other.
+   * `upgrade-refused`. Default: each call has its own owner, so calls of one session wait for each other.
    */
   readonly owner?: string
   /** Whether an owner may acquire again what it already holds. Default: false. */
   readonly reentrant?: boolean
-  /** Whether the service refuses a request that would cause a deadlock. Default: true. */
+  /** Whether the service rejects a request that would cause a deadlock. Default: true. */
   readonly detectDeadlock?: boolean
   /** Text that describes the holder to others, such as its address. */
   readonly value?: string
@@ -55,7 +55,7 @@ interface Grant {
  * Acquires locks with one request, which waits in the service's queue. Withdraws the request before it throws an error.
  *
  * @returns `null` if they were not granted within `waitMs`
- * @throws {ServiceError} the service refuses the request, or no node answers
+ * @throws {ServiceError} the service rejects the request, or no node responds
  * @throws the signal's reason
  */
 export async function acquire(
@@ -84,13 +84,13 @@ export async function acquire(
     isAccepted = true
     while (answer.status === 'waiting') answer = await commands.status(id, hold)
   } catch (error) {
-    // A refused request need not be withdrawn, unless a node may still apply an earlier attempt of it. That is possible
-    // if a command got no answer, which increases `generation`.
+    // A rejected request need not be withdrawn, unless a node may still apply an earlier attempt of it. That is
+    // possible if a command got no response, which increases `generation`.
     const isRefused = !isAccepted && error instanceof ServiceError && error.outcome === 'unapplied'
     if (!isRefused || commands.generation !== generation) await commands.withdraw(id)
     throw error
   }
-  // If this process was paused before it could read the answer, others may have got the locks since.
+  // If this process was paused before it could read the response, others may have got the locks since.
   commands.lease.signal.throwIfAborted()
   if (answer.status === 'none' && isEndless)
     throw new ServiceError('released-by-operator', 'An operator took the lock away as soon as it was granted')
@@ -111,7 +111,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
 
   /**
    * @param first the first lock in the request
-   * @param onRelease called when `release` begins. After that, nobody needs to call `lose`
+   * @param onRelease called when `release` starts. After that, nobody needs to call `lose`
    */
   constructor(commands: Commands, { id, tokens }: Grant, first: string, onRelease: () => void) {
     this.tokens = tokens

@@ -1,5 +1,6 @@
 // Notices when an operator ends a session, or takes one of its locks away. An event stream reports what operators do.
-// It may miss events, so all locks are checked whenever a stream begins, and every few seconds while there is no stream.
+// It may miss events, so all locks are checked whenever a stream starts, and every few seconds while there is no
+// stream.
 
 import { ServiceError } from '../base/errors.ts'
 import { pause } from '../base/nodes.ts'
@@ -40,7 +41,7 @@ export class Losses {
         for await (const { value } of calls.stream('losses', () => ({ session }), lease.signal)) {
           if (value?.type === 'lost') this.#lose(value.id)
           else if (value?.type === 'session-ended')
-            lease.end(new ServiceError('session-ended', `The group has ended the session: ${value.reason}`))
+            lease.end(new ServiceError('session-ended', `The group has closed the session: ${value.reason}`))
           else await this.#look()
         }
       } catch (error) {

@@ -15,16 +15,16 @@ import { Losses } from './losses.ts'
 
 export interface SessionOptions {
   /**
-   * The group ends the session if the client cannot renew it for this long, in milliseconds. The default follows the
-   * timeouts of Corosync, so that the session outlasts the death of another host. A shorter time causes a warning.
+   * The group expires the session if the client cannot renew it for this long, in milliseconds. The default follows the
+   * timeouts of Corosync, so that the session survives the death of another host. A shorter time causes a warning.
    */
   readonly ttlMs?: number | undefined
   /**
-   * The signals of the session and its locks fire this long before the group may end the session, in
+   * The signals of the session and its locks fire this long before the group may expire the session, in
    * milliseconds. Holders need this time to stop. Default: 5,000, or a third of `ttlMs` if that is less.
    */
   readonly graceMs?: number | undefined
-  /** How long the locks stay blocked if the session expires or an operator ends it, in milliseconds. Default: 0. */
+  /** How long the locks stay blocked if the session expires or an operator closes it, in milliseconds. Default: 0. */
   readonly lockDelayMs?: number
   /**
    * Names the holder to people, in at most 200 characters. Default: the script, host and process id, as in
@@ -32,7 +32,8 @@ export interface SessionOptions {
    */
   readonly program?: string | undefined
   /**
-   * Ends the attempts to open the session. The call then throws the signal's reason. Has no effect on an open session.
+   * Aborts the attempts to open the session. The call then throws the signal's reason. Has no effect on an open
+   * session.
    */
   readonly signal?: AbortSignal
 }
@@ -41,7 +42,7 @@ export type CampaignOptions = Pick<AcquireOptions, 'waitMs' | 'signal'>
 
 /** Shown if the lease ran out although no node had a problem. */
 const pausedHint =
-  'All nodes that were asked have answered, so this process was probably paused or overloaded'
+  'All nodes that were asked have responded, so this process was probably paused or overloaded'
 
 /**
  * Returns how long the attempts to open a session use the same id, in milliseconds. Attempts with the same id open only
@@ -123,7 +124,7 @@ export class Session implements AsyncDisposable {
 
   /**
    * Time at which `signal` fires, on the clock of `performance.now()`. Each renewal of the session postpones it. The
-   * group may end the session `graceMs` later.
+   * group may expire the session `graceMs` later.
    */
   get safeUntilMs(): number {
     return this.#commands.lease.expiresAtMs - this.graceMs
@@ -146,7 +147,7 @@ export class Session implements AsyncDisposable {
     throw new ServiceError('timeout', `${inWords(wants)} could not be acquired within ${options.waitMs} ms`)
   }
 
-  /** Acquires locks without waiting. Returns `null` if they cannot all be granted at once. */
+  /** Acquires locks without waiting. Returns `null` if they cannot all be granted immediately. */
   tryAcquire(
     wants: Want | readonly Want[],
     options: Omit<AcquireOptions, 'waitMs'> = {},
@@ -166,7 +167,7 @@ export class Session implements AsyncDisposable {
     return this.acquire(election, { ...options, value })
   }
 
-  /** Releases all locks, and fires their signals. If no node answers, the session expires by itself. */
+  /** Releases all locks, and fires their signals. If no node responds, the session expires automatically. */
   async close(): Promise<void> {
     const { lease } = this.#commands
     if (!lease.signal.aborted) {
@@ -186,7 +187,7 @@ export class Session implements AsyncDisposable {
     try {
       calls.read(await calls.nodes.ask(() => calls.request('commands', 'closeSession', { session })))
     } catch (error) {
-      // The session is not kept alive any more, so it ends by itself.
+      // The session is not kept alive any more, so it ends automatically.
       if (!(error instanceof ServiceError && error.code === 'unavailable')) throw error
     }
   }

@@ -45,7 +45,7 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the keys that begin with `prefix`, sorted by their bytes. All are from the same revision of the store.
+   * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same revision of the store.
    *
    * @throws {ServiceError} `compacted`: this revision was compacted before the last page was read
    */
@@ -59,7 +59,7 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Sets the value of a key to a text or to bytes. Returns its new version.
+   * Sets the value of a key to a string or to bytes. Returns its new version.
    *
    * @throws {ServiceError} `version-mismatch`: the condition does not hold. `full`: the store is full
    */
@@ -68,7 +68,7 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Sets the values of several keys in one transaction, without a lifetime. Returns their new version.
+   * Sets the values of several keys in one transaction, without a TTL. Returns their new version.
    *
    * @throws {ServiceError} `too-large`: one request may not have so many keys or bytes. `full`: the store is full
    */
@@ -98,7 +98,7 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Deletes the keys that begin with `prefix`. Returns their number. If there are more than one request may change (by
+   * Deletes the keys that start with `prefix`. Returns their number. If there are more than one request may change (by
    * default 10,000), this takes several transactions.
    *
    * @param prefix must not be empty. `null` selects all keys
@@ -119,7 +119,7 @@ export class StoreClient implements AsyncDisposable {
   /**
    * Drops the history of all keys before a revision. Only an operator without restrictions may do this.
    *
-   * @param revision default: the present one
+   * @param revision default: the current one
    * @returns the oldest revision that the store still has
    */
   async compact(revision?: number): Promise<number> {
@@ -134,13 +134,13 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the keys that begin with `prefix`, and then each of their changes once, in order. If its node fails, the watch
-   * continues on another one without a gap. Once it has started, it waits for a node without a time limit.
+   * Yields the keys that start with `prefix`, and then each of their changes once, in order. If its node fails, the
+   * watch continues on another one without a gap. Once it has started, it waits for a node without a timeout.
    *
    * If a compaction has dropped changes that the watch still needs, it starts over: it yields all keys again, and a
    * deletion for each key that is gone. So a `Map` that follows the changes equals the store at each `current`.
    *
-   * @throws {ServiceError} `unavailable`: no node could answer at the start, or the client was closed.
+   * @throws {ServiceError} `unavailable`: no node could respond at the start, or the client was closed.
    *   `too-many-streams`: no node has room for another watch
    * @throws the signal's reason, when the signal fires
    */
@@ -149,10 +149,10 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Like `watch`, in the form that `liveConfig` needs. Returns the present keys, and then calls `handler` with whole
-   * transactions. Leaves out keys that are not UTF-8. Closing the client ends it.
+   * Like `watch`, in the form that `liveConfig` needs. Returns the current keys, and then calls `handler` with whole
+   * transactions. Leaves out keys that are not UTF-8. Closing the client stops it.
    *
-   * @param failed called if the watch ends with an error after its start, for example because the token was revoked
+   * @param failed called if the watch fails after its start, for example because the token was revoked
    */
   track(
     { prefix }: { readonly prefix: string },

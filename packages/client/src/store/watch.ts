@@ -8,10 +8,10 @@ import type { KeyName } from './contents.ts'
 /** Number of keys that the client requests for each page. */
 export const keysPerPage = 1_000
 
-/** Refusals after which a watch must start over. A revision lies in the future if the group has lost all its data. */
+/** Rejections after which a watch must start over. A revision lies in the future if the group has lost all its data. */
 const lostRevision = ['compacted', 'future-revision']
 
-/** Distinguishes keys that are not UTF-8. No other key begins with half of a surrogate pair. */
+/** Distinguishes keys that are not UTF-8. No other key starts with half of a surrogate pair. */
 const identify = ({ key, keyBase64 }: KeyName): string =>
   keyBase64 === undefined ? key : `\ud800${keyBase64}`
 

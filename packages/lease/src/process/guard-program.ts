@@ -15,7 +15,7 @@
 //
 // END is the time at which the guard kills all these processes, on the clock of process.hrtime.bigint().
 //
-// The guard answers each input with a dot, which shows that it is alive.
+// The guard responds to each input with a dot, which shows that it is alive.
 //
 // CAUTION: if root runs this program, a mistake in it can end every process of the host. Try out changes in a PID
 // namespace:
@@ -36,7 +36,7 @@ sub now {
   return $s * 1e9 + $ns;
 }
 
-# Only this function may call kill. It refuses the targets 0, 1 and -1: the guard's own group, init, and every process
+# Only this function may call kill. It rejects the targets 0, 1 and -1: the guard's own group, init, and every process
 # of the host.
 sub signal {
   my ($signal, @targets) = @_;

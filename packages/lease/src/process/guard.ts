@@ -17,7 +17,7 @@ export interface Guarded {
 
 /** Interval in milliseconds at which the guard receives all leases again, since they may have been extended. */
 const intervalMs = 200
-/** A guard that does not answer for more than this many intervals is replaced. */
+/** A guard that does not respond for more than this many intervals is replaced. */
 const silentIntervalsMax = 10
 
 class Guard {
@@ -63,7 +63,7 @@ class Guard {
     if (++this.#silentIntervals > silentIntervalsMax) {
       this.#silentIntervals = 0
       process.emitWarning(
-        'The guard of leased processes did not answer and is being replaced. If this process hangs before the new guard runs, leased processes outlive their leases.',
+        'The guard of leased processes did not respond and is being replaced. If this process hangs before the new guard runs, leased processes outlive their leases.',
         { code: 'QUORATE_LEASED_PROCESS' },
       )
       this.#process?.kill('SIGKILL')

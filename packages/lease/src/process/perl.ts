@@ -28,7 +28,7 @@ export const systemCalls: SystemCalls | undefined =
 /** Starts a program that does not keep this process alive. Throws some errors of fork(2), and emits the others. */
 export function startPerl(program: string): ChildProcess {
   const started = spawn('perl', ['-e', program], {
-    // In a session of its own, it does not receive signals to the process group of its parent, such as Ctrl-C.
+    // In its own session, it does not receive signals to the process group of its parent, such as Ctrl-C.
     detached: true,
     cwd: '/',
     env: { PATH: process.env['PATH'] },

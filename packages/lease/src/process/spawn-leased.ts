@@ -7,14 +7,14 @@ import { type Guarded, guard } from './guard.ts'
 
 /** Permission to do something for a limited time, for example a lock. */
 export interface Lease {
-  /** Fires when the lease is lost, or will end soon. */
+  /** Fires when the lease is lost, or will expire soon. */
   readonly signal: AbortSignal
   /**
    * Time at which others may get the lease, on the clock of `process.hrtime.bigint()`. The lease may be extended until
    * `signal` fires.
    */
   expiresAtNs(): bigint
-  /** Receives a promise that is fulfilled when the child has ended. The lease must not be given up before that. */
+  /** Receives a promise that is fulfilled when the child has exited. The lease must not be given up before that. */
   waitUntil?(ended: Promise<unknown>): void
 }
 
@@ -30,7 +30,7 @@ export interface LeasedOptions extends SpawnOptions {
  * The command was not started. The `code` says why:
  *
  * - `lease-expired`: the lease has expired, or is about to.
- * - `no-guard`: the guard process cannot be started. The guard would end the command if this process hangs.
+ * - `no-guard`: the guard process cannot be started. The guard would kill the command if this process hangs.
  */
 export class LeasedProcessError extends Error {
   override readonly name = 'LeasedProcessError'
@@ -42,14 +42,14 @@ export class LeasedProcessError extends Error {
   }
 }
 
-/** SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends at once. */
+/** SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends instantly. */
 const leadNs = 100_000_000n
 /** The longest time that `setTimeout` accepts. */
 const timeoutMaxMs = 2 ** 31 - 1
 
 /**
  * Starts a command like `spawn` of `node:child_process`. The command, and everything that it has started, is killed
- * before the lease expires, even if this process hangs. If this process ends, they are killed at once.
+ * before the lease expires, even if this process hangs. If this process exits, they are killed immediately.
  *
  * When the lease's signal fires, all these processes receive SIGTERM, and later SIGKILL. `kill` of the returned child
  * also signals all of them. Processes of another user continue, and the child emits `error` with the code `EPERM`.
@@ -86,7 +86,7 @@ function begin(command: string, lease: Lease, killAfterMs = Infinity): Leased {
   if (!guard.start())
     throw new LeasedProcessError(
       'no-guard',
-      `Cannot start the guard, which ends ${command} if this process hangs. The guard needs Linux and perl`,
+      `Cannot start the guard, which kills ${command} if this process hangs. The guard needs Linux and perl`,
     )
   const leased = new Leased(lease, killAfterMs)
   // The guard needs the lease before the child starts. If this process is paused before it can send the child's process
@@ -109,8 +109,8 @@ class Leased implements Guarded {
   }
 
   /**
-   * Resolves when the child has ended. If the lease was lost, or a signal has ended the child, this also waits until
-   * the descendants have ended, or were sent SIGKILL.
+   * Resolves when the child has exited. If the lease was lost, or a signal has killed the child, this also waits until
+   * the descendants have exited, or were sent SIGKILL.
    */
   follow(child: ChildProcess, target: number): Promise<void> {
     const { signal } = this.#lease
