@@ -13,7 +13,7 @@ test('a flag that is set on one node appears in the watch and the queries of oth
   const nodes = spawn(process.execPath, [...program, '--dev', '--port', '0'])
   const urls: string[] = []
   for await (const line of createInterface(nodes.stdout)) {
-    const [, url] = / answers at (.*)/.exec(line) ?? []
+    const [, url] = / listens on (.*)/.exec(line) ?? []
     if (url !== undefined && urls.push(url) === 3) break
   }
   const watch = spawn(process.execPath, [...program, 'watch', 'percents', '--url', `${urls[2]}`])

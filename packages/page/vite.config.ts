@@ -3,7 +3,7 @@ import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defaultClientConditions, defineConfig, type Plugin } from 'vite'
 
-/** Node that answers the page's requests during `npx vite packages/page`. */
+/** Node that serves the page's requests during `npx vite packages/page`. */
 const target = process.env['QUORATE_URL'] ?? 'http://127.0.0.1:8090'
 
 const types: Readonly<Record<string, string>> = {
@@ -30,7 +30,7 @@ const writeModule: Plugin = {
   name: 'write-module',
   enforce: 'post',
   generateBundle: {
-    // Vite completes dynamic imports in a hook of its own, which must run first.
+    // Vite completes dynamic imports in its own hook, which must run first.
     order: 'post',
     handler(_, { [licenses]: notices, ...bundle }) {
       const files = Object.entries(bundle).map(([name, file]) => {

@@ -24,7 +24,7 @@ ${fence(root?.help ?? '')}
 
 ## Connection options
 
-Most commands ask the nodes over HTTP. If a node does not answer, they ask the next one. By default, root uses the socket
+Most commands ask the nodes over HTTP. If a node does not respond, they ask the next one. By default, root uses the socket
 of the node on its host, \`unix:/run/quorate/operator\`, which needs no token. Other users default to
 \`http://127.0.0.1:8090\`.
 
@@ -76,7 +76,7 @@ function readHelp(command: AnyCommand): string {
   return help
 }
 
-/** Removes the layout of a text, which depends on the other options of its command. */
+/** Removes the layout of a string, which depends on the other options of its command. */
 const squeeze = (text: string): string => text.replaceAll(/\s+/g, ' ')
 
 const fence = (text: string): string => `\`\`\`text\n${text.trim()}\n\`\`\``

@@ -1,9 +1,9 @@
 // The meanings of the error codes that no type lists. errors.ts finds these codes in the sources, and fails if this file
 // lacks one or has one too many.
 
-/** Codes of `RequestError`, and of the other answers in packages/server/src/http/failures.ts. */
+/** Codes of `RequestError`, and of the other responses in packages/server/src/http/failures.ts. */
 export const answerMeanings: Readonly<Record<string, string>> = {
-  'answer-compacted': 'The request was applied, but a compaction has dropped what its answer needs.',
+  'answer-compacted': 'The request was applied, but a compaction has dropped what its response needs.',
   'authenticate-failed':
     "The service's function `authenticate` has thrown an error, or returned something other than a user.",
   'bad-request': 'The request is malformed, or does not fit its schema. The message names the field.',
@@ -43,7 +43,7 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'wrong-node': 'The request is for another node. Send it to that node.',
   'read-only': 'The node reads this setting from a file. Change it there.',
   refused: 'The change of the voters or the `force` would do harm, or is needless. The message says why.',
-  'run-ended': 'The run has ended or was given up. End its handler.',
+  'run-ended': 'The run has ended or was given up. Stop its handler.',
   superseded: 'The group was upgraded, forced or restored since this event. Start the stream over.',
   'tls-needed': 'Other hosts must use HTTPS.',
   'token-used': 'Another host has used this join token.',
@@ -71,22 +71,22 @@ export const answerMeanings: Readonly<Record<string, string>> = {
 /** Codes of `explainOutage`, and the reasons of an `Obstacle`. */
 export const outageMeanings: Readonly<Record<string, string>> = {
   ambiguous: 'The logs differ, and no present node can tell which is right.',
-  bootstrap: 'The group has not begun, because a voter is missing.',
+  bootstrap: 'The group has not started, because a voter is missing.',
   'broken-order': 'Corosync has delivered messages in different orders.',
   'catching-up': 'This node is fetching what it has missed. Wait.',
   'corosync-down': 'Corosync is down on this host.',
   'cut-off': 'This node does not vote, and reaches too few voters.',
   groups: 'Two groups with the same name have met.',
-  'no-answer': 'The majority does not answer. A node has just died, or the group is overloaded.',
+  'no-answer': 'The majority does not respond. A node has just died, or the group is overloaded.',
   'no-quorum': 'A majority of the voters is missing.',
   'no-such-log': '`quorate force`: the node of `--log-of` is not present.',
   'no-voter': '`quorate force`: none of the new voters is present.',
   strangers: 'Some voters belong to another group with the same name.',
   'two-votes': 'Two processes claim the vote of the same node.',
-  version: 'The program on some nodes is too old.',
+  version: 'The build on some nodes is too old.',
 }
 
-/** Codes of `ServiceError` that the clients choose by themselves. */
+/** Codes of `ServiceError` that the clients choose themselves. */
 export const clientMeanings: Readonly<Record<string, string>> = {
   'bad-request': 'An argument is not valid.',
   interrupted: 'The download of a backup has broken off.',
@@ -94,6 +94,6 @@ export const clientMeanings: Readonly<Record<string, string>> = {
   'session-ended': 'The session was closed, or could not be renewed in time. Its locks are lost.',
   'stale-token': '`Fence` has seen a higher token, so a later holder has the lock. Stop the work.',
   timeout: 'The lock was not free within `waitMs`.',
-  unavailable: 'No node could answer within `deadlineMs`, or the client was closed.',
-  'unexpected-answer': 'The answer does not come from the service, or the service has a bug.',
+  unavailable: 'No node could respond within `deadlineMs`, or the client was closed.',
+  'unexpected-answer': 'The response does not come from the service, or the service has a bug.',
 }

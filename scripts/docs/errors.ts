@@ -9,10 +9,10 @@ import { formatTable, pathsBelow } from './markdown.ts'
 export function describeErrors(): string {
   return `# Error codes
 
-Programs should look at the \`code\` of an error. Its message is for people, and says what to do. If a command fails, its
+Applications should look at the \`code\` of an error. Its message is for people, and says what to do. If a command fails, its
 \`outcome\` says whether you can [safely submit it again](../core/failures.md).
 
-## HTTP answers
+## HTTP responses
 
 The body of an error is \`{ "error": { "code", "message", … } }\`.
 
@@ -20,7 +20,7 @@ The body of an error is \`{ "error": { "code", "message", … } }\`.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same
   [\`Idempotency-Key\`](../../packages/server/README.md#exactly-once).
 - Both can also have a code of the [replica](#replicas), such as \`Deadline\`.
-- The rejections of your own machine have the status 409.
+- The rejections of your machine have the status 409.
 
 ${formatAnswers()}
 
@@ -45,7 +45,7 @@ ${formatRejections('jobs')}
 
 ## Clients
 
-[The clients](../../packages/client/README.md#errors) throw a \`ServiceError\`. It has the code of the answer, or one of these:
+[The clients](../../packages/client/README.md#errors) throw a \`ServiceError\`. It has the code of the response, or one of these:
 
 ${formatClientErrors()}
 

@@ -58,7 +58,7 @@ export async function describeMetrics(
     /^`quorate_(locks|store|jobs)_/.exec(name)?.[1] ?? 'all services'
   return `# Metrics
 
-Each node answers \`GET /metrics\` in the format of Prometheus. [Deploying Quorate](../deploy.md#alerts) has the rules for
+Each node serves \`GET /metrics\` in the format of Prometheus. [Deploying Quorate](../deploy.md#alerts) has the rules for
 alerts.
 
 ## /metrics

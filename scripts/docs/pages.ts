@@ -30,7 +30,7 @@ export function writePages(folder: string): void {
       cpSync(join(root, path), join(folder, path))
       return path
     }
-    // VitePress skips folders that begin with a dot, and takes an address with a dot for that of a download.
+    // VitePress skips folders that start with a dot, and takes an address with a dot for that of a download.
     const page = `${path.replaceAll('.', '-')}.md`
     write(page, formatSource(path))
     return page

@@ -9,7 +9,7 @@ addEventListener('hashchange', () => {
   hash.value = location.hash
 })
 
-/** Names in the address, beginning with the tab. An address that ends with a slash has '' as its last name. */
+/** Names in the address, starting with the tab. An address that ends with a slash has '' as its last name. */
 export const route = computed<readonly string[]>(() => hash.value.replace(/^#\/?/, '').split('/').map(decode))
 
 /** Name of the lock, session or key that is shown; '' if none is. */
@@ -26,7 +26,7 @@ export const linkToSubject = (tab: string, name: string): string => linkTo(tab, 
 export const linkBeside = (...names: readonly (string | number)[]): string =>
   linkTo(route.value[0] ?? '', ...names)
 
-/** Goes to an address of this page. With `replace`, the browser's Back button skips the present address. */
+/** Goes to an address of this page. With `replace`, the browser's Back button skips the current address. */
 export function show(address: string, replace = false): void {
   clearTimeout(timer)
   hash.value = address

@@ -12,7 +12,7 @@ import { words } from './job-words.ts'
 import { jobs } from './operations.ts'
 import { type Piece, splitOutput } from './terminal-text.ts'
 
-/** Highest number of characters to show. The nodes do not keep more either. */
+/** Maximum number of characters to show. The nodes do not keep more either. */
 const outputMax = 64 * 1024
 
 /** The end of a run's output. */
@@ -93,7 +93,7 @@ function Attempt({
         {message !== '' && <span class="says">{message}</span>}
       </summary>
       <p class="hint">
-        Began <At ms={startedMs} /> with the fencing token {token}.
+        Started <At ms={startedMs} /> with the fencing token {token}.
         {dropped > 0 && ` The first ${number(dropped)} characters of its output were dropped.`}
         {end <= own.start && (endedMs === null ? ' It has written nothing yet.' : ' It has written nothing.')}
       </p>

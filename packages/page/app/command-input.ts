@@ -1,4 +1,4 @@
-// The fields of a command's form, made from the JSON Schema of its input, and the input that their texts stand for.
+// The fields of a command's form, made from the JSON Schema of its input, and the input that their strings stand for.
 
 /** The parts of JSON Schema that the form understands. */
 export interface JsonSchema {
@@ -24,7 +24,7 @@ export interface InputField {
   readonly schema: JsonSchema
 }
 
-/** Texts of the fields, by `nameField`. */
+/** Strings of the fields, by `nameField`. */
 export type Texts = ReadonlyMap<string, string>
 
 export const nameField = (path: readonly string[]): string => JSON.stringify(path)

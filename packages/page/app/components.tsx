@@ -255,7 +255,7 @@ export function Conflict({
   return (
     <div class="conflict" role="alert">
       <p>
-        Somebody has changed this {thing} since you began to edit it. Your text would change it like this:
+        Somebody has changed this {thing} since you started to edit it. Your text would change it like this:
       </p>
       <Difference before={before} after={after} />
       <button type="button" onClick={onKeep}>

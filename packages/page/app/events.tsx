@@ -1,4 +1,4 @@
-// The tab Events: what has happened in the group, as the node that answers has seen it.
+// The tab Events: what has happened in the group, as the node that responds has seen it.
 
 import type { GroupEvent, ServiceError } from '@quorate/client'
 import type { JSX } from 'preact'
@@ -21,7 +21,7 @@ export function Events(): JSX.Element {
   const [error, setError] = useState<ServiceError>()
   const [search, setSearch] = useKept('event search', '')
   const [isWarningsOnly, setIsWarningsOnly] = useKept('warnings only', false)
-  // Each stream begins with all events that its node has kept.
+  // Each stream starts with all events that its node has kept.
   const isFirst = useRef(true)
   useEvents('timeline/events', {
     open: () => {

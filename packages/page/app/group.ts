@@ -29,9 +29,9 @@ export function timeOfDay(clusterMs: number): number {
 }
 /** Grows every five seconds. Data with leases is then requested again, because no stream reports their renewals. */
 export const leaseNews = computed(() => Math.floor(now.value / 5_000))
-/** True while no node answers. */
+/** True while no node responds. */
 export const isDisconnected = signal(false)
-/** The user of this page; `undefined` until the nodes were asked, and `null` if they did not answer. */
+/** The user of this page; `undefined` until the nodes were asked, and `null` if they did not respond. */
 const identity = signal<Identity | null | undefined>(undefined)
 /** Reason why the nodes ask for a token; `null` while they do not. */
 export const tokenWanted = signal<string | null>(null)
@@ -89,7 +89,7 @@ function identify(): void {
     (answer) => {
       identity.value = answer
     },
-    // Without an identity, the page offers all actions, and the nodes refuse those that are not allowed.
+    // Without an identity, the page offers all actions, and the nodes reject those that are not allowed.
     () => {
       identity.value ??= null
     },
@@ -119,10 +119,10 @@ function takeToken(): void {
 addEventListener('hashchange', takeToken)
 takeToken()
 
-/** True if the nodes do not know who the user is. They then refuse jobs that run a command or send a request. */
+/** True if the nodes do not know who the user is. They then reject jobs that run a command or send a request. */
 export const isUserUnknown = computed(() => identity.value?.isProven === false)
 
-/** True once the page knows what to offer. Until then, its requests might be refused. */
+/** True once the page knows what to offer. Until then, its requests might be rejected. */
 export const isIdentified = computed(() => identity.value !== undefined)
 
 /** True if the user may use only names with certain prefixes. */
@@ -137,7 +137,7 @@ export function prefixesOf(kind: string): readonly string[] {
 export const mayUse = (kind: string, name: string): boolean =>
   prefixesOf(kind).some((prefix) => name.startsWith(prefix))
 
-/** Returns whether the user may see a session. The name of a session begins with that of its client. */
+/** Returns whether the user may see a session. The name of a session starts with that of its client. */
 export const maySee = (session: string): boolean =>
   !isRestricted.value || session.startsWith(`${identity.value?.name}:`)
 
@@ -165,7 +165,7 @@ interface LastRequest {
 }
 
 /**
- * Returns the answer to a GET, and asks again whenever `revision` changes, or after a temporary error. An error does
+ * Returns the response to a GET, and asks again whenever `revision` changes, or after a temporary error. An error does
  * not remove older data.
  *
  * @param path `null` sends no request
@@ -179,7 +179,8 @@ export function useAnswer<T>(
   const [answer, setAnswer] = useState<Answer<T> & { readonly path?: string }>({})
   const last = useRef<LastRequest>({ path, revision, isPending: true })
   const { isPending } = last.current
-  // A new revision waits until the previous request is answered. Otherwise, frequent changes would abort each request.
+  // A new revision waits until the previous request has its response. Otherwise, frequent changes would abort each
+  // request.
   if (last.current.path !== path || (!isPending && last.current.revision !== revision))
     last.current = { path, revision, isPending: true }
   const request = last.current
@@ -209,7 +210,7 @@ export function useAnswer<T>(
   return answer.path === path ? answer : {}
 }
 
-/** Like `useAnswer`, but returns the last answer until the next one arrives, even if `path` has changed. */
+/** Like `useAnswer`, but returns the last response until the next one arrives, even if `path` has changed. */
 export function useLastAnswer<T>(...request: Parameters<typeof useAnswer<T>>): Answer<T> {
   const answer = useAnswer<T>(...request)
   const [last, setLast] = useState(answer.data)
@@ -232,7 +233,7 @@ export interface Command {
   readonly error: ServiceError | undefined
   /**
    * Sends a request that changes something. If it succeeds, returns true and shows the notice `done`, which can depend
-   * on the answer.
+   * on the response.
    */
   run<T>(path: string, options: RequestOptions, done: string | ((answer: T) => string)): Promise<boolean>
 }
@@ -283,8 +284,8 @@ export function useEvents(path: string | null, follower: Follower): void {
 }
 
 /**
- * Returns a number that grows when a stream reports something, but at most once in `pauseMs`. It grows at once after
- * the user's own commands.
+ * Returns a number that grows when a stream reports something, but at most once in `pauseMs`. It grows immediately
+ * after the user's own commands.
  */
 export function useNews(path: string | null, pauseMs = 500): number {
   const [news, setNews] = useState(0)

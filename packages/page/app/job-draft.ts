@@ -3,7 +3,7 @@
 
 import type { JobSpec } from '@quorate/client'
 
-/** Texts that the user has typed. Each key is the place of a value in the spec, such as `request.url`. */
+/** Strings that the user has typed. Each key is the place of a value in the spec, such as `request.url`. */
 export type Texts = Readonly<Record<string, string>>
 
 /** For each kind of schedule, the names of its values in the spec. */
@@ -101,7 +101,7 @@ export function textOf(spec: JobSpec, place: string): string {
 }
 
 /**
- * Returns the spec with the user's changes. Values and texts of other schedules and other kinds of work are left out.
+ * Returns the spec with the user's changes. Values and strings of other schedules and other kinds of work are left out.
  *
  * @throws {Error} the text of a field is not valid
  */

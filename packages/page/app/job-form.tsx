@@ -181,7 +181,7 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
     nextTimes(next, Date.now(), 1) // throws if the schedule is not valid
     return next
   })
-  /** The edits that were sent last. The answer is about them, so it is not shown after further edits. */
+  /** The edits that were sent last. The response is about them, so it is not shown after further edits. */
   const [sent, setSent] = useState<typeof edits>()
   const canSave = !isSending && !refusal && !conflicts && spec !== undefined
   const save = (): void => {
@@ -563,7 +563,7 @@ function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
             <Field draft={draft} place="directory" label="In the directory" hint="home of the user" />
             <Field draft={draft} place="env" label="Environment" rows={2} hint="NAME=value" />
             <Field draft={draft} place="envFiles" label="Secrets from files" rows={2} hint="NAME=/path" />
-            <Field draft={draft} place="limits.cpu" label="Processor time, at most" hint="unlimited" />
+            <Field draft={draft} place="limits.cpu" label="CPU time, at most" hint="unlimited" />
             <Field
               draft={draft}
               place="limits.memoryMb"
@@ -593,14 +593,14 @@ function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
         <Field
           draft={draft}
           place="overlap"
-          label="If the last run has not ended"
+          label="If the last run has not finished"
           options={{
             // A job that runs after others has another default.
             ...(draft.schedule === 'after'
               ? { '': 'run both', skip: 'skip this one' }
               : { '': 'skip this one', allow: 'run both' }),
             queue: 'wait for it',
-            replace: 'end the last one',
+            replace: 'stop the last one',
           }}
         />
         <Field

@@ -9,7 +9,7 @@ const schedules: readonly (readonly [JobSpec, string])[] = [
   [{ every: '1h' }, 'Every hour'],
   [{ every: '1h 30m' }, 'Every 90 minutes'],
   [{ after: 'backup' }, 'After backup has succeeded'],
-  [{ after: '*', on: 'broken' }, 'After any job has begun to fail'],
+  [{ after: '*', on: 'broken' }, 'After any job has started to fail'],
   [{}, 'Only by hand'],
 ]
 

@@ -23,7 +23,7 @@ export const words: Readonly<Record<RunStatus, string>> = {
 export const events = {
   success: 'has succeeded',
   failure: 'has failed',
-  broken: 'has begun to fail',
+  broken: 'has started to fail',
   recovered: 'has recovered',
   overdue: 'is overdue',
 } as const
@@ -82,7 +82,7 @@ export function rulesOf(spec: JobSpec): string[] {
     overlap && overlaps[overlap],
     retries !== undefined && `Retries after a failure: ${retries}.`,
     retryAfter !== undefined && `Waits ${text(retryAfter)} before the first retry.`,
-    timeout !== undefined && `Ends an attempt after ${text(timeout)}.`,
+    timeout !== undefined && `Stops an attempt after ${text(timeout)}.`,
     whenLost === 'fail' && 'Does not start again if its node dies.',
     missed && misses[missed],
     missedFor !== undefined && `Makes up for missed times of the last ${text(missedFor)} only.`,
@@ -97,10 +97,10 @@ export function rulesOf(spec: JobSpec): string[] {
 }
 
 const overlaps = {
-  skip: 'Skips a run if the one before has not ended.',
+  skip: 'Skips a run if the one before has not finished.',
   allow: 'Runs may overlap.',
-  queue: 'A run waits until the one before has ended.',
-  replace: 'A new run ends the one before.',
+  queue: 'A run waits until the one before has finished.',
+  replace: 'A new run stops the one before.',
 } as const
 
 const misses = {

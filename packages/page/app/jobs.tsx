@@ -245,7 +245,7 @@ function Actions({
             {runs.length === 0
               ? 'It has no history.'
               : 'Its history and the output of its runs are deleted too.'}{' '}
-            {running > 0 && 'Runs in progress are ended.'}
+            {running > 0 && 'Runs in progress are stopped.'}
           </p>
           <p>To stop only its schedule, pause the job instead.</p>
         </Confirm>

@@ -219,7 +219,7 @@ function NewKey({ folder }: { readonly folder: string }): JSX.Element {
   )
   const start = mayUse('keys', folder) ? folder : (prefixesOf('keys')[0] ?? '')
   const { name = start, value = '', seconds = '' } = draft.edits
-  /** The name that was sent last. The answer is about this name. */
+  /** The name that was sent last. The response is about this name. */
   const [sent, setSent] = useState('')
   const { run, error, isRunning } = useCommand()
   const field = useRef<HTMLInputElement>(null)

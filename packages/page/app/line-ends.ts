@@ -1,6 +1,6 @@
 // A <textarea> or CodeMirror turns every line end into a line feed. These functions keep the carriage returns.
 
-/** Returns a text as a <textarea> has it. */
+/** Returns a string as a <textarea> has it. */
 export const withLineFeeds = (text: string): string => text.replaceAll(/\r\n?/g, '\n')
 
 /**

@@ -50,8 +50,8 @@ export function Locks(): JSX.Element {
           <div class="tools">
             {!isRestricted.value && <ListChoice titles={kinds} current={kind} />}
             <Search
-              label={`${kinds[listed]} that begin with`}
-              hint="Begins with …"
+              label={`${kinds[listed]} that start with`}
+              hint="Starts with …"
               text={prefix}
               onInput={setPrefix}
             />
@@ -83,7 +83,7 @@ const LockList = ({ prefix, news }: ListProps): JSX.Element => (
           A lock appears here while it is in use. To hold one for a minute, run:
         </Empty>
       ) : (
-        `No lock in use begins with “${prefix}”.`
+        `No lock in use starts with “${prefix}”.`
       )
     }
     keyOf={({ lock }: LockInfo) => lock}
@@ -230,9 +230,9 @@ function Release({ lock, onClose }: { readonly lock: LockInfo; onClose(): void }
       done={`Released ${name}.`}
       onClose={onClose}
     >
-      <p>{lose} this lock at once, and all locks that were requested together with it.</p>
+      <p>{lose} this lock immediately, and all locks that were requested together with it.</p>
       <p>
-        A holder's program continues as if it still had the lock, unless it checks.{' '}
+        A holder's application continues as if it still had the lock, unless it checks.{' '}
         {next === undefined ? 'Nobody waits for the lock.' : `${next} gets the lock next.`}
       </p>
     </Confirm>
@@ -252,10 +252,10 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
       empty={
         prefix === '' ? (
           <Empty title="There are no sessions" command="quorate lock run backup -- sleep 60">
-            A program opens a session before it takes a lock. To see one, run:
+            A application opens a session before it takes a lock. To see one, run:
           </Empty>
         ) : (
-          `No session begins with “${prefix}”.`
+          `No session starts with “${prefix}”.`
         )
       }
       keyOf={({ session }: SessionInfo) => session}
@@ -288,7 +288,7 @@ function SessionView({ name, news }: { readonly name: string; readonly news: num
             disabled={data === undefined}
             onClick={() => setIsAsking(true)}
           >
-            End …
+            Close …
           </RoleButton>
         )}
       </header>
@@ -320,14 +320,14 @@ function SessionView({ name, news }: { readonly name: string; readonly news: num
       )}
       {isAsking && data && (
         <Confirm
-          title={`End the session “${name}”?`}
-          action="End the session"
+          title={`Close the session “${name}”?`}
+          action="Close the session"
           command={{ path: locks.command('endSession', { session: name }) }}
-          done={`Ended ${name}.`}
+          done={`Closed ${name}.`}
           onClose={() => setIsAsking(false)}
         >
-          <p>{data.client} loses all locks of this session at once, and its places in the queues.</p>
-          <p>The client's program continues as if it still had its locks, unless it checks.</p>
+          <p>{data.client} loses all locks of this session immediately, and its places in the queues.</p>
+          <p>The client's application continues as if it still had its locks, unless it checks.</p>
         </Confirm>
       )}
     </>

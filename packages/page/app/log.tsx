@@ -153,7 +153,7 @@ function RecordRow({ record }: { readonly record: LogRecord }): JSX.Element {
 }
 
 interface Records {
-  /** The newest record comes first. `undefined` until the first answer has arrived. */
+  /** The newest record comes first. `undefined` until the first response has arrived. */
   readonly records: readonly LogRecord[] | undefined
   /** Number of entries that the stream left out. */
   readonly missed: number
@@ -190,17 +190,17 @@ function useRecords(filter: Filter, isPaused: boolean): Records {
   /**
    * Parameter `before` of the next request for older records. `null` while a request is in flight, and if there
    * are no older records. When the list is reloaded or shortened, a new object replaces `next.current`. `more` then
-   * ignores answers for the old list.
+   * ignores responses for the old list.
    */
   const next = useRef<{ before: number | null }>({ before: null })
-  /** Records that the present stream has sent. Those of earlier streams may no longer be part of the log. */
+  /** Records that the current stream has sent. Those of earlier streams may no longer be part of the log. */
   const sent = useRef<readonly LogRecord[]>([])
   const wanted = (all: readonly LogRecord[]): LogRecord[] => all.filter((record) => matches(filter, record))
 
   useEffect(() => {
     if (data === undefined) return
     next.current = { before: data.before }
-    // The stream may already have sent newer records than this answer contains.
+    // The stream may already have sent newer records than this response contains.
     setRecords(joined(wanted(sent.current), data.records))
     setMissed(0)
     if (data.records.length === 0) void more()
@@ -238,7 +238,7 @@ function useRecords(filter: Filter, isPaused: boolean): Records {
       const { before } = list
       list.before = null
       const older = await nodes.ask<LogPage>(queryOf(filter, { before: `${before}` })).catch(() => null)
-      // If the list has changed during the request, this answer no longer fits.
+      // If the list has changed during the request, this response no longer fits.
       if (next.current !== list) return
       list.before = older === null ? before : older.before
       if (older === null) return

@@ -121,7 +121,7 @@ export function TableView({ table, ...view }: ViewProps & { readonly table: Mach
       {...view}
       list="rows"
       query={{ table: table.name, ...(index !== '' && { index }) }}
-      searchLabel={`${index || 'Key'} begins with`}
+      searchLabel={`${index || 'Key'} starts with`}
       tools={
         table.indexes.length > 0 && <Select label="Index" titles={titles} value={index} onChange={setIndex} />
       }
@@ -223,7 +223,7 @@ export const TimerList = (view: ViewProps): JSX.Element => (
   />
 )
 
-/** The list can be this old. An effect that was due within this time may have begun since. */
+/** The list can be this old. An effect that was due within this time may have started since. */
 const listAgeMs = 4_000
 
 function showProgress({ node, dueMs, attempt }: EffectInfo): ComponentChild {
@@ -244,7 +244,7 @@ export const EffectList = (view: ViewProps): JSX.Element => (
     empty={
       <Empty title="No effect is in progress">
         A reducer starts one with <code>ctx.start</code>. The <a href="#/log">log</a> shows those that have
-        ended.
+        finished.
       </Empty>
     }
     columns={() => [
@@ -256,7 +256,7 @@ export const EffectList = (view: ViewProps): JSX.Element => (
     details={(_, effect) =>
       effect === undefined ? (
         <p>
-          This effect is not in the list. If it has ended, the <a href="#/log">log</a> has its outcome.
+          This effect is not in the list. If it has finished, the <a href="#/log">log</a> has its outcome.
         </p>
       ) : (
         <Facts

@@ -1,4 +1,4 @@
-// The tab State: the present state of a user's machine, its timers and effects, and a form for each of its commands.
+// The tab State: the current state of a user's machine, its timers and effects, and a form for each of its commands.
 //
 // Addresses: `#/state/SERVICE/field/NAME[/KEY]`, `#/state/SERVICE/timers[/KEY]`, the same with `effects`, and
 // `#/command/NAME`.
@@ -12,7 +12,7 @@ import { number } from './format.ts'
 import { isRestricted, refusalOf, status, useAnswer, usePulse } from './group.ts'
 import { EffectList, FieldValue, TableView, TimerList } from './machine-lists.tsx'
 
-/** These services have tabs of their own. */
+/** These services have their own tabs. */
 const builtIn = ['locks', 'store', 'jobs']
 
 /** Returns the services of the group that users have written. */

@@ -1,4 +1,4 @@
-// The frame around the tabs: which node answers, what is wrong, and the keyboard shortcuts.
+// The frame around the tabs: which node responds, what is wrong, and the keyboard shortcuts.
 
 import { useSignal } from '@preact/signals'
 import type { FunctionComponent, JSX } from 'preact'
@@ -33,7 +33,7 @@ import { Settings } from './settings.tsx'
 import { scheme, switchScheme } from './theme.ts'
 
 interface Tab {
-  /** The tab shows all addresses that begin with one of these names. */
+  /** The tab shows all addresses that start with one of these names. */
   readonly names: readonly string[]
   readonly title: string
   readonly View: FunctionComponent
@@ -169,7 +169,7 @@ function Standing({ showsOk }: { readonly showsOk: boolean }): JSX.Element | nul
   if (isDisconnected.value)
     return (
       <p class="standing bad" role="alert">
-        No node answers. This page shows what was last known, and continues to try.
+        No node responds. This page shows what was last known, and continues to try.
       </p>
     )
   if (standing === undefined || (standing.ok && !showsOk)) return null
@@ -181,17 +181,17 @@ function Standing({ showsOk }: { readonly showsOk: boolean }): JSX.Element | nul
   )
 }
 
-/** Shows which node answers, and lets the user choose another. */
+/** Shows which node responds, and lets the user choose another. */
 function NodeChoice(): JSX.Element | null {
   const report = status.value
   if (report === null) return null
   return (
     <label
       class={isDisconnected.value ? 'node-choice lost' : 'node-choice'}
-      title="Node that answers this page"
+      title="Node that serves this page"
     >
       <select
-        aria-label="Node that answers this page"
+        aria-label="Node that serves this page"
         value={report.node}
         onChange={({ currentTarget }) => {
           const chosen = report.nodes.find(({ node }) => node === Number(currentTarget.value))

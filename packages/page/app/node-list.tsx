@@ -16,10 +16,10 @@ const columns = [
   ['Commits/s', 'Commands applied in the last second'],
   ['p50', 'Half of the commands submitted at the node took at most this long'],
   ['p99', '99 of 100 commands submitted at the node took at most this long'],
-  ['Open', 'Commands submitted at the node that have no answer yet'],
+  ['Open', 'Commands submitted at the node that have no response yet'],
   ['Memory', 'Memory of the process'],
   ['Up', 'Time since the start of the process'],
-  ['Version', 'Version of the program, and of the replicated machine'],
+  ['Version', 'Version of the build, and of the replicated machine'],
 ] as const
 
 export function NodeList({ status: { first, nodes, leader } }: { readonly status: Status }): JSX.Element {

@@ -56,7 +56,7 @@ function Facts({
         <dd>{ring ? `${ring.nodeids.join(', ')} (${ring.id})` : `none: Corosync is down on node ${node}`}</dd>
       </div>
       <div>
-        <dt>Log begins at entry</dt>
+        <dt>Log starts at entry</dt>
         <dd>{number(first)}</dd>
       </div>
     </dl>

@@ -19,7 +19,7 @@ interface PagedRowsProps<Item> extends Omit<RowsProps<Item>, 'items' | 'onEnd' |
 }
 
 const pageSize = 100
-/** Highest `limit` that the nodes accept for a list. */
+/** Maximum `limit` that the nodes accept for a list. */
 const listedMax = 1_000
 
 /** Requests pages until there are `limit` items. One page can have fewer, or none, because a node interrupts long searches. */

@@ -108,7 +108,7 @@ test('if no node can serve a request, the page stays with its node, and says whe
   equal([message, requests.url.value], ['NoQuorum!', a])
   instance(cause, ServiceError)
   const allDead = await stage({ a: [dead], b: [dead] })
-  is((await failureOf(allDead.requests.ask('locks'))).message, 'No node answers.')
+  is((await failureOf(allDead.requests.ask('locks'))).message, 'No node responds.')
 })
 
 test('all streams move to another node when a request finds that their node has failed', async () => {

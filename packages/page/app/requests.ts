@@ -1,4 +1,4 @@
-// The page's requests and streams. Each of them begins at the node in use, and `@quorate/client` continues it at the
+// The page's requests and streams. Each of them starts at the node in use, and `@quorate/client` continues it at the
 // other nodes if that one fails.
 
 import { signal } from '@preact/signals'
@@ -18,11 +18,11 @@ export interface Follower {
   open?(): void
   /** @param url the node that has sent the event */
   event(name: string, data: never, url: string): void
-  /** Called if the nodes refuse the stream for good. The stream is then not restarted. */
+  /** Called if the nodes reject the stream for good. The stream is then not restarted. */
   refused?(error: ServiceError): void
 }
 
-/** Time limit for the beginning of an answer, and then for each further part of it. */
+/** Timeout for the start of a response, and then for each further part of it. */
 const answerMs = 5_000
 
 /** Pause before a request or stream is repeated after a temporary error. */
@@ -77,11 +77,11 @@ export class Requests {
   }
 
   /**
-   * Returns the answer as JSON. A read asks each node once at most. A command is repeated for some seconds, and
-   * applied only once. Later requests go to the node that has answered.
+   * Returns the response as JSON. A read asks each node once at most. A command is repeated for some seconds, and
+   * applied only once. Later requests go to the node that has responded.
    *
-   * @throws {ServiceError} the request was refused. `unavailable`: no node could serve it. If a node has said why, its
-   * refusal is the `cause`
+   * @throws {ServiceError} the request was rejected. `unavailable`: no node could serve it. If a node has said why, its
+   * rejection is the `cause`
    */
   async ask<T>(target: string, { signal, only, ...options }: RequestOptions = {}): Promise<T> {
     const first = this.url.peek()
@@ -100,7 +100,7 @@ export class Requests {
   }
 
   /**
-   * Sends the events of a stream to `follower`, from whichever node answers. Returns a function that ends the stream.
+   * Sends the events of a stream to `follower`, from whichever node responds. Returns a function that ends the stream.
    *
    * @param silenceMs how long the stream may send nothing. Every node sends something at least every 5 s
    */
@@ -164,7 +164,7 @@ function toRequest(target: string): Request {
 function reword(error: ServiceError, isCommand: boolean, only: string | undefined): ServiceError {
   const { code, outcome, cause } = error
   if (code !== 'unavailable' && outcome !== 'unknown') return error
-  const silence = only === undefined ? 'No node answers.' : `The node does not respond at ${only}.`
+  const silence = only === undefined ? 'No node responds.' : `The node does not respond at ${only}.`
   const refusal = cause instanceof ServiceError ? cause.message : silence
   const doubt = 'The change may have been made, but no node has confirmed it. Check before you try again.'
   return new ServiceError(code, isCommand && outcome === 'unknown' ? doubt : refusal, { outcome, cause })

@@ -168,7 +168,7 @@ function useSteadySight<Item>(
 }
 
 /**
- * Returns the row that a key selects. Returns 'toggle' if the key opens or closes the present row, and `null` if the
+ * Returns the row that a key selects. Returns 'toggle' if the key opens or closes the current row, and `null` if the
  * key does nothing.
  */
 function destination<Item>(

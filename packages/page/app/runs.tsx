@@ -13,7 +13,7 @@ import { events, words } from './job-words.ts'
 import { jobs } from './operations.ts'
 import { PagedRows } from './paged-rows.tsx'
 
-/** Duration of the present or last attempt; `null` before the first attempt and between two attempts. */
+/** Duration of the current or last attempt; `null` before the first attempt and between two attempts. */
 export const durationOf = ({ status, startedMs, endedMs }: RunInfo, nowMs: number): number | null =>
   startedMs === null || status === 'waiting' ? null : (endedMs ?? nowMs) - startedMs
 

@@ -14,7 +14,7 @@ interface Figure {
   readonly isBad?: boolean
 }
 
-/** For the services with a tab of their own: the tab, and the tables whose sizes the tile shows. */
+/** For the services with a dedicated tab: the tab, and the tables whose sizes the tile shows. */
 const builtIn = new Map([
   [
     'locks',

@@ -1,4 +1,4 @@
-// The tab Settings: the settings of the group, and those of the node that answers.
+// The tab Settings: the settings of the group, and those of the node that responds.
 
 import { describeSource, type Setting } from '@quorate/client'
 import type { JSX } from 'preact'
@@ -65,7 +65,7 @@ export function Settings(): JSX.Element {
 
 const describeScope = ({ node }: Setting): string =>
   node === null
-    ? 'A change applies to all nodes at once, and outlasts restarts.'
+    ? 'A change applies to all nodes immediately, and survives restarts.'
     : `A change applies to node ${node} only, until its Corosync restarts. To keep it, put it into corosync.conf.`
 
 function Scope({
@@ -100,7 +100,7 @@ function Scope({
               {isPattern(setting) ? 'Add' : 'Change'}
             </RoleButton>
             {setting.refusal !== null && (
-              <p class="problem">This node refuses a value in its map. {setting.refusal}</p>
+              <p class="problem">This node rejects a value in its map. {setting.refusal}</p>
             )}
           </li>
         ))}

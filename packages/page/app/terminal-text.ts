@@ -9,15 +9,15 @@ export interface Piece {
   readonly ground: string | null
   /** Such as `bold` and `underline`. */
   readonly decorations: readonly string[]
-  /** Number of the match of the search that the piece belongs to, beginning with 0; `null` outside of matches. */
+  /** Number of the match of the search that the piece belongs to, starting with 0; `null` outside of matches. */
   readonly match: number | null
 }
 
-/** Titles of windows, links and character sets. anser knows only the sequences that begin with `ESC [`. */
+/** Titles of windows, links and character sets. anser knows only the sequences that start with `ESC [`. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these characters are what it looks for
 const otherSequences = /\x1b\][^\x07\x1b\n]*(\x07|\x1b\\)?|\x1b[()].|\x1b[^[]|\x07/g
 
-/** A progress bar returns to the beginning of its line, and writes over it. */
+/** A progress bar returns to the start of its line, and writes over it. */
 const overwritten = /^.*\r(?=.)/gm
 
 const toColour = (rgb: string | null): string | null => (rgb ? `rgb(${rgb})` : null)

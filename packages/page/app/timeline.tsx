@@ -32,7 +32,7 @@ const spanTitles = {
 
 /** Share of the timeline that initially lies in the future. */
 const futurePart = 0.25
-/** Highest `limit` that the nodes accept. */
+/** Maximum `limit` that the nodes accept. */
 const shownMax = 1_000
 
 interface Lane {

@@ -5,7 +5,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { CodeEditor } from './code-editor.ts'
 import { applyEdit, withLineFeeds } from './line-ends.ts'
 
-/** Returns why a text is not JSON; `null` if it is, or if it is empty. */
+/** Returns why a string is not JSON; `null` if it is, or if it is empty. */
 export function findJsonProblem(text: string): string | null {
   try {
     if (text.trim() !== '') JSON.parse(text)

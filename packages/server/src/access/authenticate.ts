@@ -1,4 +1,4 @@
-// Gives each request an identity, or refuses it. Ends the answers whose credential is revoked or expires meanwhile.
+// Gives each request an identity, or rejects it. Ends the responses whose credential is revoked or expires meanwhile.
 
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -20,7 +20,7 @@ declare module 'fastify' {
     identity: Identity
   }
   interface FastifyContextConfig {
-    /** True if the answer is sent even if the request has revoked its own credential. */
+    /** True if the response is sent even if the request has revoked its own credential. */
     outlastsCredential?: boolean
   }
 }
@@ -58,7 +58,7 @@ export interface Admitted {
   readonly identity: Identity
   /** False if a browser may have sent the request without its user's consent. */
   readonly isDeliberate: boolean
-  /** Returns the refusal if the credential has been revoked or has expired since. */
+  /** Returns the rejection if the credential has been revoked or has expired since. */
   checkAgain(): RequestError | undefined
   /** Calls `end` if the credential is revoked or expires. Returns a function that stops this. */
   watch(end: (refusal: RequestError) => void): () => void
@@ -67,7 +67,7 @@ export interface Admitted {
 /** For an identity that depends on no credential. */
 const lasting: Pick<Admitted, 'checkAgain' | 'watch'> = { checkAgain: () => undefined, watch: () => () => {} }
 
-/** Time between two searches for answers whose credential has expired, in milliseconds. */
+/** Time between two searches for responses whose credential has expired, in milliseconds. */
 const expiryCheckMs = 500
 
 /** Decides who a client is, for all protocols of a node. */
@@ -76,7 +76,7 @@ export class Admission {
   readonly #node: ServiceNode
   readonly #insecure: boolean
   readonly #authenticate: Authenticate | undefined
-  /** The answers that are not complete yet: streams, long polls, and reads that wait for this node to catch up. */
+  /** The responses that are not complete yet: streams, long polls, and reads that wait for this node to catch up. */
   readonly #open = new TransientMap<(refusal: RequestError) => void, Admitted['checkAgain']>()
 
   /** @param insecure whether requests without a valid credential count as those of an operator */
@@ -118,7 +118,7 @@ export class Admission {
     if (presented !== null && identity !== undefined) {
       const checkAgain = () =>
         identify(node, presented) === undefined ? refuse(node, presented, true) : undefined
-      // A foreign web page has no token. But a browser sends its client certificate by itself.
+      // A foreign web page has no token. But a browser sends its client certificate automatically.
       return this.#watched({ identity, isDeliberate: presented.kind === 'token', checkAgain })
     }
     if (this.#insecure) return { identity: anybody, isDeliberate: false, ...lasting }
@@ -158,7 +158,7 @@ export class Admission {
 export const readToken = (header: string | undefined): string | undefined =>
   /^(?:Bearer )?(\S+)$/i.exec(header ?? '')?.[1]
 
-/** Gives each request of an application its identity, or refuses it. */
+/** Gives each request of an application its identity, or rejects it. */
 export function authenticate(app: FastifyInstance, admission: Admission, names: OwnNames): void {
   const checks = new WeakMap<FastifyRequest, Admitted['checkAgain']>()
   app.decorateRequest('identity')
@@ -176,7 +176,7 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
     if (!request.routeOptions.config.outlastsCredential && watch !== lasting.watch && !socket.destroyed) {
       const stop = watch(() => response.destroy())
       response.once('close', stop)
-      // A pipelined answer does not close if its connection ends before its turn.
+      // A pipelined response does not close if its connection ends before its turn.
       if (response.socket === null) stopWithSocket(socket, response, stop)
     }
     const refusal = isDeliberate ? null : refusalOfForeignPage(request.raw, names)
@@ -205,7 +205,7 @@ function stopWithSocket(socket: Socket, response: ServerResponse, stop: () => vo
 const certificates = new WeakMap<Socket, Presented | null>()
 
 /**
- * The handshake has proven that the client has the key of its certificate. The signature of the authority does not
+ * The handshake has proven that the client has the key of its certificate. The signature of the CA does not
  * matter, because the group knows each certificate that it has issued.
  */
 function readCertificate(socket: Socket): Presented | null {

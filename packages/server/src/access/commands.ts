@@ -1,4 +1,4 @@
-// The commands `token` and `page`, for `quorate` and for the program of every other service.
+// The commands `token` and `page`, for `quorate` and for the CLI of every other service.
 
 import type { IdentityInfo, PageAccess, Prefixes } from '@quorate/client'
 import { failureOf, type Nodes, resultOf } from '@quorate/client/base'
@@ -13,7 +13,7 @@ import {
 } from '../command-line/index.ts'
 import { generateToken, hashToken } from './tokens.ts'
 
-/** The program that has the commands. */
+/** The CLI that has the commands. */
 export interface Shell {
   /** Kinds of names to which an identity can be restricted, such as `keys`. Each becomes an option. */
   readonly prefixKinds: readonly string[]
@@ -60,7 +60,7 @@ export function tokenCommands(program: Command, shell: Shell): void {
     .command('ls')
     .description('list the identities with their tokens and client certificates')
     .option('--stale', 'list what the node last knew, even if it has no majority')
-    .option('--json', 'print the answer of GET /identities')
+    .option('--json', 'print the response of GET /identities')
     .action(({ json, stale }, self) =>
       shell.withNodes(self, async (nodes) => {
         const path = `/identities${stale ? '?stale=true' : ''}`
@@ -107,10 +107,10 @@ export function addCredentialOptions(command: AnyCommand, prefixKinds: readonly 
   for (const kind of prefixKinds)
     command.option(
       `--${kind} <prefix>`,
-      `allow only ${kind} whose names begin with PREFIX; repeat it for each prefix, or give '*' for all`,
+      `allow only ${kind} whose names start with PREFIX; repeat it for each prefix, or give '*' for all`,
       (prefix, others: string[] = []) => [...others, prefix],
     )
-  command.option('--expires <duration>', 'lifetime, such as 12h or 90d', parseLifetime)
+  command.option('--expires <duration>', 'TTL, such as 12h or 90d', parseLifetime)
 }
 
 /** Returns the options of `addCredentialOptions` as fields of a request. */
@@ -156,7 +156,7 @@ async function printLink(nodes: Nodes, shell: Shell): Promise<void> {
   const body = { sha256: hashToken(token) }
   const answer = await nodes.ask(() => ({ method: 'POST', path: '/page-tokens', body }))
   const { url, isLocal }: PageAccess = resultOf(answer)
-  // The address that has worked for this program also works for a browser beside it, even through a proxy.
+  // The address that has worked for this CLI also works for a browser beside it, even through a proxy.
   const base = answer.node.url.startsWith('unix:') ? url : answer.node.url
   await shell.out(`${`${base}`.replace(/\/$/, '')}/#token=${token}`)
   if (isLocal) shell.problem('This node has no majority, so no other node accepts the link')

@@ -8,7 +8,7 @@ import type { Endpoint } from '../tls/endpoint.ts'
 
 const dayMs = 86_400_000
 
-/** Returns whether the last quarter of a lifetime has begun, and at most 14 days are left. */
+/** Returns whether the last quarter of a TTL has begun, and at most 14 days are left. */
 const endsSoon = (startMs: number, endMs: number): boolean =>
   endMs - Date.now() < Math.min(14 * dayMs, (endMs - startMs) / 4)
 
@@ -39,7 +39,7 @@ export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[
     {
       code: 'credential-expiring',
       message: `The ${kind} of '${name}' expires at ${formatTime(expiresAtMs)}`,
-      remedy: `Give its user a new one from "${command}", or end it with "token revoke"`,
+      remedy: `Give its user a new one from "${command}", or revoke it with "token revoke"`,
       subject: { kind: 'identities', name },
     },
   ]
@@ -47,7 +47,7 @@ export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[
 
 function* findTlsProblems({ ownFiles, problem }: Endpoint): Iterable<FoundProblem> {
   if (problem !== null)
-    yield { code: 'tls-failed', message: problem, remedy: 'Look for another program that uses the port' }
+    yield { code: 'tls-failed', message: problem, remedy: 'Look for another process that uses the port' }
   if (ownFiles === null) return
   const remedy = 'Replace the files, and run "systemctl reload quorate"'
   if (ownFiles.problem !== null) yield { code: 'certificate-rejected', message: ownFiles.problem, remedy }

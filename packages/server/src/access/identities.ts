@@ -27,7 +27,7 @@ export interface Holder extends Permissions, Pick<Credential, 'expiresAtMs'> {
 /** Permissions of root on a host of the group. */
 export const allPermissions: Permissions = { role: 'operator', prefixes: null }
 
-/** Highest number of valid credentials of one identity. */
+/** Maximum number of valid credentials of one identity. */
 const credentialsMax = 100
 
 const keyPrefix = 'identity/'
@@ -37,7 +37,7 @@ export const delegationPrefix = 'operator.'
 
 const nameDelegation = (sha256: string): string => delegationPrefix + shortId({ sha256 })
 
-/** Expiry goes by this host's clock, because the group's clock stands still without a majority. */
+/** Expiry goes by this host's clock, because the group's clock stops without a majority. */
 export const hasExpired = ({ expiresAtMs }: Pick<Credential, 'expiresAtMs'>): boolean =>
   expiresAtMs !== null && expiresAtMs <= Date.now()
 
@@ -118,7 +118,7 @@ export class Identities {
   }
 
   /**
-   * Adds a token for a program that runs in the same process as the node, such as a test.
+   * Adds a token for a client that runs in the same process as the node, such as a test.
    *
    * @throws {RequestError} as `add`
    */

@@ -1,4 +1,4 @@
-// Permissions by prefix. Each route says how it treats identities that have prefixes. A route that says nothing refuses
+// Permissions by prefix. Each route says how it treats identities that have prefixes. A route that says nothing rejects
 // them all.
 
 import type { Identity } from '@quorate/client'
@@ -9,10 +9,10 @@ import { RequestError } from '../http/failures.ts'
 /**
  * How a route treats identities that have prefixes:
  *
- * - `{ KIND: PARAMETER }`: this parameter of the path is a name of this kind, and must begin with one of the prefixes.
- * - `scoped`: the handler checks all names of the request, and leaves foreign ones out of its answer: see `Scope`.
- * - `nameless`: neither the request nor the answer concerns a name.
- * - `unrestricted`: the route refuses them.
+ * - `{ KIND: PARAMETER }`: this parameter of the path is a name of this kind, and must start with one of the prefixes.
+ * - `scoped`: the handler checks all names of the request, and leaves foreign ones out of its response: see `Scope`.
+ * - `nameless`: neither the request nor the response concerns a name.
+ * - `unrestricted`: the route rejects them.
  */
 export type PrefixRule = Readonly<Record<string, string>> | 'scoped' | 'nameless' | 'unrestricted'
 
@@ -52,9 +52,9 @@ const listParameters = (rule: PrefixRule | undefined): [kind: string, parameter:
   typeof rule === 'object' ? Object.entries(rule) : []
 
 /**
- * Refuses an identity that has prefixes.
+ * Rejects an identity that has prefixes.
  *
- * @param subject begins the message, such as `A job with a command`
+ * @param subject starts the message, such as `A job with a command`
  * @throws {RequestError} `forbidden`
  */
 export function checkUnrestricted({ name, prefixes }: Identity, subject: string): void {
@@ -68,7 +68,7 @@ export function checkUnrestricted({ name, prefixes }: Identity, subject: string)
 
 /** The names of one kind, such as `keys`, that an identity may use. */
 export class Scope {
-  /** Sorted, and none begins with another. `['']` if the identity may use all names. */
+  /** Sorted, and none starts with another. `['']` if the identity may use all names. */
   readonly prefixes: readonly string[]
   readonly #client: string
   readonly #kind: string
@@ -90,14 +90,14 @@ export class Scope {
   check(name: string): void {
     if (this.has(name)) return
     const prefixes = this.prefixes.map((prefix) => `'${prefix}'`).join(' or ')
-    const permitted = prefixes === '' ? `no ${this.#kind}` : `only ${this.#kind} that begin with ${prefixes}`
+    const permitted = prefixes === '' ? `no ${this.#kind}` : `only ${this.#kind} that start with ${prefixes}`
     throw new RequestError(403, 'forbidden', `'${this.#client}' may use ${permitted} (got '${name}')`)
   }
 
   /**
    * Yields the entries of a table whose keys the identity may use, in order. Other entries cost no time.
    *
-   * @param part only keys that begin with `prefix`, and come after the key `cursor`
+   * @param part only keys that start with `prefix`, and come after the key `cursor`
    */
   *list<Entry extends readonly [key: string, value: unknown]>(
     table: { range(range: TableRange): Iterable<Entry> },

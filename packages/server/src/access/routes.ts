@@ -15,7 +15,7 @@ export const identityName = z
   .string()
   .regex(
     /^\w[\w.@-]{0,59}$/,
-    'must be a name of 1 to 60 letters, digits and _ . @ -, and begin with none of . @ -',
+    'must be a name of 1 to 60 letters, digits and _ . @ -, and start with none of . @ -',
   )
   .describe('Name of the identity')
 

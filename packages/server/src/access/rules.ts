@@ -27,7 +27,7 @@ interface Rule {
  * Says who may use a route, as in `allow('client', { keys: 'key' })`.
  *
  * @param role the role that the route needs, or `null` if it needs no token
- * @param prefixes how it treats identities that have prefixes. Default: it refuses them
+ * @param prefixes how it treats identities that have prefixes. Default: it rejects them
  */
 export const allow = (role: Role | null, prefixes?: PrefixRule): { readonly config: Rule } => ({
   config: { role, prefixes },

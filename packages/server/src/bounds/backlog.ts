@@ -1,4 +1,4 @@
-// Limits the bytes that a node keeps for its connections: requests that it has not read completely, and answers that
+// Limits the bytes that a node keeps for its connections: requests that it has not read completely, and responses that
 // clients have not read. If there are too many, the client with the most bytes loses connections. A client that is
 // reading gets backpressure before that: see backpressure.ts.
 
@@ -27,7 +27,7 @@ export class Backlog {
   readonly #bytesMax: number
   /** The holder that has made no progress for the longest time comes first. */
   readonly #held = new TransientMap<Holder, Held>()
-  /** Number of holders of each answer. Thousands of long polls may share one answer, which counts only once. */
+  /** Number of holders of each response. Thousands of long polls may share one response, which counts only once. */
   readonly #sharers = new Map<Buffer, number>()
   #bytes = 0
 
@@ -42,7 +42,7 @@ export class Backlog {
   /**
    * Records what the node keeps for a connection from now on. This can disconnect any connection, also this one.
    *
-   * @param answer an answer that other connections may share. `bytes` does not include it
+   * @param answer a response that other connections may share. `bytes` does not include it
    */
   set(holder: Holder, bytes: number, answer: Buffer | null = null): void {
     this.delete(holder)
@@ -70,7 +70,7 @@ export class Backlog {
     return sum
   }
 
-  /** Lets nothing count as more than a quarter of the limit, so that an answer of any length can be sent. */
+  /** Lets nothing count as more than a quarter of the limit, so that a response of any length can be sent. */
   #capped(bytes: number): number {
     return Math.min(bytes, this.#bytesMax / 4)
   }
@@ -84,7 +84,7 @@ export class Backlog {
     else this.#sharers.set(answer, sign === 1 ? others + 1 : others)
   }
 
-  /** Frees an eighth of the limit at once, because each call looks at all holders. */
+  /** Frees an eighth of the limit immediately, because each call looks at all holders. */
   #makeRoom(): void {
     const clients = new Map<string, { bytes: number; readonly holders: [Holder, number][] }>()
     for (const [holder, { bytes, answer }] of this.#held) {
@@ -94,7 +94,7 @@ export class Backlog {
       client.holders.push([holder, bytes + share])
       clients.set(holder.client, client)
     }
-    // Connections that share an answer with many others come last: they free almost nothing.
+    // Connections that share a response with many others come last: they free almost nothing.
     for (const { holders } of clients.values())
       holders.sort(([, a], [, b]) => Number(a < shortBytes) - Number(b < shortBytes))
     while (this.#bytes > (this.#bytesMax * 7) / 8) {

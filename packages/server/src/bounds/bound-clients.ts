@@ -1,6 +1,6 @@
 // Keeps clients from exhausting a node, whatever they send and however slowly they read. Each step of a request waits
 // for its client's turn (turns.ts): parsing (connection.ts), the handler, the selection from the state (`ServiceNode`),
-// the encoding, and each part of the answer (parts.ts). backlog.ts limits the bytes that wait between these steps.
+// the encoding, and each part of the response (parts.ts). backlog.ts limits the bytes that wait between these steps.
 //
 // All hooks are synchronous, so that they add almost nothing to a request while the node is not busy.
 
@@ -31,13 +31,13 @@ declare module 'fastify' {
 /** Requests from `app.inject` have no connection. */
 const connections = new WeakMap<Socket, Connection>()
 
-/** Returns the client in whose turns a request is answered. */
+/** Returns the client in whose turns a request is handled. */
 export const findClient = ({ raw }: FastifyRequest): string => connections.get(raw.socket)?.client ?? nobody
 
 /**
- * Call this after adding the other hooks that change answers, and before adding routes.
+ * Call this after adding the other hooks that change responses, and before adding routes.
  *
- * @param unreadMs how long a client may read nothing of an answer, in milliseconds
+ * @param unreadMs how long a client may read nothing of a response, in milliseconds
  */
 export function boundClients(
   app: FastifyInstance,
@@ -49,7 +49,7 @@ export function boundClients(
 ): void {
   const { server } = app
   addGauges(metrics, 'quorate_', {
-    backlog_bytes: ['Unread requests and answers that this node keeps', () => backlog.bytes],
+    backlog_bytes: ['Unread requests and responses that this node keeps', () => backlog.bytes],
   })
   server.on('connection', (socket: Socket) => {
     connections.set(socket, new Connection(socket, turns, backlog))
@@ -105,7 +105,7 @@ export function boundClients(
   )
   app.addHook('onSend', ({ raw, method }, reply, payload, done) => {
     const connection = connections.get(raw.socket)
-    // Without a socket, this is a short refusal that waits for the answer before it.
+    // Without a socket, this is a short rejection that waits for the response before it.
     if (connection === undefined || method === 'HEAD' || reply.raw.socket === null) return done(null, payload)
     if (payload instanceof Readable) return done(null, new Parts(payload, connection, turns))
     if (typeof payload !== 'string' && !Buffer.isBuffer(payload)) return done(null, payload)

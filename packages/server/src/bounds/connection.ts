@@ -1,6 +1,6 @@
 // Decides when the bytes of a connection reach the HTTP parser: one request at a time, and only in the client's turn.
-// Node.js by itself parses all that has arrived, which can be thousands of requests, and makes all their answers at once.
-// Here, further requests stay bytes, most of them in the kernel.
+// Node.js by default parses all that has arrived, which can be thousands of requests, and makes all their responses
+// together. Here, further requests stay bytes, most of them in the kernel.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -36,7 +36,7 @@ const awaitsChunks = (request: IncomingMessage | null): boolean =>
 function estimateBytes(piece: Buffer, request: IncomingMessage | null): number {
   let lines = 0
   if (awaitsChunks(request)) for (const byte of piece) if (byte === 0x0a) lines += 1
-  // Each piece begins a chunk, and so does every second line of a chunked body.
+  // Each piece starts a chunk, and so does every second line of a chunked body.
   return piece.length + (1 + lines / 2) * chunkBytes
 }
 
@@ -49,7 +49,7 @@ function cutPiece(bytes: Buffer, start: number, request: IncomingMessage | null)
 }
 
 export class Connection implements Holder {
-  /** The proven identity of the present or last request, or otherwise the address. */
+  /** The proven identity of the current or last request, or otherwise the address. */
   client: string
   /** See `Responder`. The node sees progress only when the client has read a third of the kernel's buffer. */
   readonly stalledMs = 10_000
@@ -91,14 +91,14 @@ export class Connection implements Holder {
     response.on('close', this.#end)
   }
 
-  /** Records what the node keeps of the present answer. See `Backlog.set`. */
+  /** Records what the node keeps of the current response. See `Backlog.set`. */
   keep(bytes: number, answer: Buffer | null = null): void {
     this.#unreadBytes = bytes
     this.#answer = answer
     this.#account()
   }
 
-  /** True if the client waits for an answer or for its turn, and has read all that there is. */
+  /** True if the client waits for a response or for its turn, and has read all that there is. */
   get isWaiting(): boolean {
     return (this.#unanswered > 0 || this.#awaitsTurn) && this.#socket.writableLength === 0
   }
@@ -111,7 +111,7 @@ export class Connection implements Holder {
     this.#socket.destroy()
   }
 
-  /** True if no answer is due, or if the only open request lacks some of its body. */
+  /** True if no response is due, or if the only open request lacks some of its body. */
   get #wantsBytes(): boolean {
     const { writable, parser, _paused } = this.#socket
     const isDue = this.#unanswered > (this.#request?.complete === false ? 1 : 0)
@@ -123,7 +123,7 @@ export class Connection implements Holder {
     // A plugin has taken over the connection, for example for a WebSocket.
     if (socket.parser === null) return
     let start = 0
-    // Node.js also resumes the socket by itself. This must not let the connection overtake waiting work.
+    // Node.js also resumes the socket automatically. This must not let the connection overtake waiting work.
     while (start < bytes.length && this.#wantsBytes && (this.#creditBytes > 0 || this.#turns.isFree())) {
       const piece = cutPiece(bytes, start, this.#request)
       this.#feed(piece)
@@ -158,7 +158,7 @@ export class Connection implements Holder {
     this.#turns.run(this.client, 'begin', () => {
       this.#awaitsTurn = false
       this.#creditBytes = shareBytes
-      // `read` calls `#receive` at once, which pauses the socket again if it leaves bytes.
+      // `read` calls `#receive` immediately, which pauses the socket again if it leaves bytes.
       this.#socket.resume().read()
       this.#creditBytes = 0
     })

@@ -1,5 +1,5 @@
 // Decides when the bytes of a connection reach the parser of HTTP/2: a few frames at a time, and only in the client's turn.
-// Node.js by itself parses all that has arrived on all connections, which can be millions of frames.
+// Node.js by default parses all that has arrived on all connections, which can be millions of frames.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -9,7 +9,7 @@ import type { Turns } from './turns.ts'
 /** Frames that the parser receives in one step. */
 const framesMax = 16
 
-/** A connection begins with a preface. The head of each frame has its length in three bytes, and then six more. */
+/** A connection starts with a preface. The head of each frame has its length in three bytes, and then six more. */
 const bytesOf = { preface: 24, length: 3, restOfHead: 6 }
 
 export class PacedSocket extends Duplex implements Holder {
@@ -20,7 +20,7 @@ export class PacedSocket extends Duplex implements Holder {
   readonly #backlog: Backlog
   #unparsed: Buffer = Buffer.alloc(0)
   #isWanted = false
-  /** Bytes until the next frame begins. */
+  /** Bytes until the next frame starts. */
   #restBytes = bytesOf.preface
   /** The length of the next frame, as far as its bytes have arrived. */
   #length = { value: 0, bytes: 0 }

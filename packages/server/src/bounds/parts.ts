@@ -1,4 +1,4 @@
-// Sends a long answer or a stream in short parts, each in a turn of the client.
+// Sends a long response or a stream in short parts, each in a turn of the client.
 
 import { finished, Readable } from 'node:stream'
 import type { Connection } from './connection.ts'
@@ -10,7 +10,7 @@ import type { Turns } from './turns.ts'
  */
 export const partLength = 64 * 1024
 
-/** A text is encoded part by part. A copy of all its bytes would stay in memory long after its client has gone. */
+/** A string is encoded part by part. A copy of all its bytes would stay in memory long after its client has gone. */
 type Piece = Buffer | string
 
 /** Returns the memory that a piece takes. One character beyond ASCII can make V8 store two bytes for each. */
@@ -28,7 +28,7 @@ export class Parts extends Readable {
   readonly #source: Readable | null
   readonly #connection: Connection
   readonly #turns: Turns
-  /** The answer, or the last piece of the stream. */
+  /** The response, or the last piece of the stream. */
   #piece: Piece = ''
   #pieceBytes = 0
   #sentLength = 0
@@ -37,7 +37,7 @@ export class Parts extends Readable {
   #isStarved = false
 
   constructor(answer: Piece | Readable, connection: Connection, turns: Turns) {
-    // Without a buffer of its own, this stream takes a part only when the client can receive it.
+    // Without its own buffer, this stream takes a part only when the client can receive it.
     super({ highWaterMark: 0 })
     this.#connection = connection
     this.#turns = turns
@@ -55,7 +55,7 @@ export class Parts extends Readable {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    // A task of this stream may still wait for its turn. It must not keep the answer in memory.
+    // A task of this stream may still wait for its turn. It must not keep the response in memory.
     this.#take('')
     this.#source?.destroy()
     done(error)

@@ -1,13 +1,14 @@
-// Shares the processor among clients. In each turn of the event loop, a node works for its clients for `turnMs`. The
+// Shares the CPU among clients. In each turn of the event loop, a node works for its clients for `turnMs`. The
 // remaining work waits, so that the replica, timers and the watchdog keep running. Clients then take turns. While the
 // node is not busy, nothing waits.
 
-/** A node begins no further work for clients once a turn of the event loop has taken this many milliseconds. */
+/** A node starts no further work for clients once a turn of the event loop has taken this many milliseconds. */
 export const turnMs = 10
 
 /**
- * Kinds of work, in the order in which one client's waiting work is done. A node ends requests before it begins new
- * ones. Otherwise, half-made answers would fill its memory. For this reason, the work that has paused last resumes first.
+ * Kinds of work, in the order in which one client's waiting work is done. A node ends requests before it starts new
+ * ones. Otherwise, half-made responses would fill its memory. For this reason, the work that has paused last resumes
+ * first.
  */
 const stages = ['send', 'encode', 'resume', 'handle', 'begin'] as const
 export type Stage = (typeof stages)[number]
@@ -41,7 +42,7 @@ export class Turns {
     return true
   }
 
-  /** Runs a task at once if the node is not busy, and otherwise in the client's turn. It must not throw. */
+  /** Runs a task immediately if the node is not busy, and otherwise in the client's turn. It must not throw. */
   run(client: string, stage: Stage, task: Task): void {
     if (this.isFree()) this.#runFor(client, task)
     else this.#enqueue(client, stage, task)
@@ -75,7 +76,7 @@ export class Turns {
     setImmediate(this.#nextTurn)
   }
 
-  /** Returns whether new work can begin at once: this turn has time, and no work waits. */
+  /** Returns whether new work can start immediately: this turn has time, and no work waits. */
   isFree(): boolean {
     return this.hasTime() && this.#waiting.size === 0
   }

@@ -1,4 +1,4 @@
-// The command line of all Quorate programs: commander, with one style of help, errors and exit codes.
+// The command line of all Quorate CLIs: commander, with one style of help, errors and exit codes.
 // https://github.com/tj/commander.js
 
 import { isUtf8 } from 'node:buffer'
@@ -12,7 +12,7 @@ export { formatFor, plain, print, table } from './text.ts'
 
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 
-/** A failure with an exit code of its own. `runProgram` prints the message, unless it is empty, and returns the code. */
+/** A failure with its own exit code. `runProgram` prints the message, unless it is empty, and returns the code. */
 export class ProgramError extends Error {
   readonly exitCode: number
 
@@ -30,9 +30,9 @@ export class UsageError extends ProgramError {
 }
 
 /**
- * A program with `--help`. Add arguments, options and commands, and then call {@link runProgram}.
+ * A CLI with `--help`. Add arguments, options and commands, and then call {@link runProgram}.
  *
- * @param name the command that starts the program, for the help and the errors
+ * @param name the command that starts the CLI, for the help and the errors
  */
 export function createProgram(name: string, description: string): Command {
   return new Command(name)
@@ -42,7 +42,7 @@ export function createProgram(name: string, description: string): Command {
     .exitOverride()
 }
 
-/** Receives what a program prints. Each text ends with a line feed. */
+/** Receives what a CLI prints. Each message ends with a line feed. */
 export interface ProgramOutput {
   out(text: string): void
   err(text: string): void
@@ -53,7 +53,7 @@ const standardOutput: ProgramOutput = {
   err: (text) => print(process.stderr, text),
 }
 
-/** Runs a program with the arguments of this process. Sets the exit code if the program fails. */
+/** Runs a CLI with the arguments of this process. Sets the exit code if the CLI fails. */
 export async function main(program: AnyCommand): Promise<void> {
   const code = await runProgram(program, process.argv.slice(2))
   if (code !== 0) process.exitCode = code
@@ -91,8 +91,8 @@ export async function runProgram(
 }
 
 /**
- * Refuses an empty option or required argument. It would stand for the present folder, or for everything. In a list that
- * follows another argument, only the first word is required.
+ * Rejects an empty option or required argument. It would stand for the current folder, or for everything. In a list
+ * that follows another argument, only the first word is required.
  */
 function refuseEmpty(command: AnyCommand): void {
   const refuse = (name: string): never => {
@@ -110,7 +110,7 @@ function refuseEmpty(command: AnyCommand): void {
   }
 }
 
-/** Refuses an argument that is not UTF-8. Node.js has replaced its bytes by U+FFFD, so it would name something else. */
+/** Rejects an argument that is not UTF-8. Node.js has replaced its bytes by U+FFFD, so it would name something else. */
 function refuseOtherEncodings(args: readonly string[]): void {
   const changed = args.find((arg) => arg.includes('\ufffd'))
   const given = '/proc/self/cmdline'
@@ -119,7 +119,7 @@ function refuseOtherEncodings(args: readonly string[]): void {
 }
 
 /**
- * Refuses `job add -- pg_dump -f FILE`, which lacks the job's name. Commander would use `pg_dump` as the name.
+ * Rejects `job add -- pg_dump -f FILE`, which lacks the job's name. Commander would use `pg_dump` as the name.
  * Removes the second `--` from `job add -- -x -- COMMAND`, which adds a job named `-x`. Commander would treat this
  * `--` as the first word of COMMAND.
  */

@@ -1,4 +1,4 @@
-// The options with which a program reaches the nodes of a service, and their environment variables.
+// The options with which a CLI reaches the nodes of a service, and their environment variables.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { accessSync, constants, readFileSync, statSync } from 'node:fs'
@@ -40,7 +40,7 @@ function mayWrite(path: string): boolean {
   }
 }
 
-/** Turns the message of an answer with the status 401 into one for the shell. Its advice about HTTP is left out. */
+/** Turns the message of a response with the status 401 into one for the shell. Its advice about HTTP is left out. */
 export const explainUnauthorized = (message: string): string =>
   `${message.split('. ')[0]}. Give a valid token with --token-file or $QUORATE_TOKEN_FILE, or run this as root on a host of the group`
 
@@ -58,7 +58,7 @@ export function explainUnavailable(
   // A node has said why it cannot serve the request.
   if (cause !== undefined) return message
   if (/self.signed certificate|unable to (verify|get)/.test(message))
-    return `${message}. Give the certificate of the authority with --ca. The command "tls ca" prints it on a host of the group`
+    return `${message}. Give the certificate of the CA with --ca. The command "tls ca" prints it on a host of the group`
   return [message, 'Name the nodes with --url or $QUORATE_URL', ...advice].join('. ')
 }
 
@@ -71,7 +71,7 @@ export function addNodeOptions(command: AnyCommand, defaultUrl: string): void {
       .argParser((text, urls: readonly string[]) => [...(urls === own ? [] : urls), ...parseUrls(text)]),
     new Option('--token-file <file>', 'file that contains the access token'),
     new Option('--token <token>', 'the access token itself, which other users of this host can see'),
-    new Option('--ca <file>', "certificate of the authority that signed the nodes' certificates, in PEM"),
+    new Option('--ca <file>', "certificate of the CA that signed the nodes' certificates, in PEM"),
     new Option('--cert <file>', 'client certificate in PEM, instead of an access token'),
     new Option('--key <file>', 'private key of the client certificate'),
   ]

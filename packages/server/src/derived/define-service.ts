@@ -132,12 +132,12 @@ export interface ServiceDefinition<
    */
   readonly setup?: (app: Routes, node: ServiceNode<M>, topics: Topics<EventOf<M>>) => unknown
   /**
-   * The service of the machine's `previous` version, unchanged. It answers until the group switches. Without it, an
-   * upgraded node answers 503 until then, unless the new version has no `migrate`. Its `setup`, `topics` and
+   * The service of the machine's `previous` version, unchanged. It serves requests until the group switches. Without
+   * it, an upgraded node returns 503 until then, unless the new version has no `migrate`. Its `setup`, `topics` and
    * `statuses` are not used.
    */
   readonly previous?: DefinedService
-  /** Version of the program, for /status. */
+  /** Version of the build, for /status. */
   readonly version?: string
 }
 

@@ -11,7 +11,8 @@ export type Format = (name: string, value: unknown) => string
 
 /**
  * Returns the events that lead a client from the state of the last call to this entry. After the first call, they
- * describe the whole state. The function remembers the state at once, but may make the events only when they are read.
+ * describe the whole state. The function remembers the state immediately, but may make the events only when they are
+ * read.
  */
 export type Report = (entry: Pick<HistoryEntry, 'state' | 'events'>) => Iterable<string>
 
@@ -66,7 +67,7 @@ const upToDate = null
 export interface FeedOptions {
   readonly replica: Replica
   readonly report: Report
-  /** The client's last position; `undefined` if it needs the present state. */
+  /** The client's last position; `undefined` if it needs the current state. */
   readonly position: string | undefined
   readonly wake: () => void
   /** Receives an error of `report`, and returns its `code` and `message` for the client. The stream then ends. */

@@ -6,7 +6,7 @@ import type { z } from 'zod'
 import { RequestError, ServiceBug } from '../http/failures.ts'
 import type { CallRequest } from '../http/read-requests.ts'
 
-/** The type of a request's body also decides the format of the answer. */
+/** The type of a request's body also decides the format of the response. */
 export const chooseCodec = ({ headers }: CallRequest): Codec =>
   headers['content-type']?.startsWith(typedJson.mediaType) ? typedJson : plainJson
 
@@ -193,7 +193,7 @@ export function describeSchema(schema: Schema, side: Side): object {
   try {
     const options = { target: 'draft-2020-12', ...(vendor === 'zod' && { libraryOptions: zodOptions }) }
     const { $schema: _, ...described } = jsonSchema[side](options) as { readonly $schema?: string }
-    // Its references would begin at the root of the OpenAPI document.
+    // Its references would start at the root of the OpenAPI document.
     return JSON.stringify(described).includes('"$ref":')
       ? unknown('it refers to other schemas, or to itself')
       : described

@@ -1,6 +1,6 @@
 // The routes that `defineService` derives. The body of each request is the input.
 //
-// During an upgrade, a program has the interfaces of several versions. Each request goes to the one that the group runs.
+// During an upgrade, a build has the interfaces of several versions. Each request goes to the one that the group runs.
 
 import type { Identity } from '@quorate/client'
 import { typedJson } from '@quorate/client/base'

@@ -1,4 +1,4 @@
-// The verbs of a service's program. `call` and `watch` read and write plain JSON.
+// The verbs of a service's CLI. `call` and `watch` read and write plain JSON.
 
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -29,7 +29,7 @@ import { nameOf } from './routes.ts'
 const rejected = 3
 
 interface VerbOptions {
-  /** The defaults of the program's node. */
+  /** The defaults of the CLI's node. */
   readonly port: number
   readonly group: string
   readonly prefixKinds: readonly string[]
@@ -73,7 +73,7 @@ export function addVerbs(
       }),
     )
   const onStartOver = (): void => void print(process.stderr, 'Changes were missed. The watch starts over\n')
-  addVerb('watch', 'print the present state and then each change, as lines of JSON', names('watches')).action(
+  addVerb('watch', 'print the current state and then each change, as lines of JSON', names('watches')).action(
     (name, input, _, command) =>
       printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )
@@ -93,7 +93,9 @@ function parseInput(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text)
   } catch {
-    throw new UsageError(`The input must be JSON (got ${text}). A text needs double quotes, as in '"text"'.`)
+    throw new UsageError(
+      `The input must be JSON (got ${text}). A string needs double quotes, as in '"text"'.`,
+    )
   }
 }
 

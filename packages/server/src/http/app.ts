@@ -82,13 +82,15 @@ export interface AccessOptions extends EndpointOptions {
   readonly allowedHosts?: readonly string[]
   /** URL of a page that may use this node, although no node serves it. Default: none. */
   readonly pageUrl?: string | undefined
-  /** How long a client may leave an answer unread before it is disconnected, in milliseconds. Default: 60,000. */
+  /** How long a client may leave a response unread before it is disconnected, in milliseconds. Default: 60,000. */
   readonly unreadMs?: number
   /** True: clients get the message and the stack of a bug in the service. Only for development. Default: false. */
   readonly showsBugs?: boolean | undefined
 }
 
-/** Opens the application of a node. It does not listen yet. When it closes, it first answers all requests that wait. */
+/**
+ * Opens the application of a node. It does not listen yet. When it closes, it first responds to all requests that wait.
+ */
 export async function openApp<M extends Machine>(
   node: ServiceNode<M>,
   options: AppOptions<M>,
@@ -195,11 +197,11 @@ function serverOf(nodeid: number, log: FastifyBaseLogger | null): FastifyInstanc
     pluginTimeout: 0,
     // Time for a request to arrive completely.
     requestTimeout: 30_000,
-    // Requests that arrive while the service shuts down are still answered if possible.
+    // Requests that arrive while the service shuts down are still served if possible.
     return503OnClosing: false,
     ...(log && { loggerInstance: log }),
     logController: new LogController({ disableRequestLogging: true }),
-    // Answer invalid URLs here: they reach neither hooks nor handlers.
+    // Respond to invalid URLs here: they reach neither hooks nor handlers.
     frameworkErrors: ({ message }: Error, _: unknown, reply: FastifyReply) =>
       void reply
         .code(400)
@@ -212,7 +214,7 @@ function serverOf(nodeid: number, log: FastifyBaseLogger | null): FastifyInstanc
   })
 }
 
-/** Lets pages of other nodes read the answers. Call it before all checks, so that pages can read refusals, too. */
+/** Lets pages of other nodes read the responses. Call it before all checks, so that pages can read rejections, too. */
 async function allowOwnPages(app: FastifyInstance, names: OwnNames): Promise<void> {
   await app.register(cors, {
     origin: (origin, answer) => answer(null, isOwnPage(origin, names)),
@@ -222,7 +224,7 @@ async function allowOwnPages(app: FastifyInstance, names: OwnNames): Promise<voi
   })
 }
 
-/** Marks answers that may be out of date. */
+/** Marks responses that may be out of date. */
 function markStale(app: FastifyInstance): void {
   app.addHook<{ Querystring: { stale?: boolean } }>('preHandler', ({ query }, reply, done) => {
     if (query.stale === true) reply.header('quorate-stale', 'true')
@@ -231,7 +233,7 @@ function markStale(app: FastifyInstance): void {
 }
 
 /**
- * Answers 405 if a path has no route for the method. Call this before adding the routes, and the returned function
+ * Returns 405 if a path has no route for the method. Call this before adding the routes, and the returned function
  * after adding them.
  */
 function refuseOtherMethods(app: FastifyInstance): () => void {
@@ -257,13 +259,13 @@ function refuseOtherMethods(app: FastifyInstance): () => void {
 
 /**
  * How long idle connections stay open when the application closes, in milliseconds. A request may still be in flight on
- * such a connection. Without an answer, its client could not know whether the request was applied.
+ * such a connection. Without a response, its client could not know whether the request was applied.
  */
 const lingerMs = 100
 
 /**
- * When the application closes, answers its open requests for up to `deadlineMs`, and closes each connection once it is
- * idle. Node.js by itself would wait for clients that keep their connection open, or that do not read.
+ * When the application closes, completes its open requests for up to `deadlineMs`, and closes each connection once it
+ * is idle. Node.js alone would wait for clients that keep their connection open, or that do not read.
  */
 function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode, port: Port): void {
   const { server } = app
@@ -297,7 +299,7 @@ function closeConnectionsAtEnd(app: FastifyInstance, node: ServiceNode, port: Po
     if (isEnding) reply.header('connection', 'close')
     done(null, payload)
   })
-  // Event streams sent their headers before the shutdown began, so the hook above did not close their connections.
+  // Event streams sent their headers before the shutdown started, so the hook above did not close their connections.
   app.addHook('onResponse', (_request, _reply, done) => {
     if (hasLingered) setImmediate(closeIdle)
     done()

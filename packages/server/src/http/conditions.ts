@@ -31,7 +31,7 @@ export function conditionOf({
 }
 
 function versionOf(tag: string): number {
-  // A proxy that compresses answers, such as nginx, makes their tags weak. They still name the same version.
+  // A proxy that compresses responses, such as nginx, makes their tags weak. They still name the same version.
   const version = /^(?:W\/)?"(\d+)"$/.exec(tag)?.[1]
   if (Number.isSafeInteger(Number(version))) return Number(version)
   return refuse(`If-Match must be * or one version in quotes, such as "7" (got ${tag})`)

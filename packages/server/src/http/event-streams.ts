@@ -58,16 +58,16 @@ export class EventStreams {
         new RequestError(
           429,
           'too-many-streams',
-          `'${client}' already reads ${most} streams here. End one, or ask another node`,
+          `'${client}' already reads ${most} streams here. Close one, or ask another node`,
         ),
     )
   }
 
   /**
-   * Answers a request with server-sent events.
+   * Responds to a request with server-sent events.
    *
    * @param open returns the feed for this client. The feed must call `wake` when it has new events. `open` can
-   *   throw a `RequestError` to refuse the stream
+   *   throw a `RequestError` to reject the stream
    * @throws {RequestError} `too-many-streams`
    */
   send(
@@ -91,13 +91,13 @@ export class EventStreams {
       if (this.#hasEnded) stream.finish()
       return reply.headers(headers).send(stream)
     } catch (error) {
-      // `open` has refused the stream.
+      // `open` has rejected the stream.
       giveBack()
       throw error
     }
   }
 
-  /** Ends all streams after their clients have received what is buffered. Later streams end at once. */
+  /** Ends all streams after their clients have received what is buffered. Later streams end immediately. */
   end(): void {
     this.#hasEnded = true
     for (const stream of this.#open) stream.finish()

@@ -1,4 +1,4 @@
-// Turns errors into HTTP answers: a status, a code for programs, and a message for people.
+// Turns errors into HTTP responses: a status, a code for applications, and a message for people.
 
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
@@ -6,7 +6,7 @@ import { QuorateError, type QuorateErrorCode, Rejection } from '@quorate/core'
 import type { ConnectionError, FastifyError, FastifyInstance } from 'fastify'
 import type { CallRequest } from './read-requests.ts'
 
-/** A request that must be refused, with its HTTP status. */
+/** A request that must be rejected, with its HTTP status. */
 export class RequestError extends Error {
   override readonly name = 'RequestError'
   readonly status: number
@@ -133,7 +133,7 @@ const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'>
 
 function failureOf(error: FastifyError, request: CallRequest): Failure {
   const { code, message, statusCode } = Object(error) as FastifyError
-  // An earlier copy of a request with a key may have been applied through a node with another program.
+  // An earlier copy of a request with a key may have been applied through a node with another build.
   if (error instanceof ServiceBug) return bug(request, error, !('idempotency-key' in request.headers))
   if (error instanceof RequestError) {
     const { status, headers, details } = error
@@ -187,7 +187,8 @@ function ofFramework({ statusCode: status = 400, message }: FastifyError, bodyBy
       code: 'bad-request',
       message: 'Send JSON, with the header content-type: application/json',
     }
-  // The message begins with `body/` or `querystring/` and the path of the wrong field. Without a path, omit this prefix.
+  // The message starts with `body/` or `querystring/` and the path of the wrong field. Without a path, omit this
+  // prefix.
   return { status, code: 'bad-request', message: message.replaceAll(/(body|querystring)\/ /g, '') }
 }
 
@@ -196,7 +197,7 @@ const unparsable: { readonly [code: string]: readonly [status: number, message: 
   HPE_HEADER_OVERFLOW: [431, 'The headers are too long'],
 }
 
-/** Answers data that is not a complete HTTP request. Such data reaches neither hooks nor handlers. */
+/** Responds to data that is not a complete HTTP request. Such data reaches neither hooks nor handlers. */
 export function answerUnparsable(error: ConnectionError, socket: Socket, nodeid: number): void {
   const [status, message] = unparsable[error.code] ?? [400, 'This is not a valid HTTP request']
   const body = jsonLine({ error: { code: 'bad-request', message } })
@@ -222,12 +223,12 @@ function unavailable({ code, message, outcome = 'unapplied' }: QuorateError, has
 }
 
 const unknown =
-  'The group did not answer in time. The request may have been applied, or may be applied later. If it has an Idempotency-Key, send it again. Otherwise, check its effect first'
+  'The group did not respond in time. The request may have been applied, or may be applied later. If it has an Idempotency-Key, send it again. Otherwise, check its effect first'
 
 /** Messages for HTTP clients. The errors' own messages are for programmers. */
 const hints: { readonly [Code in QuorateErrorCode]?: string } = {
   NoQuorum:
-    'This node has no majority, so it cannot answer. Ask another node, or add ?stale=true to read the last state of this one',
+    'This node has no majority, so it cannot respond. Ask another node, or add ?stale=true to read the last state of this one',
   Deadline: 'This node was too slow, and nothing was done. Send the request again, or ask another node',
   Closed: 'This node is shutting down. Ask another node',
   Stopped: 'This node has stopped, and its log says why. Ask another node',
@@ -236,7 +237,7 @@ const hints: { readonly [Code in QuorateErrorCode]?: string } = {
 /** Returns JSON with a line feed at the end. Without it, a shell would print its prompt on the same line. */
 export const jsonLine = (body: object): string => `${JSON.stringify(body)}\n`
 
-/** Appends the line feed to all JSON answers of an application. */
+/** Appends the line feed to all JSON responses of an application. */
 export function endLines(app: FastifyInstance): void {
   app.addHook('onSend', (_, reply, payload, done) => {
     const isJson = `${reply.getHeader('content-type')}`.startsWith('application/json')

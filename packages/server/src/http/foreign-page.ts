@@ -16,7 +16,7 @@ export interface OwnNames {
   urls(): readonly string[]
 }
 
-/** Returns why a request must be refused, or `null` if it is allowed. */
+/** Returns why a request must be rejected, or `null` if it is allowed. */
 export function refusalOfForeignPage(
   { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
   names: OwnNames,

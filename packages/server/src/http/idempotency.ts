@@ -22,7 +22,7 @@ export const idempotencyHeaders = z.looseObject({
     .regex(/^\d{1,15}$/, 'must be a cluster time in whole milliseconds: see GET /time')
     .optional()
     .describe(
-      'Cluster time (see GET /time) after which the group refuses the command, at most a day ahead. The group then remembers the Idempotency-Key until 10 s after it',
+      'Cluster time (see GET /time) after which the group rejects the command, at most a day ahead. The group then remembers the Idempotency-Key until 10 s after it',
     ),
 })
 

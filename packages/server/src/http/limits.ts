@@ -7,7 +7,7 @@ import type { RequestError } from './failures.ts'
 /** Maximum size of a request's body, in bytes. */
 export const bodyBytesMax = 64 * 1024
 
-/** Highest `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s. */
+/** Maximum `holdMs` that a request may ask for, in milliseconds. nginx and other proxies give up after 60 s. */
 export const holdMsMax = 50_000
 
 /** After this many milliseconds, a search returns what it has found. The client can continue it with another request. */
@@ -24,7 +24,7 @@ export const httpLimits = z.object({
     .describe('How long a command or a read may take'),
   pollsPerClientMax: count(
     10_000,
-    'Requests of one client that may wait for delayed answers at the same time',
+    'Requests of one client that may wait for delayed responses at the same time',
   ),
   streamsPerClientMax: count(
     1_000,

@@ -47,7 +47,8 @@ export async function listenPrivately(server: Server, path: string): Promise<voi
   }
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject)
-    // `listen` creates the file at once. A later chmod(2) would be too late, because other users could connect before.
+    // `listen` creates the file immediately. A later chmod(2) would be too late, because other users could connect
+    // before.
     const mask = process.umask(0o177)
     server.listen(path, resolve)
     process.umask(mask)

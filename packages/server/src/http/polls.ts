@@ -1,4 +1,4 @@
-// Requests with delayed answers (long polls). They are answered when there is news, when their time is over, or when
+// Requests with delayed responses (long polls). They are resolved when there is news, when their time is over, or when
 // the node shuts down.
 
 import { QuorateError } from '@quorate/core'
@@ -37,10 +37,10 @@ export class Polls {
   }
 
   /**
-   * Delays an answer for up to `holdMs`. If this node has no majority after that time, the request waits up to
+   * Delays a response for up to `holdMs`. If this node has no majority after that time, the request waits up to
    * `deadlineMs` longer for a majority. Returns the result of `act`.
    *
-   * @param act waits for news, and returns the answer. When the signal fires, it must stop waiting
+   * @param act waits for news, and returns the response. When the signal fires, it must stop waiting
    * @throws {RequestError} `too-many-polls`
    * @throws {QuorateError} this node has lost its majority meanwhile. The outcome of a POST is then `unknown`
    */
@@ -87,12 +87,12 @@ export class Polls {
     throw new QuorateError(code, message, { outcome: method === 'POST' ? 'unknown' : 'unapplied' })
   }
 
-  /** Answers all waiting requests with this error. */
+  /** Fails all waiting requests with this error. */
   fail(error: QuorateError): void {
     for (const controller of this.#open) controller.abort(error)
   }
 
-  /** Answers all waiting requests. Later requests are answered at once. */
+  /** Responds to all waiting requests. Later requests are resolved immediately. */
   end(): void {
     this.#hasEnded = true
     for (const controller of this.#open) controller.abort()

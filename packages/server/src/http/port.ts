@@ -1,5 +1,5 @@
 // The TCP port of a node. It accepts connections, takes off their TLS, and hands them to the server of their protocol.
-// That server does not listen itself. So the port can begin to use TLS, or move to other addresses, while it is in use.
+// That server does not listen itself. So the port can start to use TLS, or move to other addresses, while it is in use.
 
 import { constants } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -10,9 +10,9 @@ import type { TlsPair } from '../tls/files.ts'
 import { isLoopback, listen } from './listen.ts'
 
 export interface PortLimits {
-  /** Further connections are closed at once. */
+  /** Further connections are closed immediately. */
   readonly connectionsMax: number
-  /** Highest number of connections whose protocol is not known yet, because they are silent or in their handshake. */
+  /** Maximum number of connections whose protocol is not known yet, because they are silent or in their handshake. */
   readonly arrivalsMax: number
   /** Time after which such a connection is closed, in milliseconds. */
   readonly arrivalMs: number
@@ -25,10 +25,10 @@ export function readPortLimits(): PortLimits {
   return { connectionsMax, arrivalsMax: Math.min(1_024, connectionsMax / 2), arrivalMs: 10_000 }
 }
 
-/** First byte of a TLS connection. No request in plain text begins with it. */
+/** First byte of a TLS connection. No request in plain text starts with it. */
 const handshakeByte = 0x16
 
-/** A client of HTTP/2 begins with these bytes, also within TLS. No request of HTTP/1 does. */
+/** A client of HTTP/2 starts with these bytes, also within TLS. No request of HTTP/1 does. */
 const http2Start = Buffer.from('PRI')
 
 /** Reads the first bytes of a connection, which tell its protocol, and puts them back. The socket is then paused. */
@@ -109,8 +109,8 @@ export class Port {
   /**
    * Sets the certificate for new connections. `null` switches TLS off.
    *
-   * @param clientsCa the authority whose client certificates the port asks for. Clients need not send one, and browsers
-   *   ask their user only if they have one of this authority
+   * @param clientsCa the CA whose client certificates the port asks for. Clients need not send one, and browsers
+   *   ask their user only if they have one of this CA
    */
   secure(pair: TlsPair | null, clientsCa?: string): void {
     this.#tls =
@@ -121,7 +121,7 @@ export class Port {
           ...(clientsCa !== undefined && { ca: clientsCa, requestCert: true, rejectUnauthorized: false }),
           // In this order, browsers and curl get HTTP/1.1. Clients of gRPC offer only HTTP/2.
           ALPNProtocols: ['http/1.1', 'h2'],
-          // A connection keeps the client certificate with which it began.
+          // A connection keeps the client certificate with which it started.
           secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
         },
         (socket) => this.#serve(socket, socket.alpnProtocol === 'h2'),
@@ -133,7 +133,7 @@ export class Port {
     for (const { socket } of this.#arrivals.values()) socket.destroy()
   }
 
-  /** Stops listening at once. Resolves when all connections have closed. */
+  /** Stops listening immediately. Resolves when all connections have closed. */
   close(): Promise<void> {
     this.#closed ??= new Promise((resolve) => this.#server.close(() => resolve()))
     return this.#closed

@@ -1,5 +1,5 @@
 // Reads the path, query and body of a request. A route receives exactly what the client meant, or the request is
-// refused.
+// rejected.
 
 import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/base'
 import type { FastifyContextConfig, FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
@@ -19,7 +19,7 @@ export interface CallRequest
 export function readRequests(app: FastifyInstance): void {
   app.setValidatorCompiler(compileValidator)
   addJsonParser(app, plainJson)
-  // Routes that declare no query parameters refuse all. Public routes accept them, because monitors may add some.
+  // Routes that declare no query parameters reject all. Public routes accept them, because monitors may add some.
   app.addHook('onRoute', ({ schema, config }) => {
     if (schema !== undefined && config?.role !== null) schema.querystring ??= strict({})
   })
@@ -51,7 +51,7 @@ function fillInNames(request: FastifyRequest): void {
   else query.name = names.length === 1 ? names[0] : names
 }
 
-/** Refuses a query that cannot be decoded. Fastify would pass its escapes on as text. */
+/** Rejects a query that cannot be decoded. Fastify would pass its escapes on as text. */
 function checkEncoding(url: string): void {
   const start = url.indexOf('?')
   if (start === -1 || !url.includes('%', start)) return
@@ -63,7 +63,7 @@ function checkEncoding(url: string): void {
     }
 }
 
-/** Validates with zod. Also refuses an empty parameter that zod has turned into 0: a script's variable may be unset. */
+/** Validates with zod. Also rejects an empty parameter that zod has turned into 0: a script's variable may be unset. */
 const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
   const validate = validatorCompiler(route)
   if (route.httpPart === 'body') return validate

@@ -11,7 +11,7 @@ import type { ZodTypeProvider } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import { holdMsMax } from './limits.ts'
 
-/** The fastify application. It derives the types of requests and answers from their zod schemas. */
+/** The fastify application. It derives the types of requests and responses from their zod schemas. */
 export type Routes = FastifyInstance<
   RawServerDefault,
   RawRequestDefaultExpression,
@@ -20,7 +20,7 @@ export type Routes = FastifyInstance<
   ZodTypeProvider
 >
 
-/** An object that refuses unknown parameters. Otherwise a misspelt one would silently do nothing. */
+/** An object that rejects unknown parameters. Otherwise a misspelt one would silently do nothing. */
 export const strict = <Shape extends z.core.$ZodLooseShape>(
   shape: Shape,
 ): z.ZodObject<Shape, z.core.$strict> => z.strictObject(shape, { error: unknownKeys })
@@ -31,15 +31,15 @@ function unknownKeys(issue: z.core.$ZodRawIssue): string | undefined {
   return `unknown parameter ${issue.keys.join(', ')}${known.length === 0 ? '' : `; known parameters: ${known.join(', ')}`}`
 }
 
-/** The query of a read that may be answered from this node's own state: see `ServiceNode.look`. */
+/** The query of a read that may be served from this node's own state: see `ServiceNode.look`. */
 export const stale = strict({
   stale: z
     .stringbool()
     .default(false)
-    .describe('true: this node answers from its own state, which may be out of date'),
+    .describe('true: this node responds from its own state, which may be out of date'),
 })
 
-/** The query of a request whose answer may be delayed: see `Polls.hold`. */
+/** The query of a request whose response may be delayed: see `Polls.hold`. */
 export const hold = strict({
   holdMs: z.coerce
     .number()
@@ -47,7 +47,7 @@ export const hold = strict({
     .min(0)
     .max(holdMsMax)
     .default(0)
-    .describe('How long the answer may be delayed while there is no news, in milliseconds'),
+    .describe('How long the response may be delayed while there is no news, in milliseconds'),
 })
 
 const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.string() }) })
@@ -55,8 +55,8 @@ const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.s
 /** The errors of a route. Each route adds them to its `response`. */
 export const failures = { default: failure } as const
 
-/** The answer of a route that returns server-sent events: see `EventStreams.send`. */
+/** The response of a route that returns server-sent events: see `EventStreams.send`. */
 export const events = { content: { 'text/event-stream': { schema: z.any() } } } as const
 
-/** An answer without a body. */
+/** A response without a body. */
 export const nothing = z.undefined().describe('Done')

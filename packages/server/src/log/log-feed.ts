@@ -10,7 +10,7 @@ import { recordsOf } from './records.ts'
 const pauseMs = 250
 
 /**
- * An event begins with the newest entries of a batch. Once it has this many records, the older entries of the batch are
+ * An event starts with the newest entries of a batch. Once it has this many records, the older entries of the batch are
  * left out.
  */
 const recordsMax = 50
@@ -34,7 +34,7 @@ export class LogFeed {
   }
 
   /**
-   * Returns the events of one stream: the entries applied from now on. The first event comes at once, even without
+   * Returns the events of one stream: the entries applied from now on. The first event comes immediately, even without
    * records.
    */
   follow(wake: () => void): EventFeed {

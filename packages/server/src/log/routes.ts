@@ -36,7 +36,7 @@ const tooManySearches = (name: string, most: number): RequestError =>
   new RequestError(
     429,
     'too-many-searches',
-    `'${name}' already runs ${most} searches here. Wait until one has ended`,
+    `'${name}' already runs ${most} searches here. Wait until one has finished`,
   )
 
 export function logRoutes(app: Routes, node: ServiceNode): void {

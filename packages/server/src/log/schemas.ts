@@ -1,4 +1,4 @@
-// The answers of /log.
+// The responses of /log.
 
 import { z } from 'zod'
 
@@ -7,7 +7,7 @@ const index = z.int().min(0)
 const logRecord = z
   .object({
     index: index.describe('Index of the log entry'),
-    place: z.int().describe('Position within the entry, beginning with 0'),
+    place: z.int().describe('Position within the entry, starting with 0'),
     timeMs: z.number().describe('Time of day in the group, in milliseconds since 1970'),
     kind: z.enum(['command', 'timer', 'effect', 'membership', 'upgrade']),
     node: z

@@ -33,7 +33,7 @@ function childOf(part: unknown, name: string): unknown {
   return nothing
 }
 
-/** Describes a part, and up to `limit` of the parts in it, beginning after the name `after`. */
+/** Describes a part, and up to `limit` of the parts in it, starting after the name `after`. */
 export function describePart(
   part: unknown,
   after: string | undefined,

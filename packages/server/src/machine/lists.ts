@@ -1,5 +1,5 @@
 // Searches in the tables, timers and effects of a machine. The node does nothing else meanwhile, so each search is
-// limited in its work and in the size of its answer.
+// limited in its work and in the size of its response.
 
 import type { EffectInfo, MachineList, TableRow, TimerInfo } from '@quorate/client'
 import type { IndexKey, Replica, Table } from '@quorate/core'
@@ -8,7 +8,7 @@ import { asJson } from '@quorate/core/tools'
 export interface Search {
   /** Empty selects everything. */
   readonly search: string
-  /** Highest number of items. */
+  /** Maximum number of items. */
   readonly limit: number
 }
 
@@ -16,12 +16,12 @@ export type AnyTable = Table<unknown, Record<string, IndexKey>>
 
 /** Values and inputs are shortened to about this many characters. */
 const lengthMax = 2_000
-/** Highest number of timers or effects that a search looks at. */
+/** Maximum number of timers or effects that a search looks at. */
 const examinedMax = 50_000
 /** A search ends once it has decoded this many bytes of inputs. */
 const decodedBytesMax = 1_000_000
 
-/** Returns the rows whose key begins with `search`. With an index, its keys count instead: see `findByIndex`. */
+/** Returns the rows whose key starts with `search`. With an index, its keys count instead: see `findByIndex`. */
 export function listRows(
   table: AnyTable,
   { index, search, limit }: Search & { readonly index?: string | undefined },
@@ -41,7 +41,7 @@ const showRows = (rows: ReadonlyMap<string, unknown>, isCut: boolean): MachineLi
   isCut,
 })
 
-/** Yields the rows with a number or boolean that equals `search`, and then those with a text that begins with it. */
+/** Yields the rows with a number or boolean that equals `search`, and then those with a string that starts with it. */
 function* findByIndex(table: AnyTable, index: string, search: string): Iterable<readonly [string, unknown]> {
   if (search === '') return yield* table.where(index, {})
   if (/^-?\d+$/.test(search)) yield* table.where(index, BigInt(search))

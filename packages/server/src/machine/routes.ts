@@ -1,4 +1,4 @@
-// GET /machine: the present state of any machine, with its timers and effects. Only operators see values, as in /log,
+// GET /machine: the current state of any machine, with its timers and effects. Only operators see values, as in /log,
 // because the service's own routes may keep some of them from other roles.
 
 import type { MachineShapes } from '@quorate/client'
@@ -25,7 +25,7 @@ const searching = (meaning: string) =>
     limit: z.coerce.number().int().min(1).max(200).default(100),
   })
 
-/** @param machine the newest version that this program has */
+/** @param machine the newest version that this build has */
 export function machineRoutes(app: Routes, node: ServiceNode, machine: Machine): void {
   const look = async <T>(query: z.output<typeof ofService>, select: (replica: Replica) => T): Promise<T> => {
     const answer = (): T => select(findService(node.replica, machine, query.service))
@@ -74,7 +74,7 @@ export function machineRoutes(app: Routes, node: ServiceNode, machine: Machine):
     {
       schema: {
         summary: 'Searches a table by key, or by an index',
-        querystring: searching('Only rows whose key, or key in the index, begins with this text').extend({
+        querystring: searching('Only rows whose key, or key in the index, starts with this text').extend({
           table: name.describe('Name of a field of the state'),
           index: name.optional().describe('Search and sort by this index. A number must match exactly'),
         }),
@@ -102,7 +102,7 @@ export function machineRoutes(app: Routes, node: ServiceNode, machine: Machine):
     '/machine/effects',
     {
       schema: {
-        summary: 'Lists the effects that have not ended, with their attempts and last errors',
+        summary: 'Lists the effects that have not finished, with their attempts and last errors',
         querystring: searching('Only effects whose key contains this text'),
         response: { 200: effectList, ...failures },
       },

@@ -1,4 +1,4 @@
-// The answers of /machine.
+// The responses of /machine.
 
 import { z } from 'zod'
 
@@ -73,7 +73,7 @@ const effect = z
     name: z.string(),
     input: shortened,
     labels: z.array(z.string()).readonly().describe('Labels that a node needs to perform the effect'),
-    attempt: z.int().describe('Number of the present or last attempt; 0 before the first'),
+    attempt: z.int().describe('Number of the current or last attempt; 0 before the first'),
     node: z.int().nullable().describe('Node that performs it; `null` while it waits'),
     dueMs: z
       .number()

@@ -14,7 +14,7 @@ export function monitoringRoutes(app: Routes, node: ServiceNode): void {
     '/healthz',
     {
       schema: {
-        summary: 'Performs a linearizable read to check that the group answers',
+        summary: 'Performs a linearizable read to check that the group responds',
         response: { 200: z.object({ healthy: z.literal(true) }), ...failures },
       },
       ...allow(null),

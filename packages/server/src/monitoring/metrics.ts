@@ -45,11 +45,11 @@ export function measure(
     draining: ['1 if this node takes no new work', () => Number(replica.status.drainingUntil !== null)],
     voters: ['Nodes that vote', () => replica.status.voters.nodeids.length],
     voters_present: ['Voters whose service this node reaches', () => countPresentVoters(replica)],
-    lease_seconds: ['Default lifetime of a lease', () => replica.status.leaseMs / 1000],
+    lease_seconds: ['Default TTL of a lease', () => replica.status.leaseMs / 1000],
     applied_index: ['Index of the last applied entry', () => replica.status.applied],
-    open_commands: ['Commands of this node without an answer', () => replica.status.pending.commands],
-    open_reads: ['Reads of this node without an answer', () => replica.status.pending.reads],
-    polls: ['Long polls of this node without an answer', () => polls.count],
+    open_commands: ['Commands of this node without a response', () => replica.status.pending.commands],
+    open_reads: ['Reads of this node without a response', () => replica.status.pending.reads],
+    polls: ['Long polls of this node without a response', () => polls.count],
   })
   measureProblems(metrics, listProblems)
 }
@@ -58,7 +58,10 @@ function countPresentVoters({ status: { voters, members } }: Replica): number {
   return voters.nodeids.filter((voter) => members.some(({ nodeid }) => nodeid === voter)).length
 }
 
-/** Counts the events of a replica. Call it as soon as the replica is open, because its first transfer begins at once. */
+/**
+ * Counts the events of a replica. Call it as soon as the replica is open, because its first transfer starts
+ * immediately.
+ */
 export function countEvents(registry: Registry, replica: Replica): void {
   const add = (name: string, help: string, labelNames: readonly string[] = []): Counter =>
     new Counter({ name: `quorate_${name}_total`, help, labelNames, registers: [registry] })
@@ -71,7 +74,7 @@ export function countEvents(registry: Registry, replica: Replica): void {
     lastRing = ring
   })
 
-  const epochs = add('epochs', 'Epochs that this node has begun, each after a round')
+  const epochs = add('epochs', 'Epochs that this node has started, each after a round')
   replica.on('epoch', () => epochs.inc())
 
   const transfers = add('transfers', 'Transfers with which this node has caught up', ['content'])
@@ -89,7 +92,9 @@ export function countEvents(registry: Registry, replica: Replica): void {
   replica.on('diverged', () => divergences.inc())
 }
 
-/** Measures the syncs of a storage. The metric stays empty if there is no storage, or if it reports no syncs. */
+/**
+ * Measures the syncs of a storage backend. The metric stays empty if there is no storage, or if it reports no syncs.
+ */
 export function measureSyncs(registry: Registry, storage: Partial<Pick<FileStorage, 'onSync'>> = {}): void {
   const syncs = new Histogram({
     name: 'quorate_disk_sync_duration_seconds',
@@ -120,7 +125,7 @@ export type ObserveRequest = (method: string, route: string, status: number, dur
 export function measureRequests(app: FastifyInstance, registry: Registry): ObserveRequest {
   const requests = new Histogram({
     name: 'quorate_request_duration_seconds',
-    help: 'Time to answer a request, including the wait of a long poll',
+    help: 'Time to respond to a request, including the wait of a long poll',
     labelNames: ['method', 'route', 'status'],
     // The highest ones are for long polls.
     buckets: [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30, 60],

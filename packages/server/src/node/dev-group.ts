@@ -138,7 +138,7 @@ export class DevGroup<M extends Machine> {
   }
 
   async close(): Promise<void> {
-    // Answer all open requests before any replica closes: an answer may need the other replicas.
+    // Respond to all open requests before any replica closes: a response may need the other replicas.
     await Promise.all(this.nodes.map(({ app }) => app.close()))
     await Promise.all(this.nodes.map((node) => node.close()))
     this.#open.clear()

@@ -41,7 +41,7 @@ import { type Closable, Majority, ServiceNode } from './service-node.ts'
 export interface Service<M extends Machine> {
   readonly machine: M
   readonly routes: ServiceRoutes<M>
-  /** Version of the program, for /status. */
+  /** Version of the build, for /status. */
   readonly version?: string
   /** Kinds of names to which an identity can be restricted by prefixes, such as `keys`. Default: none. */
   readonly prefixKinds?: readonly string[]
@@ -93,19 +93,19 @@ export interface OpenNode<M extends Machine> {
   /** The events of /timeline. */
   readonly timeline: Pick<Timeline, 'since'>
   /**
-   * Starts to answer clients. Returns the URL.
+   * Starts to serve clients. Returns the URL.
    *
    * @param host address to listen on. Default: 127.0.0.1, and all addresses while the group has TLS enabled, unless the
    *   node is `insecure`
    * @throws {Error} the port is in use, or `host` is not a local address
    */
   listen(port: number, host?: string): Promise<string>
-  /** Answers all waiting requests, and then closes the replica. */
+  /** Responds to all waiting requests, and then closes the replica. */
   close(): Promise<void>
 }
 
 /**
- * Opens a node. Call `listen` to let it answer clients.
+ * Opens a node. Call `listen` to let it serve clients.
  *
  * @throws {QuorateError} `Aborted`: the signal fired before the replica was open; or another error of `openReplica`
  */

@@ -69,13 +69,13 @@ export interface SharedConfig<State, Schema extends z.ZodObject> {
 
 type PreviousNode<Previous> = Previous extends Machine ? ServiceNode<Previous> : undefined
 
-/** One node of a service: its replica, and what its routes need to answer requests. */
+/** One node of a service: its replica, and what its routes need to handle requests. */
 export class ServiceNode<M extends Machine = Machine> {
   readonly replica: Replica<M>
   readonly nodeid: number
   /** The identities of the group's clients. */
   readonly identities: Identities
-  /** Requests with delayed answers. */
+  /** Requests with delayed responses. */
   readonly polls: Polls
   readonly streams: EventStreams
   /** Remote procedure calls. To speak gRPC, set `calls.served`. */
@@ -83,7 +83,7 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Metrics of this node: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry
   readonly #host: NodeHost
-  /** Begins the names of the service's settings. It is empty, or the name of a part with a dot. */
+  /** Starts the names of the service's settings. It is empty, or the name of a part with a dot. */
   readonly #prefix: string
 
   constructor(replica: Replica<M>, host: NodeHost, prefix: string) {
@@ -104,7 +104,7 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.replica.state
   }
 
-  /** The group as this node sees it: the answer of /status, without the names of effects. */
+  /** The group as this node sees it: the response of /status, without the names of effects. */
   get status(): Status {
     return this.#host.status()
   }
@@ -133,7 +133,7 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Submits commands. A command fails if there is no answer within `limits.deadlineMs`.
+   * Submits commands. A command fails if there is no response within `limits.deadlineMs`.
    *
    * @throws {QuorateError} `NoQuorum`: this node has had no majority for longer than `limits.deadlineMs`
    */
@@ -144,7 +144,7 @@ export class ServiceNode<M extends Machine = Machine> {
   /**
    * Like `submit`, for the one command that a request stands for. If the request has an `Idempotency-Key`, the command
    * is applied only once, and each copy of the request gets its outcome. So the command's input must follow from the
-   * request alone, and the route's answer from the command's outcome. Give the route the schema `idempotencyHeaders`.
+   * request alone, and the route's response from the command's outcome. Give the route the schema `idempotencyHeaders`.
    *
    * @param request `null` submits the command without a key
    * @param caller becomes `ctx.caller` in the reducer. Default: none
@@ -258,8 +258,8 @@ export class ServiceNode<M extends Machine = Machine> {
 
   /**
    * Declares settings of the group, which reducers may read. A change on any node becomes the group's. A setting is
-   * called `NAME`, or `PART.NAME` in a part. By default, its key in Corosync's map begins with `quorate.GROUP.` Call this
-   * while the routes are added.
+   * called `NAME`, or `PART.NAME` in a part. By default, its key in Corosync's map starts with `quorate.GROUP.` Call
+   * this while the routes are added.
    *
    * @throws {TypeError} the schema cannot describe settings, or a name is in use
    */
@@ -280,8 +280,8 @@ export class ServiceNode<M extends Machine = Machine> {
 }
 
 /**
- * Refuses requests while this node has no majority. Whenever a node joins or leaves, the majority is missing for a
- * moment. So requests are refused only after `patienceMs`.
+ * Rejects requests while this node has no majority. Whenever a node joins or leaves, the majority is missing for a
+ * moment. So requests are rejected only after `patienceMs`.
  */
 export class Majority {
   readonly #replica: Replica
@@ -289,7 +289,7 @@ export class Majority {
   #timer: NodeJS.Timeout | null = null
   #isLost = false
 
-  /** @param lost called when `check` begins to throw, so that waiting requests can be answered with the error */
+  /** @param lost called when `check` starts to throw, so that waiting requests can fail with the error */
   constructor(replica: Replica, patienceMs: () => number, lost: (error: QuorateError) => void) {
     this.#replica = replica
     const lose = (): void => {

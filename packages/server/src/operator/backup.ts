@@ -18,7 +18,7 @@ const tooMany = (name: string, most: number): RequestError =>
   new RequestError(
     429,
     'too-many-backups',
-    `${name} already reads ${most} backups from this node. Wait until one has ended, or ask another node`,
+    `${name} already reads ${most} backups from this node. Wait until one has finished, or ask another node`,
   )
 
 export function backupRoute(app: Routes, node: ServiceNode): void {
@@ -45,7 +45,7 @@ export function backupRoute(app: Routes, node: ServiceNode): void {
       })
       const blocks = Readable.from(encodeBackup(stored), { objectMode: false }).once('close', giveBack)
       finished(reply.raw, () => blocks.destroy())
-      // Once the answer has begun, the client sees only that its connection closes.
+      // Once the response has started, the client sees only that its connection closes.
       blocks.once('error', (err) => log.error({ err }, 'A backup has failed'))
       return reply.type(backupType).header('cache-control', 'no-store').send(blocks)
     },

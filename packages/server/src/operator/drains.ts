@@ -85,7 +85,7 @@ const namedMax = 10
  * Lets the work of a node finish before the node stops. Returns after `timeoutMs` at the latest, or when `hurry` fires.
  * The drain ends with the next start.
  *
- * @throws {QuorateError} the replica has stopped by itself
+ * @throws {QuorateError} the replica has stopped on its own
  */
 export async function drainBeforeStop(
   replica: Replica,
@@ -100,7 +100,7 @@ export async function drainBeforeStop(
   let logged = ''
   const timer = setInterval(() => {
     const text = work()
-    if (text !== logged && text !== '') log.info(`This node stops once its work has ended: ${text}`)
+    if (text !== logged && text !== '') log.info(`This node stops once its work has finished: ${text}`)
     logged = text
   }, logEveryMs)
   try {

@@ -8,11 +8,11 @@ import { describeObstacle as describe, type Obstacle, type Replica, type Replica
 /** A problem, without the fields that say where it is and how bad. */
 export type Finding = Pick<Problem, 'code' | 'message' | 'remedy'>
 
-/** Joins the cause and the remedy. The text has no full stop at its end. */
+/** Joins the cause and the hint. The text has no full stop at its end. */
 export const describeFinding = ({ message, remedy }: Finding): string => `${message}. ${remedy}`
 
 /**
- * Says why a replica cannot answer, and what to do. For a replica that is part of a majority, it says why a read may
+ * Says why a replica cannot respond, and what to do. For a replica that is part of a majority, it says why a read may
  * have timed out.
  */
 export function explainOutage(status: ReplicaStatus): Finding {
@@ -20,13 +20,13 @@ export function explainOutage(status: ReplicaStatus): Finding {
   if (ended !== null)
     return {
       code: ended.code,
-      message: `This replica has ended: ${ended.message}`,
+      message: `This replica has stopped: ${ended.message}`,
       remedy: 'Restart the service',
     }
   if (primary)
     return {
       code: 'no-answer',
-      message: 'This replica is part of a majority, but gets no answer from it',
+      message: 'This replica is part of a majority, but gets no response from it',
       remedy:
         'Wait: either a node has just died, which Corosync notices after its token timeout, or the group is overloaded',
     }
@@ -61,9 +61,9 @@ function explainRound({ members, voters }: ReplicaStatus): Finding {
   const without = missing.length === 0 ? '' : ` without ${nameNodes(missing)}`
   return {
     code: 'no-quorum',
-    message: `Nothing can be committed here: the round of ${nameNodes(present)}${without} has not ended yet`,
+    message: `Nothing can be committed here: the round of ${nameNodes(present)}${without} has not finished yet`,
     remedy:
-      'Wait: a round stands still while Corosync excludes a dead host. If this lasts, look for a node whose process or disk hangs',
+      'Wait: a round stalls while Corosync excludes a dead host. If this lasts, look for a node whose process or disk hangs',
   }
 }
 

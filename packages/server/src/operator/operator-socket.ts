@@ -1,5 +1,5 @@
 // The operator's socket. It is a file that only root and the user of the service can open, so everybody who uses it
-// counts as an operator. It answers the same requests as the port, and also POST /force, which lets a group continue
+// counts as an operator. It serves the same requests as the port, and also POST /force, which lets a group continue
 // without nodes that are lost for good. Other clients must not be able to do that.
 
 import { createServer } from 'node:net'
@@ -17,7 +17,7 @@ import { describeObstacle, whyNot } from './operator-messages.ts'
 const deadlineMs = 10_000
 
 /**
- * Lets an application also answer requests at the socket file `path`, until the returned object is disposed.
+ * Lets an application also serve requests at the socket file `path`, until the returned object is disposed.
  *
  * @throws {Error} as `listenPrivately`
  */
@@ -49,7 +49,7 @@ export function forceRoute(app: Routes, replica: Replica, findMajority: () => Pr
     '/force',
     {
       schema: {
-        summary: "Continues without nodes that are lost for good. Only the operator's socket answers this",
+        summary: "Continues without nodes that are lost for good. Only the operator's socket serves this",
         body: strict({
           missing: nodeids.optional().describe('All voters that are lost'),
           voters: nodeids.optional().describe('Nodes that vote from now on. Default: the same as before'),
@@ -74,7 +74,7 @@ export function forceRoute(app: Routes, replica: Replica, findMajority: () => Pr
 }
 
 const onlySocket =
-  "Only the operator's socket answers POST /force. Run `quorate force` on the host of this node"
+  "Only the operator's socket serves POST /force. Run `quorate force` on the host of this node"
 
 /**
  * Time that `force` waits if the replica reports the same kind of obstacle as before the order. That report may come
@@ -97,7 +97,7 @@ export async function force(
   deadlineMs: number,
 ): Promise<Pick<ReplicaStatus, 'primary' | 'members' | 'voters'>> {
   if (replica.status.members.length === 0) throw new RequestError(503, ...whyNot(replica.status))
-  // With a majority, no order is suggested: the replica refuses one that is needless.
+  // With a majority, no order is suggested: the replica rejects one that is needless.
   if (!replica.status.primary) refuseHopeless(order, replica.status)
   const { generation: before } = replica.status
   const obstacle = await firstOutcome(replica, order, deadlineMs)
@@ -109,7 +109,7 @@ export async function force(
 }
 
 /**
- * Refuses an order that cannot work, and suggests one that can.
+ * Rejects an order that cannot work, and suggests one that can.
  *
  * @throws {RequestError} `no-quorum`
  */
@@ -136,11 +136,11 @@ const needless =
   'Nothing is forced, because the group has a majority. To change its voters, see `quorate members --help`'
 
 const instead =
-  'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a group of their own, and then give the following order'
+  'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a separate group, and then give the following order'
 
 /**
- * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch begins, or a round
- * has carried it out or refused it (R5.30). If the group still has no majority after that, the operator must send the
+ * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch starts, or a round
+ * has carried it out or rejected it (R5.30). If the group still has no majority after that, the operator must send the
  * order again (docs/protocol.md, section 16).
  */
 const undecidedMessage = (deadlineMs: number): string =>

@@ -50,7 +50,7 @@ export async function servePlayground(options: PlaygroundOptions): Promise<void>
     playground = new Playground(await options.openStage(pageUrl), tour, signal)
     await playground.stage.addToken(token)
     const urls = listUrls(playground)
-    for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} answers at ${url}`)
+    for (const [place, url] of urls.entries()) log.info(`Node ${place + 1} listens on ${url}`)
     const commands = examples?.(urls, token) ?? []
     if (commands.length > 0)
       log.info(`Try these commands in another terminal:\n\n  ${commands.join('\n  ')}\n`)

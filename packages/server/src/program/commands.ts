@@ -1,4 +1,4 @@
-// The commands that the programs of all services have. This file is an entry point of its own, because loading the rest
+// The commands that the CLIs of all services have. This file is a separate entry point, because loading the rest
 // of the server would make each command of the shell slow.
 
 import { type Shell, tokenCommands } from '../access/commands.ts'
@@ -13,7 +13,7 @@ export { listSettings } from '../settings/commands.ts'
 export { showStatus, stateText, statusCommand } from '../status/commands.ts'
 export type { Shell }
 
-/** Adds the commands `config`, `token`, `page` and `tls` to a program. */
+/** Adds the commands `config`, `token`, `page` and `tls` to a CLI. */
 export function accessCommands(program: Command, shell: Shell): void {
   configCommands(program, shell)
   tokenCommands(program, shell)

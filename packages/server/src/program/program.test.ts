@@ -47,7 +47,7 @@ test('--dev runs three nodes without Corosync, and answers waiting clients when 
   const child = start('--dev', '--port', '0')
   const urls: string[] = []
   for await (const line of createInterface(child.stdout)) {
-    const [, url] = / answers at (.*)/.exec(line) ?? []
+    const [, url] = / listens on (.*)/.exec(line) ?? []
     if (url !== undefined && urls.push(url) === 3) break
   }
   const headers = { 'content-type': 'application/json' }
@@ -71,7 +71,7 @@ test('--dev prints a token that proves who the client is, and routes get the opt
   let printed = ''
   for await (const line of createInterface(child.stdout)) {
     printed += line
-    ;[, url, token] = /Node 1 answers at ([^[]+).*#token=(\w+) in a browser/.exec(printed) ?? []
+    ;[, url, token] = /Node 1 listens on ([^[]+).*#token=(\w+) in a browser/.exec(printed) ?? []
     if (token !== undefined) break
   }
   match(printed, `curl -H "authorization: Bearer ${token}" ${url}/greeting`)
@@ -90,7 +90,7 @@ test('--dev prints a token that proves who the client is, and routes get the opt
 test('--dev stops its nodes and exits if its start fails after they are open', async () => {
   const [code, output] = await run('--dev', '--port', '0', '--greeting', 'fail')
   is(code, 1)
-  match(output, /Node 3 answers at .*The examples have failed/s)
+  match(output, /Node 3 listens on .*The examples have failed/s)
 })
 
 test('a replica that stops while the program is still starting makes the program fail', async () => {

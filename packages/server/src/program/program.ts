@@ -1,4 +1,4 @@
-// The program of a service: one node on this host's Corosync, or three nodes in one process for development.
+// The binary of a service: one node on this host's Corosync, or three nodes in one process for development.
 
 import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
@@ -40,7 +40,7 @@ export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Se
   readonly routes: (
     ...args: [...Parameters<ServiceRoutes<M>>, options: Own & Pick<Options, 'dev' | 'port'>]
   ) => void | Promise<void>
-  /** Name of the program. */
+  /** Name of the binary. */
   readonly name: string
   /** Purpose of the service, for `--help`. */
   readonly description: string
@@ -48,7 +48,7 @@ export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Se
   readonly port: number
   /** Port of the direct channel between the nodes, unless `--direct-port` names another. Default: any free port. */
   readonly directPort?: number
-  /** Group of replicas, unless `--group` names another. Default: the name of the program. */
+  /** Group of replicas, unless `--group` names another. Default: the name of the binary. */
   readonly group?: string
   /** Prefix of the keys in Corosync's map, unless `--config-prefix` names another. Default: `quorate.GROUP.` */
   readonly configPrefix?: string
@@ -88,13 +88,14 @@ interface Options extends DevOption {
 }
 
 /**
- * Runs the program of a service with the arguments of this process: a node, or a verb such as `call`, `watch` or `token`.
+ * Runs the binary of a service with the arguments of this process: a node, or a verb such as `call`, `watch` or
+ * `token`.
  *
  * ```ts
  * await serve(defineService({ machine, commands: { add: 'client' } }), { port: 8085 })
  * ```
  *
- * @param program by default, the program has the name of the machine, and listens on port 8080
+ * @param program by default, the binary has the name of the machine, and listens on port 8080
  */
 export function serve<M extends Machine>(
   service: Service<M> & DefinedService,
@@ -107,8 +108,8 @@ export function serve<M extends Machine>(
 }
 
 /**
- * Creates a command that runs a node, with all its options. Use it instead of `serve` if the service has options of its
- * own, or is part of a larger program. Run it with `main`.
+ * Creates a command that runs a node, with all its options. Use it instead of `serve` if the service has its own
+ * options, or is part of a larger application. Run it with `main`.
  */
 export function serveCommand<M extends Machine, Own = object>(service: ServiceProgram<M, Own>): Command {
   const program = createProgram(
@@ -162,12 +163,12 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
     )
     .option(
       '--tls-cert <file>',
-      'certificate from your own authority in PEM, instead of one from "tls enable"; read again at SIGHUP',
+      'certificate from your own CA in PEM, instead of one from "tls enable"; read again at SIGHUP',
     )
     .option('--tls-key <file>', 'key of the certificate')
     .option(
       '--operator <path>',
-      'create a socket file that answers all requests without a token. Only root and the user of the service can open it (default: /run/GROUP/operator; none with --insecure)',
+      'create a socket file that serves all requests without a token. Only root and the user of the service can open it (default: /run/GROUP/operator; none with --insecure)',
     )
     .option(
       '--config-prefix <prefix>',
@@ -178,7 +179,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       program
         .createOption(
           '--drain-timeout <duration>',
-          'after SIGTERM, let running work finish for up to this long; a second signal ends the wait',
+          'after SIGTERM, let running work finish for up to this long; a second signal cancels the wait',
         )
         .argParser(duration)
         .default(60_000, '1m'),
@@ -284,7 +285,7 @@ async function runOne<M extends Machine>(
     const url = await node.listen(port, host)
     await using _ = operator === undefined ? null : await openOperatorSocket(node.app, operator)
     const socket = operator === undefined ? '' : `; operator socket: ${operator}`
-    log.info(`Node ${node.service.nodeid} answers at ${url}${socket}`)
+    log.info(`Node ${node.service.nodeid} listens on ${url}${socket}`)
     const systemd = notifySystemd(node.replica)
     await untilEnd(node.replica, interrupted)
     await drainBeforeStop(node.replica, { timeoutMs: drainTimeout, hurry: interruption(sameSignalMs) }, log)
@@ -367,7 +368,7 @@ const sameSignalMs = 500
 
 /**
  * Returns an `AbortSignal` that fires at the first SIGTERM or SIGINT. Later signals have no effect: npm, timeout(1) and
- * a terminal may each send the same signal, and the second must not kill a program that is shutting down.
+ * a terminal may each send the same signal, and the second must not kill a process that is shutting down.
  *
  * @param afterMs signals within this time from now are ignored
  */
@@ -382,9 +383,9 @@ export function interruption(afterMs: number = 0): AbortSignal {
 }
 
 /**
- * Resolves when the signal fires, or at once if it fired while the node was starting.
+ * Resolves when the signal fires, or immediately if it fired while the node was starting.
  *
- * @throws {QuorateError} the replica has stopped by itself
+ * @throws {QuorateError} the replica has stopped on its own
  */
 export async function untilEnd(
   replica: Pick<Replica, 'on' | 'status'>,

@@ -1,5 +1,5 @@
 // Remote procedure calls, as a service defines them. grpc.ts serves them over HTTP/2. A service can also offer the same
-// methods in routes of its own, with `Calls.begin`.
+// methods in its own routes, with `Calls.begin`.
 
 import type { Identity } from '@quorate/client'
 import { QuorateError } from '@quorate/core'
@@ -90,7 +90,7 @@ export type RpcMethod<Request = never, Response = object> = {
   encode(response: Response): Uint8Array
 } & (
   | { answer(request: Request, call: RpcCall): RpcAnswer<Response> | Promise<RpcAnswer<Response>> }
-  /** The node takes the next answer only when the client can receive it, and in the client's turn. */
+  /** The node takes the next response only when the client can receive it, and in the client's turn. */
   | { stream(requests: AsyncIterable<Request>, call: RpcCall): AsyncIterable<Response> }
 )
 
@@ -135,7 +135,7 @@ export class Calls {
     )
   }
 
-  /** @param onHold called when the call has begun to count as one of the client's streams */
+  /** @param onHold called when the call has started to count as one of the client's streams */
   begin(request: AuditedRequest, onHold?: () => void): OpenCall {
     const { identity } = request
     let held: { readonly controller: AbortController; readonly giveBack: () => void } | null = null
@@ -192,4 +192,4 @@ export class Calls {
   }
 }
 
-const cancelled = (): RpcError => new RpcError('cancelled', 'The client has ended the call')
+const cancelled = (): RpcError => new RpcError('cancelled', 'The client has cancelled the call')

@@ -1,5 +1,5 @@
 // The messages of one gRPC call. Each is a flag for compression, four bytes of length, and its content. The status of
-// the call follows the last answer, in the trailers.
+// the call follows the last response, in the trailers.
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Backlog, Holder } from '../bounds/backlog.ts'
@@ -11,7 +11,10 @@ const headBytes = 5
 /** Memory of a call, apart from its headers and messages. A client can open a thousand with a few bytes each. */
 const callBytes = 8 * 1024
 
-/** A connection reads longer requests one after the other. Otherwise, a few dozen at once would exceed the backlog. */
+/**
+ * A connection reads longer requests one after the other. Otherwise, a few dozen concurrent ones would exceed the
+ * backlog.
+ */
 const longBytes = 4 * partLength
 
 /** The connection of a call. */
@@ -24,7 +27,9 @@ interface Shared {
 const never = Number.POSITIVE_INFINITY
 
 export class Exchange implements Holder {
-  /** Time since which the client owes the rest of a request, or has not read an answer. Infinite if it owes nothing. */
+  /**
+   * Time since which the client owes the rest of a request, or has not read a response. Infinite if it owes nothing.
+   */
   stalledSinceMs = never
   /** See `Responder`. The flow control of HTTP/2 shows the progress of each part. */
   readonly stalledMs = 1_000
@@ -135,7 +140,7 @@ export class Exchange implements Holder {
     }
   }
 
-  /** Ends the call with success, perhaps after a last answer. */
+  /** Ends the call with success, perhaps after a last response. */
   async finish(message: Uint8Array | null): Promise<void> {
     const isShort = message !== null && message.length < partLength
     if (message !== null && !isShort) await this.write(message)
@@ -155,7 +160,7 @@ export class Exchange implements Holder {
     this.#end()
   }
 
-  /** True while the call can send answers. */
+  /** True while the call can send responses. */
   get isOpen(): boolean {
     return !this.isOver && !this.#stream.destroyed && !this.#stream.closed && this.#trailers === null
   }

@@ -1,7 +1,7 @@
 // gRPC over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
 //
 // The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's turn, and the
-// bytes that it keeps count in the node's backlog. `node:http2` needs half the processor time of a gRPC library.
+// bytes that it keeps count in the node's backlog. `node:http2` needs half the CPU time of a gRPC library.
 
 import type { ServerHttp2Stream } from 'node:http2'
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
@@ -51,7 +51,7 @@ export class GrpcServer {
   readonly #options: GrpcOptions
   readonly #server = createServer({
     settings: { maxConcurrentStreams: callsMax.unknown, maxHeaderListSize: 16 * 1024 },
-    // In megabytes. With the default of 10, one unread answer makes good calls fail. The backlog is our limit.
+    // In megabytes. With the default of 10, one unread response makes good calls fail. The backlog is our limit.
     maxSessionMemory: 4_096,
   })
   readonly #connections = new Set<Connection>()
@@ -210,7 +210,9 @@ export class GrpcServer {
     return [method, call]
   }
 
-  /** Each call counts as refused until it has an identity. So many calls at once need a connection that has had one. */
+  /**
+   * Each call counts as rejected until it has an identity. So many concurrent calls need a connection that has had one.
+   */
   #noteRefusal(connection: Connection): void {
     connection.refusals += 1
     if (connection.refusals > refusalsMax + (connection.isKnown ? callsMax.known : 0))

@@ -1,4 +1,4 @@
-// The command `config`, for `quorate` and for the program of every other service.
+// The command `config`, for `quorate` and for the CLI of every other service.
 
 import { describeSource, type Setting } from '@quorate/client'
 import { type Nodes, type Request, resultOf } from '@quorate/client/base'
@@ -6,8 +6,8 @@ import type { Shell } from '../access/commands.ts'
 import { type Command, ProgramError, plain, table, UsageError } from '../command-line/index.ts'
 
 const notes = `
-A setting of the group changes on all nodes at once, and outlasts restarts. A setting of one node changes on the
-node that answers, until its Corosync restarts: choose the node with --url, and keep the value in corosync.conf.`
+A setting of the group changes on all nodes immediately, and survives restarts. A setting of one node changes on the
+node that responds, until its Corosync restarts: choose the node with --url, and keep the value in corosync.conf.`
 
 const nameHelp = 'name of the setting, as in "config ls"'
 const staleHelp = 'show what the node last knew, even if it has no majority'
@@ -21,14 +21,14 @@ export function configCommands(program: Command, shell: Shell): void {
   group
     .command('ls')
     .description('list the settings with their values and meanings')
-    .argument('[prefix]', 'list only the names that begin with this, such as "locks."', '')
+    .argument('[prefix]', 'list only the names that start with this, such as "locks."', '')
     .option('--changed', 'list only the settings that were set')
     .option('--stale', staleHelp)
     .option('--json', 'print the settings as a JSON array')
     .action((prefix, { changed, stale, json }, self) =>
       shell.withNodes(self, async (nodes) => {
         const fitting = await listSettings(nodes, prefix, stale)
-        if (fitting.length === 0) throw new ProgramError(3, `No setting begins with '${prefix}'`)
+        if (fitting.length === 0) throw new ProgramError(3, `No setting starts with '${prefix}'`)
         const shown = fitting.filter(
           ({ source, refusal }) => !changed || source !== 'default' || refusal !== null,
         )
@@ -81,11 +81,11 @@ export function configCommands(program: Command, shell: Shell): void {
   for (const each of group.commands) shell.addConnectionOptions(each)
 
   function warnOfRefusal({ refusal }: Setting): void {
-    if (refusal !== null) shell.problem(plain(`This node refuses a value in its map. ${refusal}`))
+    if (refusal !== null) shell.problem(plain(`This node rejects a value in its map. ${refusal}`))
   }
 }
 
-/** Returns the settings whose names begin with `prefix`. @throws {ServiceError} no node answers, or it refuses */
+/** Returns the settings whose names start with `prefix`. @throws {ServiceError} no node responds, or it rejects */
 export async function listSettings(nodes: Nodes, prefix: string, stale = false): Promise<Setting[]> {
   const path = `/settings?prefix=${encodeURIComponent(prefix)}&stale=${stale}`
   return resultOf(await nodes.ask(() => ({ method: 'GET', path })))

@@ -22,7 +22,7 @@ const types: readonly unknown[] = ['integer', 'number', 'boolean', 'string'] sat
 /**
  * Returns the properties of a schema by name.
  *
- * @param prefix begins the names in error messages
+ * @param prefix starts the names in error messages
  * @throws {TypeError} a property cannot be a setting; the message says why
  */
 export function listFields(prefix: string, schema: z.ZodObject, scope: Setting['scope']): Map<string, Field> {
@@ -75,7 +75,7 @@ export function readValue(schema: z.core.$ZodType, given: SettingValue): Reading
 export const readSetting = (name: string, field: Field, given: SettingValue): Reading =>
   readValue(field.schema, (isNumber(field) ? parseUnit(name, given) : undefined) ?? given)
 
-/** Returns the reason why a schema refuses values that are valid one by one; `null` if it accepts them. */
+/** Returns the reason why a schema rejects values that are valid one by one; `null` if it accepts them. */
 export const findConflict = (schema: z.ZodObject, values: object): string | null =>
   schema.safeParse(values).error?.issues[0]?.message ?? null
 

@@ -35,7 +35,7 @@ type Changes = ReadonlyMap<string, SettingValue | undefined>
 
 /** A value in the map that is not used. It stays there until somebody changes the setting. */
 interface Refusal extends ConfigProblem {
-  /** The setting's note at the time of the refusal. */
+  /** The setting's note at the time of the rejection. */
   readonly note: Note | undefined
 }
 
@@ -53,7 +53,7 @@ export class GroupSection implements Section, KeyFollower {
   readonly #closing = new AbortController()
   readonly #ends: readonly (() => void)[]
   readonly #refusals = new Map<string, Refusal>()
-  /** Changes of the map that the group has not answered yet, oldest first. */
+  /** Changes of the map that the group has not responded to yet, oldest first. */
   readonly #inFlight = new Set<Changes>()
   /** Settles when all changes of the map so far have been passed on. */
   #lastChange: Promise<void> = Promise.resolve()
@@ -61,10 +61,10 @@ export class GroupSection implements Section, KeyFollower {
   #atStart: Changes | null = null
   /** The values when this replica was last up to date; `null` before the first time. */
   #known: Values | null = null
-  /** True while the group runs another version of the machine, whose state this program cannot read. */
+  /** True while the group runs another version of the machine, whose state this build cannot read. */
   #isOtherVersion = false
 
-  /** @param prefix begins the names of the settings. It is empty, or ends with a dot */
+  /** @param prefix starts the names of the settings. It is empty, or ends with a dot */
   constructor(host: SettingsHost, prefix: string, schema: z.ZodObject, values: GroupValues) {
     this.#host = host
     this.#prefix = prefix
@@ -81,7 +81,7 @@ export class GroupSection implements Section, KeyFollower {
     ]
   }
 
-  /** True until the group has had the chance to take the values with which this node's map began. */
+  /** True until the group has had the chance to take the values with which this node's map started. */
   get isStarting(): boolean {
     return this.#known === null || this.#atStart !== null
   }
@@ -140,7 +140,7 @@ export class GroupSection implements Section, KeyFollower {
     for (const end of this.#ends) end()
   }
 
-  /** Waits for the group, however long that takes. The write-back begins afterwards. */
+  /** Waits for the group, however long that takes. The write-back starts afterwards. */
   async #compareStart(): Promise<void> {
     const { signal } = this.#closing
     while (this.#atStart !== null && !this.#hasEnded) {
@@ -152,7 +152,7 @@ export class GroupSection implements Section, KeyFollower {
         found = this.#atStart
         await this.#offer(found, group)
       } catch (error) {
-        // The replica reports by itself why it cannot commit.
+        // The replica reports itself why it cannot commit.
         if (error instanceof QuorateError && !isFault(error)) {
           this.#isOtherVersion = error.code === 'VersionTooOld' || error.code === 'VersionTooNew'
           await pause(retryMs, signal)
@@ -323,7 +323,7 @@ export class GroupSection implements Section, KeyFollower {
     const { description, type, default: initial } = this.#fields.get(property) as Field
     const last = this.#findNote(property)
     const value = (this.#isOtherVersion ? last?.value : this.#values.peek()[property]) ?? null
-    // A program can also change the value by submitting the machine's command itself.
+    // A application can also change the value by submitting the machine's command itself.
     const note = last?.value === value ? last : undefined
     return {
       name: this.#prefix + property,

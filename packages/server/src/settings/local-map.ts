@@ -28,7 +28,7 @@ export interface KeyFollower {
 /** For each key, the hashes of the values that corosync.conf may have had at the last reload; `null` if unknown. */
 const fileValues = z.record(z.string(), z.array(z.string()).nullable())
 
-/** Highest number of possible values that are remembered for one key. */
+/** Maximum number of possible values that are remembered for one key. */
 const fileValuesMax = 4
 
 const hash = (value: CmapValue): string =>
@@ -61,7 +61,7 @@ export class LocalMap {
   readonly prefix: string
   readonly #entries = new Map<string, CmapValue>()
   readonly #followers: KeyFollower[] = []
-  /** Key under which `#inFile` is kept. It outlasts a restart of the service, and ends with the daemon. */
+  /** Key under which `#inFile` is kept. It survives a restart of the service, and ends with the daemon. */
   readonly #inFileKey: string
   #inFile: z.infer<typeof fileValues> = {}
   #tracking: Tracking | undefined
@@ -151,7 +151,7 @@ export class LocalMap {
     this.#writing = { key, value }
     try {
       await (value === undefined ? source.delete(key) : source.set(key, value.type, value.value))
-      // A map reports earlier changes before it answers a call. A later report is somebody else's change.
+      // A map reports earlier changes before it responds to a call. A later report is somebody else's change.
       if (this.#writing !== null) await source.entries(key)
     } finally {
       this.#writing = null
@@ -167,7 +167,7 @@ export class LocalMap {
   }
 
   #notify(cause: 'set' | 'reload', differences: CmapChanges['differences']): void {
-    // Two programs with the same prefix would otherwise overwrite each other's `#inFileKey` without end.
+    // Two processes with the same prefix would otherwise overwrite each other's `#inFileKey` without end.
     const foreign = differences
       .filter(({ key, value }) => !this.#takeOwn(key, value) && key !== this.#inFileKey)
       .map(({ key }) => key)

@@ -22,7 +22,7 @@ export interface NodeValues {
 /** Stands for any name of a record's entry. */
 const anyEntry = '*'
 
-/** Characters of a key in Corosync's map, without the dot, which would begin another level. */
+/** Characters of a key in Corosync's map, without the dot, which would start another level. */
 const entryName = /^[\w/:-]{1,100}$/
 
 export class NodeSection implements Section {
@@ -33,7 +33,7 @@ export class NodeSection implements Section {
   readonly #values: NodeValues
   #recorded: ReadonlyMap<string, SettingValue | null>
 
-  /** @param prefix begins the names of the settings. It is empty, or ends with a dot */
+  /** @param prefix starts the names of the settings. It is empty, or ends with a dot */
   constructor(host: SettingsHost, prefix: string, schema: z.ZodObject, values: NodeValues) {
     this.#host = host
     this.#prefix = prefix

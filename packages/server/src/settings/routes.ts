@@ -85,7 +85,7 @@ export function settingRoutes(app: Routes, node: ServiceNode): void {
       schema: {
         summary: 'Lists the settings of the group and of this node',
         querystring: stale.extend({
-          prefix: z.string().default('').describe('Lists only the names that begin with this'),
+          prefix: z.string().default('').describe('Lists only the names that start with this'),
         }),
         response: { 200: z.array(setting), ...failures },
       },

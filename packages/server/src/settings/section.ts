@@ -32,7 +32,7 @@ export interface Section {
    *
    * @param value `undefined` restores the default
    * @param by name of the identity
-   * @throws {RequestError} `bad-request`: the value is refused
+   * @throws {RequestError} `bad-request`: the value is rejected
    */
   change(name: string, value: SettingValue | undefined, by: string): Promise<void>
   close(): unknown

@@ -298,7 +298,7 @@ test('requests change the settings of one node, and bad ones change nothing', as
     match(`${answer.error?.message}`, message)
   }
   equal(group.node(2).replica.state.changes, [])
-  not.match(group.lines.join('\n'), /refused/)
+  not.match(group.lines.join('\n'), /rejected/)
 })
 
 test('an upgraded node shows the values of the group, and writes them back after the switch', async () => {

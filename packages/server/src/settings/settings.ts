@@ -21,7 +21,7 @@ import { describeBounds } from './replica.ts'
 import type { Section, SettingsHost } from './section.ts'
 import { withUnits } from './units.ts'
 
-/** Each `prefix` begins the names of the settings, as in `locks.`. It is empty, or ends with a dot. */
+/** Each `prefix` starts the names of the settings, as in `locks.`. It is empty, or ends with a dot. */
 export class Settings {
   readonly #host: SettingsHost
   readonly #sections: Section[] = []
@@ -41,7 +41,7 @@ export class Settings {
     )
   }
 
-  /** Returns the refused values as items for the list of problems. */
+  /** Returns the rejected values as items for the list of problems. */
   findProblems(): FoundProblem[] {
     return this.#problems.map((problem) => {
       const { key } = problem
@@ -141,7 +141,7 @@ export class Settings {
     return () => (section.isStarting ? null : (peek() as z.output<Schema>))
   }
 
-  /** Begins to exchange the group's settings with the map. Call it after all of them have been declared. */
+  /** Starts to exchange the group's settings with the map. Call it after all of them have been declared. */
   start(): void {
     this.#hasStarted = true
     const check = (): void => this.#recordRefusals()
@@ -174,7 +174,7 @@ export class Settings {
    *
    * @param value `undefined` restores the default
    * @param by name of the identity
-   * @throws {RequestError} `not-found`; `bad-request`: the value is refused; `read-only`: the node's map is a file
+   * @throws {RequestError} `not-found`; `bad-request`: the value is rejected; `read-only`: the node's map is a file
    * @throws {QuorateError} the setting belongs to the group, which cannot commit
    */
   async change(name: string, value: SettingValue | undefined, by: string): Promise<Setting> {
@@ -211,7 +211,7 @@ export class Settings {
     return this.#sections.some((other) => other !== section && other.find(name) !== undefined)
   }
 
-  /** Records the problems that are new. A section of the group records the refusals of its own keys. */
+  /** Records the problems that are new. A section of the group records the rejections of its keys. */
   #recordRefusals(): void {
     if (!this.#hasStarted) return
     const groupKeys = this.#groupSections.flatMap(({ keys }) => keys)
@@ -219,7 +219,7 @@ export class Settings {
     this.#recorded = this.#problems.filter(({ key }) => !groupKeys.includes(key))
     for (const problem of this.#recorded) {
       if (before.some((other) => isDeepStrictEqual(other, problem))) continue
-      const message = `A value in this node's map is refused: ${describeProblems([problem])}`
+      const message = `A value in this node's map is rejected: ${describeProblems([problem])}`
       this.#host.record('warn', message, { key: problem.key })
     }
   }

@@ -16,7 +16,7 @@ export function statusCommand(program: Command, shell: Shell): void {
 /** Lets a command print the group's status, and fail if something is wrong with the group. */
 export function showStatus(command: Command, shell: Shell, textOf: (status: Status) => string): void {
   shell.addConnectionOptions(
-    command.option('--json', 'print the answer of GET /status').action(({ json }, self) =>
+    command.option('--json', 'print the response of GET /status').action(({ json }, self) =>
       shell.withNodes(self, async (nodes) => {
         const status = await askAll(nodes, shell)
         const parts = [standingText(status), textOf(status), ...problemsText(status)]

@@ -43,7 +43,7 @@ export class GroupStatus {
   readonly #applied: number[] = []
   /** Functions that notify the event streams of a new status. */
   readonly #subscribers = new Set<() => void>()
-  /** The present status as an event, which streams share. The key stands for the prefixes of an identity. */
+  /** The current status as an event, which streams share. The key stands for the prefixes of an identity. */
   readonly #texts = new Map<string, string>()
   readonly #timeline: Timeline
   readonly #blocked = new BlockedNodes()
@@ -51,8 +51,8 @@ export class GroupStatus {
   #ends: readonly (() => void)[] = []
 
   /**
-   * @param version version of the program; `null` if it is unknown
-   * @param listNodes returns the present node list, which is empty if the node follows none
+   * @param version version of the build; `null` if it is unknown
+   * @param listNodes returns the current node list, which is empty if the node follows none
    */
   constructor(
     replica: Replica,
@@ -79,7 +79,7 @@ export class GroupStatus {
   async open(transport: Transport): Promise<void> {
     await this.#reports.join(transport, this.#replica.status.group)
     const timer = setInterval(() => this.#tick(), intervalMs)
-    // The other nodes learn at once whether this one can commit.
+    // The other nodes learn immediately whether this one can commit.
     const send = (): void => this.#reports.send()
     this.#ends = [
       () => clearInterval(timer),
@@ -98,7 +98,7 @@ export class GroupStatus {
     await this.#reports.close()
   }
 
-  /** Returns the present status. The keys of effects may contain names, so an identity with prefixes sees none. */
+  /** Returns the current status. The keys of effects may contain names, so an identity with prefixes sees none. */
   show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
     const { self, group, nowMs, primary, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
     const voting = [...voters.nodeids, ...(voters.next ?? [])]
@@ -160,7 +160,7 @@ export class GroupStatus {
     return this.url === null ? this.#reports.urls : [this.url, ...this.#reports.urls]
   }
 
-  /** Returns the events of one stream: the status at once, and then each second. */
+  /** Returns the events of one stream: the status immediately, and then each second. */
   follow(identity: Identity, wake: () => void): EventFeed {
     let isNew = true
     const notify = (): void => {

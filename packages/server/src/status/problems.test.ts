@@ -10,7 +10,7 @@ import { Timeline } from './timeline.ts'
 const failing = (name: string): FoundProblem => ({
   code: 'failing',
   message: `${name} fails`,
-  remedy: 'Mend it',
+  remedy: 'Fix it',
   subject: { kind: 'jobs', name },
 })
 
@@ -36,7 +36,7 @@ test('a problem that lasts is recorded once at its start, and once at its end', 
   names = []
   equal(check(false), ['a fails'], 'A node without a majority has no newer state')
   equal(check(), [])
-  equal(events(), ['a fails. Mend it', 'This has ended: a fails'])
+  equal(events(), ['a fails. Fix it', 'Resolved: a fails'])
 })
 
 test('an identity with prefixes sees only the problems of its own names', () => {

@@ -16,7 +16,7 @@ export interface FoundProblem extends Finding {
   readonly subject?: { readonly kind: string; readonly name: string }
 }
 
-/** Returns the present problems. Only the first ten are listed, and up to 100 others are counted. */
+/** Returns the current problems. Only the first ten are listed, and up to 100 others are counted. */
 export type FindProblems = () => Iterable<FoundProblem>
 
 export interface ProblemOptions {
@@ -30,7 +30,7 @@ export interface ProblemOptions {
 /**
  * Returns the problem `KIND-full` if a quota is reached, and `KIND-nearly-full` from 90 % on.
  *
- * @param title begins the message, such as `The store`
+ * @param title starts the message, such as `The store`
  */
 export function checkQuota(
   kind: string,
@@ -97,7 +97,7 @@ export class Problems {
     }
   }
 
-  /** Records the problems that have begun or ended since the last call. */
+  /** Records the problems that have started or ended since the last call. */
   recordChanges({ problems }: Pick<Status, 'problems'>): void {
     const ofNodes = problems.filter(
       ({ node, isCritical, code }) => (node !== null || isCritical) && !reportedOtherwise.test(code),
@@ -113,7 +113,7 @@ export class Problems {
     }
     for (const [key, { problem, checks }] of before)
       if (checks >= checksMin && !this.#known.has(key))
-        this.#record('info', `This has ended: ${problem.message}`, problem)
+        this.#record('info', `Resolved: ${problem.message}`, problem)
   }
 
   #record(level: 'info' | 'warn', message: string, { code, node, subject }: Problem): void {
@@ -137,7 +137,7 @@ function collect(find: FindProblems): FoundProblem[] {
     if (next === undefined) return all
     const count = more.length + 1
     const message = `${count === countedMax ? 'At least ' : ''}${count} more problems of this kind are not listed`
-    return [...all, { code: next.code, message, remedy: 'Mend the listed ones first' }]
+    return [...all, { code: next.code, message, remedy: 'Fix the listed ones first' }]
   } catch (error) {
     // During an upgrade, the state does not have the version that the service expects.
     if (error instanceof QuorateError) return []

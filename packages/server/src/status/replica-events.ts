@@ -86,8 +86,8 @@ function followViews(replica: Replica): (view: ReplicaEventMap['view']) => Itera
 
 function describeEpoch(epoch: ReplicaEventMap['epoch']): NewEvent {
   const { ballot, coordinator, nodeids, base, roundMs, isForced } = epoch
-  const round = `Node ${coordinator} has ended ${isForced ? 'a forced' : 'a'} round in ${roundMs} ms`
-  const message = `${round}: epoch ${ballot} of ${nameNodes(nodeids)} begins after entry ${base}`
+  const round = `Node ${coordinator} has finished ${isForced ? 'a forced' : 'a'} round in ${roundMs} ms`
+  const message = `${round}: epoch ${ballot} of ${nameNodes(nodeids)} starts after entry ${base}`
   return { ...info('round', message, epoch), level: isForced ? 'warn' : 'info' }
 }
 

@@ -1,4 +1,4 @@
-// Reports that the nodes of a group send each other. Reports have a process group of their own, so they arrive even
+// Reports that the nodes of a group send each other. Reports have their own process group, so they arrive even
 // without a majority, and delay no command.
 
 import type { NodeReport } from '@quorate/client'
@@ -65,7 +65,7 @@ export class Reports {
   #unshared: NewEvent | null = null
 
   /**
-   * @param own returns the present report of this node
+   * @param own returns the current report of this node
    * @param shared receives the events that other nodes share
    */
   constructor(own: () => Omit<Report, 'reaches'>, shared: (event: NewEvent) => void = () => {}) {
@@ -84,8 +84,8 @@ export class Reports {
   }
 
   /**
-   * For about how long Corosync has delivered nothing, in milliseconds; 0 if it has answered the last report. A pause of
-   * this process before that report does not count, because Corosync had nothing to answer.
+   * For about how long Corosync has delivered nothing, in milliseconds; 0 if it has delivered the last report. A pause
+   * of this process before that report does not count, because Corosync had nothing to deliver.
    */
   get quietMs(): number {
     return this.#unansweredMs === null ? 0 : performance.now() - this.#unansweredMs + intervalMs

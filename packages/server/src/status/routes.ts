@@ -25,7 +25,7 @@ export function statusRoutes(app: Routes, node: ServiceNode, group: GroupStatus,
     '/status/events',
     {
       schema: {
-        summary: 'Sends the status at once and then each second, as events named `status`',
+        summary: 'Sends the status immediately and then each second, as events named `status`',
         response: { 200: events, ...failures },
       },
       ...allow('reader', 'scoped'),

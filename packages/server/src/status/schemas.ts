@@ -1,18 +1,18 @@
-// The answers of /status, and the reports between nodes.
+// The responses of /status, and the reports between nodes.
 
 import { z } from 'zod'
 
 const standing = z
   .object({
     ok: z.boolean(),
-    code: z.string().describe('Kind of the problem, for programs; `ok` if there is none'),
+    code: z.string().describe('Kind of the problem, for applications; `ok` if there is none'),
     message: z.string().describe('The problem, and what to do about it'),
   })
   .meta({ title: 'Standing', description: 'The worst problem that a node knows of, in one line' })
 
 const problem = z
   .object({
-    code: z.string().describe('Kind of the problem, for programs, such as `job-failing`'),
+    code: z.string().describe('Kind of the problem, for applications, such as `job-failing`'),
     message: z.string().describe('The cause, without a full stop at the end'),
     remedy: z.string().describe('The action that fixes the problem, without a full stop at the end'),
     node: z.int().nullable().describe('The node that has the problem; `null` if it concerns the whole group'),
@@ -30,19 +30,19 @@ const nodeids = z.array(z.int()).readonly()
 const count = z.number().min(0)
 const index = z.int().min(0)
 
-/** Highest time that a `Date` can show, in milliseconds since 1970. */
+/** Latest time that a `Date` can show, in milliseconds since 1970. */
 const dateMsMax = 8.64e15
 
 const latency = z.object({ p50: count, p99: count })
 
-/** Report of a node to the others. Give each new field a default, because older programs do not send it. */
+/** Report of a node to the others. Give each new field a default, because older builds do not send it. */
 export const report = z.object({
   name: z.string().nullable().describe('Host name'),
   url: z
     .url({ protocol: /^https?$/ })
     .nullable()
     .describe('URL of the node for clients on other hosts; `null` if they cannot reach it'),
-  version: z.string().nullable().describe('Version of the program'),
+  version: z.string().nullable().describe('Version of the build'),
   role: z
     .enum(['voter', 'standby', 'learner'])
     .describe('A standby has all data, and can be added to the voters. A learner never votes'),
@@ -67,12 +67,12 @@ export const report = z.object({
   stored: index
     .nullable()
     .describe('Entries up to this index are on the disk of the node; `null` without storage'),
-  machineVersion: count.describe('Version of the replicated machine in the program'),
+  machineVersion: count.describe('Version of the replicated machine in the build'),
   commitsPerSecond: count.describe('Commands applied in the last second'),
   latencyMs: latency
     .nullable()
     .describe('Recent latency of the commands submitted at this node, including those that failed'),
-  openCommands: count.describe('Commands submitted at this node that have no answer yet'),
+  openCommands: count.describe('Commands submitted at this node that have no response yet'),
   memoryBytes: count.describe('Memory of the process'),
   startedMs: count.max(dateMsMax).describe('Start of the process, in milliseconds since 1970'),
 })
@@ -114,15 +114,15 @@ const nodeReport = z
 
 export const status = z
   .object({
-    node: z.int().describe('Id of the node that answers'),
+    node: z.int().describe('Id of the node that responds'),
     group: z.string(),
     services: z
       .array(z.string())
       .readonly()
       .describe('Parts of the replicated machine, such as `locks` and `store`'),
-    timeMs: count.describe('Time of this answer, in milliseconds since 1970'),
+    timeMs: count.describe('Time of this response, in milliseconds since 1970'),
     clusterTimeMs: count.describe(
-      'Cluster time of this answer. It determines when leases end, and differs from `timeMs` after clocks were set',
+      'Cluster time of this response. It determines when leases expire, and differs from `timeMs` after clocks were set',
     ),
     standing,
     problems: z.array(problem).readonly().describe('Everything that needs attention, the worst first'),
@@ -133,9 +133,7 @@ export const status = z
       next: nodeids.nullable().describe('The new voters while the voters change; otherwise `null`'),
     }),
     leader: z.int().nullable().describe('Id of the node that leads; `null` if there is none'),
-    leaseMs: count.describe(
-      "Default lifetime of a lease, such as a lock session. It follows Corosync's timeouts",
-    ),
+    leaseMs: count.describe("Default TTL of a lease, such as a lock session. It follows Corosync's timeouts"),
     ring: z
       .object({ id: z.string(), nodeids })
       .nullable()
@@ -166,7 +164,7 @@ export const groupEvent = z
     message: z.string(),
     facts: z
       .record(z.string(), z.unknown())
-      .describe('The values in the message, for programs. They depend on the kind'),
+      .describe('The values in the message, for applications. They depend on the kind'),
   })
   .meta({
     title: 'GroupEvent',

@@ -9,7 +9,7 @@ export const lagMs = 5_000
 
 const lagText = `${lagMs / 1000} s`
 
-/** Each node sends a report each second. If Corosync delivers none for this long, its ring stands still. */
+/** Each node sends a report each second. If Corosync delivers none for this long, its ring is stalled. */
 const stalledMs = 2_000
 
 const critical = (node: number | null, finding: Finding): Problem => ({ ...finding, node, isCritical: true })
@@ -36,13 +36,13 @@ export function* findNodeProblems(status: ReplicaStatus, appliedBefore: number):
     yield own(
       'slow-consumer',
       `Process ${pid} (${name}) does not read its messages, which fill the RAM of this node`,
-      'End it',
+      'Stop it',
     )
   if (divergences > 0)
     yield own(
       'diverged',
       `The state has differed from that of the majority, and was replaced. Number of times since the service started: ${divergences}`,
-      'Look for a bug in the program, and restart the service',
+      'Look for a bug in the application, and restart the service',
     )
   if (!hasWrongClock) return
   const remedy = 'Synchronize it with NTP. If it is right, correct the clocks of the other hosts'
@@ -102,7 +102,7 @@ export function findGroupProblems(
   const own = nodes.find(({ node }) => node === self)
   const isBlocked = own !== undefined && own.state !== 'ready'
   const isStalled = ring !== null && quietMs > stalledMs
-  // While the ring stands still, all nodes seem silent. Without a majority, this node's own problem names the missing.
+  // While the ring is stalled, all nodes seem silent. Without a majority, this node's own problem names the missing.
   const silent = nodes.filter(
     ({ role, state }) => role === 'voter' && state === 'silent' && !isStalled && !isBlocked,
   )
@@ -156,7 +156,7 @@ const describeLag = ({ node }: NodeReport): Problem =>
   critical(node, {
     code: 'lagging',
     message: `Node ${node} lags by more than ${lagText}`,
-    remedy: 'Check its processor and its network',
+    remedy: 'Check its CPU and its network',
   })
 
 function findDifferentLists(heard: readonly NodeReport[]): Problem[] {

@@ -26,7 +26,7 @@ const operatorKinds = ['effect', 'warning']
 export class Timeline {
   readonly #log: FastifyBaseLogger | null
   readonly #byKind = new Map<string, GroupEvent[]>()
-  /** Number of events in the present period of `rate`, by kind. */
+  /** Number of events in the current period of `rate`, by kind. */
   readonly #counts = new Map<string, number>()
   readonly #subscribers = new Set<() => void>()
   readonly #timer = setInterval(() => this.#endPeriod(), rate.perMs).unref()
@@ -50,7 +50,7 @@ export class Timeline {
       .sort((a, b) => a.id - b.id)
   }
 
-  /** Returns the events of one stream: the kept ones at once, even if there are none, and then new ones. */
+  /** Returns the events of one stream: the kept ones immediately, even if there are none, and then new ones. */
   follow(role: Identity['role'], wake: () => void): EventFeed {
     let seen: number | undefined
     this.#subscribers.add(wake)
@@ -89,6 +89,6 @@ export class Timeline {
   }
 }
 
-/** Bounds a text that may come from a client or a job. */
+/** Bounds a message that may come from a client or a job. */
 export const shorten = (text: string): string =>
   text.length <= messageLengthMax ? text : `${text.slice(0, messageLengthMax)}…`

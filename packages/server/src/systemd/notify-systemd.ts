@@ -39,9 +39,10 @@ const busyUsecMax = 600_000_000
  * - `WATCHDOG=1` twice in each `WatchdogSec=` of the unit, if that is set
  *
  * The watchdog messages come from the event loop, so systemd ends a process whose event loop is blocked. The messages
- * also end when the replica has stopped by itself, since the service is useless without it. Until the replica is ready,
- * each message extends the start timeout. Without this, systemd would end the service on the first host to boot, while
- * it waits for a majority. A migration or the restoring of a snapshot may block the event loop for up to ten minutes.
+ * also end when the replica has stopped on its own, since the service is useless without it. Until the replica is
+ * ready, each message extends the start timeout. Without this, systemd would end the service on the first host to boot,
+ * while it waits for a majority. A migration or the restoring of a snapshot may block the event loop for up to ten
+ * minutes.
  *
  * Outside of a unit with `Type=notify`, this does nothing.
  *
@@ -168,8 +169,8 @@ function watchdogUsec(): number | null {
   if (text === undefined) return null
   if (pid !== undefined && Number(pid) !== process.pid) {
     const message =
-      `systemd expects messages from process ${pid}, but this is process ${process.pid}. So systemd will end the ` +
-      'service after a timeout. Start this program directly by ExecStart=, not through npm or a shell'
+      `systemd expects messages from process ${pid}, but this is process ${process.pid}. So systemd will kill the ` +
+      'service after a timeout. Start this binary directly by ExecStart=, not through npm or a shell'
     process.emitWarning(message, { code: 'QUORATE_SYSTEMD' })
     return null
   }

@@ -7,14 +7,14 @@ const recordKey = 'tls/authority'
 
 type Host = Pick<Replica, 'metadata'>
 
-/** Returns the authority as this replica knows it; `undefined` if TLS is not enabled. */
+/** Returns the CA as this replica knows it; `undefined` if TLS is not enabled. */
 export const findAuthority = ({ metadata }: Host): Certified | undefined =>
   metadata.records.get(recordKey) as Certified | undefined
 
-/** Creations in flight. Concurrent requests share one, because many creations at once would block the node. */
+/** Creations in flight. Concurrent requests share one, because many concurrent creations would block the node. */
 const creations = new WeakMap<Host, Promise<Certified>>()
 
-/** Creates the authority unless this replica knows one. Returns the group's authority. */
+/** Creates the CA unless this replica knows one. Returns the group's CA. */
 export async function ensureAuthority(host: Host, deadlineMs: number): Promise<Certified> {
   const known = findAuthority(host) ?? creations.get(host)
   if (known !== undefined) return known

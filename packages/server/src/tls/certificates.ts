@@ -1,4 +1,4 @@
-// Creates the certificates of a group: that of its authority, of its nodes, and of its clients. All keys are ECDSA
+// Creates the certificates of a group: that of its CA, of its nodes, and of its clients. All keys are ECDSA
 // P-256, which every TLS client supports. Import this module only when it is needed: the library takes long to load.
 
 // The library does not load without this.
@@ -40,14 +40,14 @@ const always = new Date('2000-01-01T00:00:00Z')
 const never = new Date('9999-12-31T23:59:59Z')
 
 /**
- * Creates an authority. It does not expire: that would lock out all clients one day, and would come years too late for
+ * Creates a CA. It does not expire: that would lock out all clients one day, and would come years too late for
  * a key that has leaked.
  */
 export async function createAuthority(): Promise<Certified> {
   const keys = await createKeys()
   const certificate = await X509CertificateGenerator.createSelfSigned({
-    // Clients find an authority by its name, so each needs its own.
-    name: [{ CN: [`Quorate authority ${randomBytes(4).toString('hex')}`] }],
+    // Clients find a CA by its name, so each needs its own.
+    name: [{ CN: [`Quorate CA ${randomBytes(4).toString('hex')}`] }],
     keys,
     signingAlgorithm: algorithm,
     notBefore: always,

@@ -1,4 +1,4 @@
-// The command `tls`, for `quorate` and for the program of every other service.
+// The command `tls`, for `quorate` and for the CLI of every other service.
 
 import { createHash, generateKeyPairSync } from 'node:crypto'
 import { type FileHandle, open, rm } from 'node:fs/promises'
@@ -10,10 +10,10 @@ import type { Enabled, Issued } from './routes.ts'
 
 const enableNotes = `
 Each node certifies itself, renews its certificate, and listens on all addresses unless it has --host or --insecure.
-This needs no restart. Programs on the same host can still use http://127.0.0.1. Running it again changes nothing.`
+This needs no restart. Applications on the same host can still use http://127.0.0.1. Running it again changes nothing.`
 
 const disableNotes = `
-Open connections continue. If the key of the authority has leaked, for example with a backup, run "tls disable" and
+Open connections continue. If the key of the CA has leaked, for example with a backup, run "tls disable" and
 "tls enable" on a host of the group, and give all clients the new certificate. Tokens and client certificates stay valid.`
 
 const clientNotes = `
@@ -26,11 +26,11 @@ const answerMs = 30_000
 export function tlsCommands(program: Command, shell: Shell): void {
   const group = program
     .command('tls')
-    .description('open the service to the network, with certificates of its own')
+    .description('open the service to the network, with its own certificates')
 
   group
     .command('enable')
-    .description('create a certificate authority, and let all nodes answer other hosts over TLS')
+    .description('create a certificate authority, and let all nodes serve other hosts over TLS')
     .addHelpText('after', enableNotes)
     .action((_, self) =>
       shell.withNodes(self, async (nodes) => {
@@ -41,7 +41,7 @@ export function tlsCommands(program: Command, shell: Shell): void {
 
   group
     .command('ca')
-    .description('print the certificate of the authority, with which clients check the nodes')
+    .description('print the certificate of the CA, with which clients check the nodes')
     .action((_, self) =>
       shell.withNodes(self, async (nodes) => {
         const ca: string = resultOf(await nodes.ask(() => ({ method: 'GET', path: '/tls/ca' })))
@@ -66,12 +66,12 @@ export function tlsCommands(program: Command, shell: Shell): void {
 
   group
     .command('disable')
-    .description('delete the authority, and let all nodes listen as they did before "tls enable"')
+    .description('delete the CA, and let all nodes listen as they did before "tls enable"')
     .addHelpText('after', disableNotes)
     .action((_, self) =>
       shell.withNodes(self, async (nodes) => {
         resultOf(await nodes.ask(() => ({ method: 'DELETE', path: '/tls' })))
-        await shell.out('TLS is disabled. Only nodes with --host still answer other hosts')
+        await shell.out('TLS is disabled. Only nodes with --host still serve other hosts')
       }),
     )
 
@@ -81,10 +81,10 @@ export function tlsCommands(program: Command, shell: Shell): void {
 function describeEnabled({ ca, url, hasOwnCertificate }: Enabled, program: string): string {
   const enabled =
     url === null
-      ? 'TLS is enabled. This node answers only its own host, because of its --host or --insecure.'
-      : `TLS is enabled. This node answers at ${url}`
+      ? 'TLS is enabled. This node serves only its own host, because of its --host or --insecure.'
+      : `TLS is enabled. This node listens on ${url}`
   if (hasOwnCertificate) return `${enabled}\nIt keeps the certificate of its --tls-cert.`
-  const needed = `${enabled}\n\nClients need the certificate of the authority. "${program} tls ca" prints it.`
+  const needed = `${enabled}\n\nClients need the certificate of the CA. "${program} tls ca" prints it.`
   if (url === null) return needed
   return `${needed} Or fetch and check it on the client:
 

@@ -1,5 +1,5 @@
 // Decides where a node listens, with which certificate, and which URL it advertises. All three follow the group's
-// authority as this replica knows it. So they need no restart, and no majority.
+// CA as this replica knows it. So they need no restart, and no majority.
 
 import { hostname } from 'node:os'
 import type { Replica } from '@quorate/core'
@@ -14,8 +14,8 @@ import { listNames } from './names.ts'
 /** Settings that say how clients reach a node. */
 export interface EndpointOptions {
   /**
-   * A certificate and a key from your own authority. Default: the node certifies itself once the group has an
-   * authority, and speaks plain HTTP until then.
+   * A certificate and a key from your own CA. Default: the node certifies itself once the group has a
+   * CA, and speaks plain HTTP until then.
    */
   readonly tls?: Tls | null
   /**
@@ -31,7 +31,7 @@ export interface EndpointOptions {
 
 interface Settings extends EndpointOptions {
   readonly allowedHosts: readonly string[]
-  /** Whether the node admits clients without a token. It then never opens its port to the network by itself. */
+  /** Whether the node admits clients without a token. It then never opens its port to the network automatically. */
   readonly insecure: boolean
   readonly log: FastifyBaseLogger
   /** Receives the URL for clients on other hosts whenever it may have changed. */
@@ -41,14 +41,14 @@ interface Settings extends EndpointOptions {
 /** How often a node looks whether its certificate is old or lacks an address, such as one that Pacemaker has moved. */
 const lookIntervalMs = 5_000
 
-/** Age at which a node replaces its certificate: a third of its lifetime. */
+/** Age at which a node replaces its certificate: a third of its TTL. */
 const renewalMs = 30 * 86_400_000
 
 const loopback = '127.0.0.1'
 
 interface Issued {
   readonly pair: Certified
-  /** The authority and the names. */
+  /** The CA and the names. */
   readonly basis: string
   readonly atMs: number
 }
@@ -190,7 +190,7 @@ export class Endpoint {
     }
     this.#bound = { host, port: old.port }
     this.#settings.log.info(
-      `This node now answers ${host === null ? 'other hosts, too' : 'only this host'}: ${this.url}`,
+      `This node now serves ${host === null ? 'other hosts, too' : 'only this host'}: ${this.url}`,
     )
   }
 

@@ -1,4 +1,4 @@
-// A certificate and a key from an authority of the operator. They can be renewed while the service runs.
+// A certificate and a key from a CA of the operator. They can be renewed while the service runs.
 
 import { X509Certificate } from 'node:crypto'
 import { EventEmitter } from 'node:events'

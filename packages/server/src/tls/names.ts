@@ -15,7 +15,9 @@ export function listNames(given: readonly string[]): string[] {
   return [...new Set(names.flatMap(normalize))].sort()
 }
 
-/** Returns a name as clients compare it. Omits a name that no URL can have: strict clients would refuse the certificate. */
+/**
+ * Returns a name as clients compare it. Omits a name that no URL can have: strict clients would reject the certificate.
+ */
 function normalize(name: string): string[] {
   const url = `https://${isIPv6(name) ? `[${name}]` : name}`
   if (!URL.canParse(url)) return []

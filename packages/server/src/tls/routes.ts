@@ -1,4 +1,4 @@
-// The routes for the authority and for client certificates, and the refusal of requests that should have used TLS.
+// The routes for the CA and for client certificates, and the rejection of requests that should have used TLS.
 
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
@@ -16,7 +16,7 @@ import type { Certified } from './certificates.ts'
 import type { Endpoint } from './endpoint.ts'
 
 const enabled = z.object({
-  ca: z.string().describe("The authority's certificate in PEM"),
+  ca: z.string().describe("The CA's certificate in PEM"),
   url: z.string().nullable().describe('URL of this node for other hosts; null if they cannot reach it'),
   hasOwnCertificate: z.boolean().describe('Whether this node uses the certificate of --tls-cert instead'),
 })
@@ -69,7 +69,7 @@ export function tlsRoutes(app: Routes, node: ServiceNode, endpoint: Endpoint): v
     '/tls/ca',
     {
       schema: {
-        summary: "Returns the certificate of the group's authority in PEM, as this node knows it",
+        summary: "Returns the certificate of the group's CA in PEM, as this node knows it",
         response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
       },
       ...allow(null),
@@ -115,7 +115,7 @@ function parsePublicKey(pem: string): KeyObject {
     new RequestError(400, 'bad-request', `publicKey must be a public key of ECDSA P-256 in PEM, but ${why}`)
   // Node.js would also accept a private key, and derive the public one.
   if (!pem.startsWith('-----BEGIN PUBLIC KEY-----'))
-    throw refuse('it does not begin with -----BEGIN PUBLIC KEY-----')
+    throw refuse('it does not start with -----BEGIN PUBLIC KEY-----')
   let key: KeyObject
   try {
     key = createPublicKey(pem)
@@ -137,10 +137,10 @@ function needAuthority({ replica }: ServiceNode): Certified {
   )
 }
 
-/** Once a node has TLS, refuses plain requests from other hosts. Call this before all other checks. */
+/** Once a node has TLS, rejects plain requests from other hosts. Call this before all other checks. */
 export function checkEncrypted(socket: Socket, endpoint: Endpoint): void {
   if (!isExposed(socket) || !endpoint.isSecure) return
   const message =
-    'This node answers other hosts only over TLS. Use https:// instead of http://. If this request had a token, others may have read it'
+    'This node serves other hosts only over TLS. Use https:// instead of http://. If this request had a token, others may have read it'
   throw new RequestError(400, 'tls-needed', message, { headers: { connection: 'close' } })
 }

@@ -1,4 +1,4 @@
-// Adjusts the voters by itself: they follow the node list, and standbys replace voters that stay away. Each node
+// Adjusts the voters automatically: they follow the node list, and standbys replace voters that stay away. Each node
 // watches the group, and the working voter with the lowest id acts. It never forces.
 
 import type { NodeReport } from '@quorate/client'
@@ -18,7 +18,7 @@ export interface AutopilotOptions {
 
 const intervalMs = 1_000
 
-/** A change that has not begun after this time is planned again, in milliseconds. */
+/** A change that has not started after this time is planned again, in milliseconds. */
 const deadlineMs = 10_000
 
 /** After these errors, the group has changed or is about to. The next plan takes that into account. */
@@ -36,7 +36,8 @@ export class Autopilot {
   constructor(options: AutopilotOptions) {
     this.#options = options
     const timer = setInterval(() => this.#tick(), intervalMs)
-    // A plan is right only for the members, voters and removals that it was made for. A change that has begun continues.
+    // A plan is right only for the members, voters and removals that it was made for. A change that has started
+    // continues.
     const cancel = (): void => this.#acting?.abort()
     const events = ['view', 'voters', 'metadata'] as const
     this.#ends = [

@@ -14,7 +14,7 @@ export const voterSettings = z.object({
     .int()
     .min(1)
     .default(defaultVotersMax)
-    .describe('A new group begins with at most this many voters, and no automatic change adds more'),
+    .describe('A new group starts with at most this many voters, and no automatic change adds more'),
   replaceAfterMs: z
     .int()
     .min(0)
@@ -40,7 +40,7 @@ export interface Situation {
 export interface Change {
   readonly add: readonly number[]
   readonly remove: readonly number[]
-  /** The end of a sentence that begins with "because". */
+  /** The end of a sentence that starts with "because". */
   readonly reason: string
 }
 

@@ -18,7 +18,7 @@ const answer = z
   .object({
     from: z.array(z.int()).readonly().describe('The voters before the change'),
     to: z.array(z.int()).readonly().describe('The voters after the change'),
-    waitingFor: z.array(z.int()).readonly().describe('Nodes that must catch up before the change can begin'),
+    waitingFor: z.array(z.int()).readonly().describe('Nodes that must catch up before the change can start'),
     isDone: z.boolean().describe('False after a dry run, and while nodes catch up'),
   })
   .meta({
@@ -32,7 +32,7 @@ export function votersRoute(app: Routes, node: ServiceNode): void {
     {
       schema: {
         summary:
-          'Adds and removes voters. While new voters catch up, answers 202: then send the request again',
+          'Adds and removes voters. While new voters catch up, returns 202: then send the request again',
         body: strict({
           add: given.describe('Nodes that vote after the change'),
           remove: given.describe('Nodes that do not vote after the change'),
@@ -63,7 +63,7 @@ export async function changeVoters(
   const change = (dryRun: boolean) => replica.changeVoters({ add, remove, dryRun, deadlineMs }).catch(refuse)
   const planned = await change(true)
   const isDone = !dryRun && planned.waitingFor.length === 0
-  // The record comes first. Otherwise, the autopilot could add a removed node again at once.
+  // The record comes first. Otherwise, the autopilot could add a removed node again immediately.
   const record = (removed: readonly number[]) => [...removed.filter((each) => !add.includes(each)), ...remove]
   if (isDone) await updateRemoved(replica, record, deadlineMs)
   const { from, to, waitingFor } = isDone ? await change(false) : planned
