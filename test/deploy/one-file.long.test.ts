@@ -110,7 +110,7 @@ onCorosync(
     let token: string | undefined
     for (const count of [1, 2]) {
       const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
-      await waitForOutput(child, /^(?=.*answers at)(?=.*part of a majority)/s)
+      await waitForOutput(child, /^(?=.*listens on)(?=.*part of a majority)/s)
       const create = [program, 'token', 'create', 'ann', '--role', 'client']
       token ??= (await node.exec(process.execPath, create, { env })).stdout.trim()
       const { stdout } = await node.exec('curl', [

@@ -60,7 +60,7 @@ test('each step works, from an empty folder to the upgrade of three hosts', asyn
     await old?.exit
     const server = start(place, `exec ${command}`)
     servers.set(place || 1, server)
-    const answers = (): boolean => server.output.includes('answers at')
+    const answers = (): boolean => server.output.includes('listens on')
     await waitUntil(() => answers() || server.child.exitCode !== null)
     ok(answers(), `${command}${server.output}${server.errors}`)
   }

@@ -166,7 +166,7 @@ test('a cut link is named', async () => {
 test('a hung daemon is reported, and does not hang the command', async () => {
   await cluster.node(1).daemon.kill('SIGSTOP')
   const finding = await diagnose()
-  match(finding('daemon'), /^failed: .*has not answered/)
+  match(finding('daemon'), /^failed: .*has not responded/)
   match(finding('links'), /^skipped: /)
 })
 

@@ -114,7 +114,7 @@ test('a dead host', async () => {
   await assertAlerts('NodeUnreachable', 'VoterMissing')
   await cluster.node(3).daemon.start()
   await service(3).start()
-  await untilLogged(1, /This has ended: Node 3 has not reported/)
+  await untilLogged(1, /Resolved: Node 3 has not reported/)
 })
 
 test('a partition', async () => {

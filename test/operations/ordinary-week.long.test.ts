@@ -191,7 +191,7 @@ test('a command that asks for a short lease is warned', async () => {
   is(code, 0)
   match(
     stderr,
-    /^quorate: With a ttl of 20 s, the death of any host .* about 23\.5 s .* 65\.6 s outlasts that\n$/,
+    /^quorate: With a ttl of 20 s, the death of any host .* about 23\.5 s .* 65\.6 s survives that\n$/,
   )
 })
 
@@ -210,7 +210,7 @@ test('a rolling restart loses and repeats no run', async () => {
     await until(`node ${id} is at work`, async () =>
       (await runsOf(id, 'roll-')).some(({ node, status }) => node === id && status === 'running'),
     )
-    match(await stop(id), /stops once its work has ended: jobs\/run \d+ of roll-/)
+    match(await stop(id), /stops once its work has finished: jobs\/run \d+ of roll-/)
     const awayMs = Date.now()
     await until('a time passes while the node is away', async () =>
       (await runsOf((id % 3) + 1, 'roll-every')).some(({ dueMs }) => dueMs > awayMs),

@@ -30,7 +30,7 @@ test('the log says where the service listens, and what to do when it has lost it
   const first = serve(cluster.node(1), '--operator', '/run/operator')
   await waitForMessage(
     first,
-    /^Node 1 answers at http:\/\/127\.0\.0\.1:8090; operator socket: \/run\/operator$/,
+    /^Node 1 listens on http:\/\/127\.0\.0\.1:8090; operator socket: \/run\/operator$/,
   )
   const waits = await waitForMessage(
     first,
@@ -39,7 +39,7 @@ test('the log says where the service listens, and what to do when it has lost it
   const second = serve(cluster.node(2), '--host', '::1', '--port', '8091')
   await waitForMessage(
     second,
-    /^Node 2 answers at http:\/\/\[::1\]:8091; operator socket: \/run\/quorate\/operator$/,
+    /^Node 2 listens on http:\/\/\[::1\]:8091; operator socket: \/run\/quorate\/operator$/,
   )
   await waitForMessage(second, /^This node is part of a majority$/)
   const began = await waitForMessage(first, /^This node is part of a majority$/, waits)

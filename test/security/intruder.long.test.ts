@@ -92,9 +92,9 @@ test('each node runs only what its options permit, and each forbidden run says w
   const labels = ['command', 'request', 'user root', 'user daemon']
   await intruder.call('submit', 'jobs/announce', { labels })
   const forbidden: readonly [JobSpec, RegExp][] = [
-    [{ command, user: 'root' }, /^Begins as soon as .* command, user root$/],
-    [{ command, user: 'daemon' }, /^Begins as soon as .* command, user daemon$/],
-    [{ request: { url: 'http://127.0.0.1:8090/' } }, /^Begins as soon as .* request$/],
+    [{ command, user: 'root' }, /^Starts as soon as .* command, user root$/],
+    [{ command, user: 'daemon' }, /^Starts as soon as .* command, user daemon$/],
+    [{ request: { url: 'http://127.0.0.1:8090/' } }, /^Starts as soon as .* request$/],
     [{ command, limits: { nice: -20 } }, /^The job is not valid: /],
   ]
   const runs = []

@@ -98,7 +98,7 @@ export class ServiceProcess implements ControlledProcess {
     let hasServed = false
     for (const input of [child.stdout, child.stderr])
       createInterface({ input }).on('line', (line) => {
-        hasServed ||= line.includes(' answers at ')
+        hasServed ||= line.includes(' listens on ')
         note(line)
       })
     child.on('exit', (code, signal) => {

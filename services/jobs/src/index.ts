@@ -1,4 +1,4 @@
-// Public exports, for programs that run the service. Its client is in `@quorate/client`.
+// Public exports, for applications that run the service. Its client is in `@quorate/client`.
 
 export type { Begun } from './machine/attempts.ts'
 export type { PauseInput, PutInput, RemoveInput, RunInput } from './machine/jobs.ts'

@@ -42,7 +42,7 @@ type Random = Client['random']
 const sessions = ['a', 'b', 'c', 'd']
 const names = ['semaphore', 'x', 'y']
 const waitingMax = 24
-/** Highest number of random commands that a client submits at once. */
+/** Maximum number of random commands that a client submits concurrently. */
 const atOnceMax = 12
 /** Sessions must expire soon, because a run lasts only about a second. */
 const ttlMs = 150

@@ -1,4 +1,4 @@
-// Public exports, for programs that run the service. Its client is in `@quorate/client`.
+// Public exports, for applications that run the service. Its client is in `@quorate/client`.
 
 export { type Config, defaultConfig } from './machine/config.ts'
 export { type LockReplica, locks } from './machine/machine.ts'

@@ -31,7 +31,7 @@ export class CommandLost extends Error {
   override readonly name = 'CommandLost'
 }
 
-/** SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends at once. */
+/** SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends instantly. */
 const leadNs = 100_000_000n
 /** Interval in milliseconds at which the launcher receives all deadlines again, since leases may have been extended. */
 const renewMs = 200
@@ -62,7 +62,7 @@ export class Connection {
     answers.on('data', (data: Buffer) => this.#read(data))
     answers.on('close', () => {
       for (const run of this.#runs.values())
-        run.fail(new CommandLost('The process that starts commands has ended'))
+        run.fail(new CommandLost('The process that starts commands has exited'))
     })
   }
 
@@ -149,7 +149,7 @@ function withLength(data: Buffer): Buffer {
 export const encode = (...words: readonly (string | number | bigint)[]): Buffer =>
   withLength(Buffer.concat(words.map((word) => withLength(Buffer.from(`${word}`)))))
 
-/** Splits data into parts that each begin with their length. `rest` is the beginning of an incomplete part. */
+/** Splits data into parts that each start with their length. `rest` is the start of an incomplete part. */
 function split(data: Buffer): { parts: Buffer[]; rest: Buffer } {
   const parts = []
   let rest = data

@@ -11,7 +11,7 @@
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 
-/** The editor changes only a corosync.conf that has a line which begins with this text. */
+/** The editor changes only a corosync.conf that has a line which starts with this text. */
 export const managedMark = '# Managed by "quorate cluster"'
 
 /** The text of the editor. */
@@ -29,7 +29,7 @@ my $conf;
 my $plain = qr/(?:^[ \t]*#.*|[^{}])*+/m;
 my $block = qr/^[ \t]*node\s*\{$plain\}[ \t]*\n/m;
 umask 022;
-# The service ends before it can read the answer to "leave".
+# The service ends before it can read the response to "leave".
 $SIG{PIPE} = 'IGNORE';
 
 sub has { my ($text, $key, $value) = @_; return $text =~ /^\s*$key\s*:\s*\Q$value\E\s*$/m }
@@ -37,7 +37,7 @@ sub has { my ($text, $key, $value) = @_; return $text =~ /^\s*$key\s*:\s*\Q$valu
 sub add {
   my ($nodeid, $name, @addresses) = @_;
   return if has($conf, 'nodeid', $nodeid);
-  # Corosync would refuse the file, also at its next start.
+  # Corosync would reject the file, also at its next start.
   my @blocks = $conf =~ /$block/g;
   for my $other (@blocks) {
     has($other, 'name', $name) and die "Another node has the name $name\n";
@@ -143,7 +143,7 @@ export interface NodeListChanges {
  * Lets the editor change the node list in corosync.conf. Corosync reads the file only at its next reload.
  *
  * @param socket path of the editor's socket
- * @throws {Error} the editor cannot be reached, or has refused. The file then stays as it was
+ * @throws {Error} the editor cannot be reached, or has rejected. The file then stays as it was
  */
 export const editNodeList = (socket: string, { added, removed }: NodeListChanges): Promise<void> =>
   ask(socket, [
@@ -152,9 +152,9 @@ export const editNodeList = (socket: string, { added, removed }: NodeListChanges
   ])
 
 /**
- * Takes this host out of its cluster. The editor answers only after the service has ended.
+ * Takes this host out of its cluster. The editor responds only after the service has ended.
  *
- * @param signal ends the wait for the answer, but not the editor's work
+ * @param signal ends the wait for the response, but not the editor's work
  * @throws {Error} as `editNodeList`
  */
 export const leaveCluster = (socket: string, signal?: AbortSignal): Promise<void> =>
@@ -164,5 +164,5 @@ async function ask(path: string, lines: readonly string[], signal?: AbortSignal)
   const socket = connect({ path, allowHalfOpen: true, ...(signal && { signal }) })
   socket.end(lines.map((line) => `${line}\n`).join(''))
   const answer = (await text(socket)).trim()
-  if (answer !== 'ok') throw new Error(answer || 'The editor of the node list has ended without an answer')
+  if (answer !== 'ok') throw new Error(answer || 'The editor of the node list has exited without a response')
 }

@@ -3,8 +3,8 @@
 // With a file of users as its argument, it is the privileged process, and runs commands as these users. Without an
 // argument, it runs commands as its own user. README.md says what it trusts, and why it is written in Perl.
 //
-// Requests arrive on stdin, and answers leave on stdout. Each message is a list of strings. The message and each string
-// begin with their length in 4 bytes. ID is a number that the service chooses for a run.
+// Requests arrive on stdin, and responses leave on stdout. Each message is a list of strings. The message and each
+// string start with their length in 4 bytes. ID is a number that the service chooses for a run.
 //
 //   start ID DEADLINE USER DIRECTORY COUNT ARGUMENT… NAME=VALUE…
 //                         USER and DIRECTORY are empty for the defaults. COUNT is the number of arguments
@@ -22,7 +22,7 @@
 
 import type { SystemCalls } from '@quorate/lease/process/perl'
 
-/** Returns the text of the launcher, for a processor with these system calls. */
+/** Returns the text of the launcher, for a CPU with these system calls. */
 export const launcherProgram = ({ clockGettime, pipe2, prctl }: SystemCalls): string => String.raw`
 use strict;
 use Fcntl;
@@ -130,7 +130,7 @@ sub find_members {
   }
 }
 
-# Only this function may call kill. It refuses 0, 1 and -1: our own group, init, and every process of the host.
+# Only this function may call kill. It rejects 0, 1 and -1: our own group, init, and every process of the host.
 sub signal {
   my ($signal, @targets) = @_;
   /^-?\d+$/ && abs($_) > 1 or die "Invalid target $_\n" for @targets;

@@ -25,7 +25,7 @@ import { GroupClient } from './status.ts'
  *
  * Bash splits `COMP_WORDS` not only at spaces, but also at `@`, `=` and `:`. So its script splits the typed line
  * itself, at spaces. Of a word such as `ann@h`, Bash replaces only the last part, `@h` (`$2`). So the script cuts `ann`
- * off the beginning of each candidate.
+ * off the start of each candidate.
  *
  * Zsh can load its script in two ways. With `source`, the script only has to register the function `_quorate`. But if
  * the Debian package has installed the script, zsh runs it as the function `_quorate` at the first press of Tab, and
@@ -71,7 +71,7 @@ export function completionCommands(program: Command, io: Io): void {
     })
 }
 
-/** Returns candidates for the last word. Some may not begin with the letters that were typed. */
+/** Returns candidates for the last word. Some may not start with the letters that were typed. */
 async function candidates(program: AnyCommand, words: readonly string[]): Promise<readonly string[]> {
   const [before, last = ''] = [words.slice(0, -1), words.at(-1)]
   let command = program
@@ -123,10 +123,12 @@ const expand = (word: string): string =>
 /** The store may have a million keys. */
 const keysMax = 5_000
 
-/** Returns the locks, keys, jobs or settings that begin with `prefix`, or nothing for commands that need no such names. */
+/**
+ * Returns the locks, keys, jobs or settings that start with `prefix`, or nothing for commands that need no such names.
+ */
 async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: string): Promise<string[]> {
   const names: string[] = []
-  // The shell waits for this answer after each press of Tab.
+  // The shell waits for this response after each press of Tab.
   const hasty = { ...options, answerMs: 500, deadlineMs: 0 }
   if (parent?.name() === 'lock') {
     await using client = new LockClient(hasty)

@@ -25,7 +25,7 @@ export const defaultPort = 8090
 export const addConnectionOptions = (command: AnyCommand): void =>
   addNodeOptions(command, findOwnNode('quorate', defaultPort))
 
-/** A person waits, so a command gives up soon if no node answers. But it outlasts the death of another host. */
+/** A person waits, so a command gives up soon if no node responds. But it survives the death of another host. */
 const patience = { deadlineMs: 1_000, standstillMs: 60_000 }
 
 /** How long a client may take to close its sessions after a signal, in milliseconds. */
@@ -33,7 +33,7 @@ const closeMs = 2_000
 
 /**
  * Closes a client at the end of a block. After a signal, does not wait for long, because a person waits for the
- * terminal. Any session that remains open expires by itself.
+ * terminal. Any session that remains open expires automatically.
  */
 export const closing = (client: Closable, { signal }: Io): AsyncDisposable => ({
   async [Symbol.asyncDispose]() {
@@ -56,7 +56,7 @@ export async function unlessAborted<T>(signal: AbortSignal, work: () => Promise<
   try {
     return await Promise.race([work(), aborted])
   } catch (error) {
-    // The work may have noticed the signal first, and thrown an error of its own.
+    // The work may have noticed the signal first, and thrown its own error.
     signal.throwIfAborted()
     throw error
   }
@@ -94,7 +94,7 @@ export function withoutRepeats(print: (line: string) => void): (line: string) =>
  *
  * @param needs the permissions of a command that runs for long. If it starts on the operator's socket, it then continues
  * through the other nodes while this host's node is down
- * @throws {ProgramError} the service refuses a request, or no node answers
+ * @throws {ProgramError} the service rejects a request, or no node responds
  * @throws the reason of `io.signal`, if it fires before `use` ends
  */
 export async function withClient<Client extends Closable>(
@@ -152,7 +152,7 @@ export function explain(error: ServiceError): string {
       ? 'The key does not exist'
       : `The key has version ${details['version']}`
   if (code === 'unauthorized') return explainUnauthorized(message)
-  // The message can begin with the location of the wrong value. Shorten `body/retries` to `retries`. For a key in the
+  // The message can start with the location of the wrong value. Shorten `body/retries` to `retries`. For a key in the
   // URL, the location is literally `params/*`: omit it.
   if (code === 'bad-request') return message.replace(/^(params|querystring|body)\/(\* )?/, '')
   if (code !== 'unavailable') return message

@@ -48,7 +48,7 @@ async function* followEvents({ nodes }: GroupClient, signal: AbortSignal): Async
   let lastMs = 0
   for await (const { event, data, isFirst } of follow<GroupEvent[]>(nodes, '/timeline/events', signal)) {
     if (event !== 'events') continue
-    // Each stream begins with all events that its node has kept.
+    // Each stream starts with all events that its node has kept.
     yield* data.filter(({ timeMs }) => !isFirst || timeMs > lastMs)
     lastMs = data.at(-1)?.timeMs ?? lastMs
   }

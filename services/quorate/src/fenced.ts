@@ -11,7 +11,7 @@ import { GroupClient } from './status.ts'
 const notes = `
 Only for a group with the policy votequorum. Run it on the surviving host, once the other one was switched
 off or reset. IF THAT HOST STILL RUNS, CONFIRMED CHANGES CAN BE LOST. Pacemaker's alert agent
-/usr/share/quorate/alert_fenced runs this command by itself.`
+/usr/share/quorate/alert_fenced runs this command automatically.`
 
 /** Fencing can be faster than Corosync, which excludes a dead node after 7 s by default. */
 const exclusionMsMax = 60_000
@@ -23,7 +23,7 @@ export function fencedCommand(program: Command, io: Io): void {
     .description('report that a node was switched off, so that the other of two nodes continues')
     .argument('<node>', 'node id or host name')
     .option('--at <time>', 'time of the fencing, in seconds since 1970; default: now', parseTime)
-    .option('--json', 'print the answer as JSON')
+    .option('--json', 'print the response as JSON')
     .addHelpText('after', notes)
     .action((given, { at: atMs = Date.now(), json }, self) =>
       withClient(GroupClient, self, io, async (client) => {

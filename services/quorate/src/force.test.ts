@@ -44,7 +44,7 @@ test('if `quorate force` is refused, the error suggests a command that works', a
 test('without a socket, the error says where to run the command', async ({ folder }) => {
   const { code, problems } = await finish('force', '--operator', join(folder, 'none'), '--missing', '2')
   is(code, 1)
-  match(problems[0] ?? '', /No node answers at .*none: .*ENOENT.* as root/)
+  match(problems[0] ?? '', /No node responds at .*none: .*ENOENT.* as root/)
 })
 
 test('Ctrl-C ends the command while the node does not answer', async ({ folder }) => {

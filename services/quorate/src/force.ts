@@ -19,7 +19,7 @@ import { quote } from './job/shell-words.ts'
 const notes = `
 CONFIRMED CHANGES CAN BE LOST if only the missing nodes have them, or if the node in --log-of lacks them.
 First try to start the missing nodes, or to restore the network to them. If they are lost for good, make
-sure that they cannot continue as a group of their own. Then run this command on one of the other nodes.
+sure that they cannot continue as a separate group. Then run this command on one of the other nodes.
 Never run it on a host that was removed from the group: if it returns, its old data replaces the group's.
 
 The node first asks the missing nodes over TLS, and stops if one has a majority. Silence proves nothing.
@@ -38,7 +38,7 @@ export function forceCommand(program: Command, io: Io): void {
     )
     .option('--log-of <node>', 'node whose log to use, if the logs differ', wholeNumber({ min: 1 }))
     .option('--split', 'force even if missing nodes report a majority. There are then two groups')
-    .option('--json', 'print the answer of the node as JSON')
+    .option('--json', 'print the response of the node as JSON')
     .addOption(
       readEnvironment(
         new Option('--operator <path>', 'socket file that the node has opened with serve --operator'),
@@ -48,13 +48,13 @@ export function forceCommand(program: Command, io: Io): void {
     .action(async ({ missing, voters, logOf, split, operator, json: asJson }) => {
       if (missing === undefined && voters === undefined && logOf === undefined)
         throw new UsageError('Name the lost nodes with --missing, and the voters that remain with --voters.')
-      using _ = announceWait(io, () => 'the present nodes to carry out the order')
+      using _ = announceWait(io, () => 'the remaining nodes to carry out the order')
       const answer = await send(operator, { missing, voters, logOf, split }, io.signal)
       await io.out(asJson ? JSON.stringify(answer) : describe(answer))
     })
 }
 
-/** Answer of `POST /force`. */
+/** Response of `POST /force`. */
 interface Forced {
   readonly primary: boolean
   readonly members: readonly { readonly nodeid: number }[]
@@ -68,7 +68,7 @@ function describe({ primary, members, voters }: Forced): string {
     : `The voters are now ${voting}. The group continues when a majority of them is running`
 }
 
-/** Time to wait for the answer. The node may first wait 10 s for the group to continue. */
+/** Time to wait for the response. The node may first wait 10 s for the group to continue. */
 const answerMs = 20_000
 
 async function send(
@@ -81,7 +81,7 @@ async function send(
   node.close()
   signal.throwIfAborted()
   if (answer instanceof NoAnswer)
-    throw new Error(`No node answers at ${path}: ${answer.message}. Run this as root on a host of the group`)
+    throw new Error(`No node responds at ${path}: ${answer.message}. Run this as root on a host of the group`)
   const failure = failureOf(answer)
   if (failure !== null) throw new ProgramError(1, explain(failure, path))
   return answer.body as Forced

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The process of the program `quorate`: connects program.ts to streams and signals.
+// The process of the CLI `quorate`: connects program.ts to streams and signals.
 
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
@@ -23,7 +23,7 @@ stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
   process.exitCode = unwritten
   ending.abort('SIGPIPE')
 })
-// Continue without stderr: a program that holds a lock must still release it.
+// Continue without stderr: a process that holds a lock must still release it.
 stderr.on('error', () => {})
 const ignoredSignals = readIgnoredSignals()
 let signalledMs = Number.NEGATIVE_INFINITY
@@ -31,7 +31,7 @@ for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR
   process.on(name, () => {
     if (ignoredSignals.includes(name) || performance.now() - signalledMs < sameSignalMs) return
     signalledMs = performance.now()
-    // A second Ctrl-C ends the program at once, unless `serve` or the command of `lock run` is running.
+    // A second Ctrl-C ends the process immediately, unless `serve` or the command of `lock run` is running.
     if (signal.aborted && name === 'SIGINT' && process.listenerCount(name) === 1) process.exit(128 + 2)
     ending.abort(name)
   })

@@ -11,7 +11,7 @@ import { findNode } from './node.ts'
 import { GroupClient, type VotersRequest } from './status.ts'
 
 const notes = `
-Up to five nodes of corosync.conf become voters by themselves. The others are standbys, which have all data
+Up to five nodes of corosync.conf become voters automatically. The others are standbys, which have all data
 but no vote. These commands override that choice: a removed voter stays a standby until you add it. The
 group keeps working during a change, loses nothing, and needs no restart. It is safe to repeat a command
 after an interruption. To add and remove hosts, see "quorate cluster".`
@@ -106,7 +106,7 @@ async function findAll(client: GroupClient, given: readonly string[]): Promise<n
   return nodeids
 }
 
-/** Refuses to replace a node that does not vote: a wrong number would only add the new node. */
+/** Rejects the replacement of a node that does not vote: a wrong number would only add the new node. */
 async function checkReplaced(
   client: GroupClient,
   { add: [added], remove: [old] }: VotersRequest,

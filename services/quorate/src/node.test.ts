@@ -55,7 +55,7 @@ test('drain shows the runs that it waits for, and new runs go to other nodes', a
   writeFileSync(join(folder, 'end'), '')
   equal(
     [await drain.code, drain.out.at(-1)],
-    [0, `Node ${node} is drained. To end this: quorate node resume ${node}`],
+    [0, `Node ${node} is drained. To undo this: quorate node resume ${node}`],
   )
   is((await client.getRun(run))?.status, 'succeeded')
 })

@@ -11,17 +11,17 @@ import { GroupClient } from './status.ts'
 
 const drainNotes = `
 The node takes no new runs of jobs, lets its running ones finish, and hands its leadership over. It still
-votes and answers clients, but /readyz fails. A run that needs this node waits for it, for as long as the
-missedFor of its job. Applications with handlers move to other nodes. The drain outlasts restarts, until
-"quorate node resume". Ctrl-C and --timeout end only the wait.
+votes and serves clients, but /readyz fails. A run that needs this node waits for it, for as long as the
+missedFor of its job. Applications with handlers move to other nodes. The drain survives restarts, until
+"quorate node resume". Ctrl-C and --timeout cancel only the wait.
 
-Stopping or upgrading the service drains by itself, for up to 60 s. Use this command for longer jobs.`
+Stopping or upgrading the service drains automatically, for up to 60 s. Use this command for longer jobs.`
 
 const nodeHelp = 'node id or host name; default: the node on this host'
 
 /** Pause between two looks at a draining node, in milliseconds. */
 const lookMs = 500
-/** Highest number of runs that one line names. */
+/** Maximum number of runs that one line names. */
 const namedMax = 5
 
 export function nodeCommands(program: Command, io: Io): void {
@@ -56,7 +56,7 @@ export function nodeCommands(program: Command, io: Io): void {
     .command('resume')
     .description('let a drained node take work again')
     .argument('[node]', nodeHelp)
-    .option('--json', 'print the answer as JSON')
+    .option('--json', 'print the response as JSON')
     .action((given, { json }, self) =>
       withClient(GroupClient, self, io, async (client) => {
         const answer = await client.drain('DELETE', await findNode(client, given))
@@ -70,7 +70,7 @@ export function nodeCommands(program: Command, io: Io): void {
 }
 
 /**
- * Returns the id of the node that the operator means. The node that answers is no safe default, because it may be on
+ * Returns the id of the node that the operator means. The node that responds is no safe default, because it may be on
  * any host.
  *
  * @throws {UsageError} no node has this host name, or several have it
@@ -103,7 +103,7 @@ async function followDrain(
     const work = describeWork(drain)
     const text =
       work === ''
-        ? `Node ${node} is drained. To end this: quorate node resume ${node}`
+        ? `Node ${node} is drained. To undo this: quorate node resume ${node}`
         : `Node ${node} is draining. Waiting for ${work}`
     const line = json ? JSON.stringify(answer) : plain(text)
     if (line !== printed) await io.out(line)
@@ -112,7 +112,7 @@ async function followDrain(
     if (performance.now() >= endMs)
       throw new ProgramError(
         1,
-        `Node ${node} is still at work, and continues to drain. Wait, or end its runs with "quorate job stop"`,
+        `Node ${node} is still at work, and continues to drain. Wait, or stop its runs with "quorate job stop"`,
       )
     await pause(Math.min(lookMs, endMs - performance.now()), io.signal)
     io.signal.throwIfAborted()
@@ -124,7 +124,7 @@ async function followDrain(
   }
 }
 
-/** Returns whether a text names the run of a job that has started this command. It would wait for itself. */
+/** Returns whether a string names the run of a job that has started this command. It would wait for itself. */
 export function namesOwnRun(text: string): boolean {
   const { QUORATE_RUN: run, QUORATE_JOB: job } = process.env
   return run !== undefined && text.includes(`run ${run} of ${job}`)

@@ -70,7 +70,7 @@ test('the form shows the defaults that fit the job', async (context) => {
   const shown = async (job: string): Promise<(string | null)[]> => {
     const page = await context.show(`jobs/${job}`)
     await page.getByRole('button', { name: 'Edit' }).click()
-    const overlap = page.getByLabel('If the last run has not ended').locator('option:checked')
+    const overlap = page.getByLabel('If the last run has not finished').locator('option:checked')
     return [
       await overlap.textContent(),
       await page.getByLabel('Longest time of an attempt').getAttribute('placeholder'),

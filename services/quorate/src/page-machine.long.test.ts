@@ -44,7 +44,7 @@ test('forms submit commands, and the tables and timers show what these have done
   await page.getByRole('link', { name: 'leases' }).click()
   await page.getByRole('option', { name: '<b>bob</b>' }).waitFor()
   await page.getByLabel('Index').selectOption('owner')
-  await page.getByLabel('owner begins with').fill('an')
+  await page.getByLabel('owner starts with').fill('an')
   await page.getByRole('option', { name: 'bob' }).waitFor({ state: 'detached' })
   await page.getByRole('option', { name: '10.0.0.1' }).click()
   await page.locator('.changes').getByText('allocate').waitFor()

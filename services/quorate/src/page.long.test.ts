@@ -237,7 +237,7 @@ test('the list of keys stays complete while the page moves to another node', asy
   await key.waitFor()
   // The next node has sent no keys yet.
   const asked = new Promise((resolve) => page.route(`${context.group.url(2)}/queries/store/folder`, resolve))
-  await page.getByLabel('Node that answers').selectOption('2')
+  await page.getByLabel('Node that serves').selectOption('2')
   await asked
   is(await key.count(), 1)
 })
@@ -262,7 +262,7 @@ test('a request that no node has answered is repeated', async (context) => {
   await key.waitFor()
   await page.context().setOffline(true)
   await key.click()
-  await page.locator('.details').getByText('No node answers.').first().waitFor()
+  await page.locator('.details').getByText('No node responds.').first().waitFor()
   await page.context().setOffline(false)
   await page.getByLabel('Value', { exact: true }).waitFor()
   await page.locator('.changes li').waitFor()
@@ -307,7 +307,7 @@ test('an operator can take a lock from its holder, after a warning', async (cont
   const page = await context.show('locks')
   await page.getByRole('option', { name: 'backup' }).click()
   await page.getByRole('button', { name: 'Release …' }).click()
-  match((await page.getByRole('dialog').textContent()) ?? '', 'anybody:me loses this lock at once')
+  match((await page.getByRole('dialog').textContent()) ?? '', 'anybody:me loses this lock immediately')
   await page.getByRole('button', { name: 'Release the lock' }).click()
   await page.getByText('Nobody holds this lock.').waitFor()
   is(context.group.node(1).replica.state.locks.holders.size, 0)
@@ -329,7 +329,7 @@ test('if the nodes refuse a search, the page shows why', async (context) => {
   await hold(context, 'searched', 'present')
   const page = await context.show('locks')
   await page.getByRole('option', { name: 'present' }).waitFor()
-  await page.getByPlaceholder('Begins with').fill('x'.repeat(3_000))
+  await page.getByPlaceholder('Starts with').fill('x'.repeat(3_000))
   await page.locator('.problem').waitFor()
 })
 
@@ -451,7 +451,7 @@ test('the page asks for a token, and says what the role of this token does not p
   await page.getByLabel('Token').waitFor()
   // The nodes do answer: they ask for the token.
   await page.clock.runFor(10_000)
-  is(await page.getByText('No node answers').count(), 0)
+  is(await page.getByText('No node responds').count(), 0)
   await page.getByLabel('Token').fill('wrong')
   await page.keyboard.press('Enter')
   await page.getByText('The token is unknown').waitFor()

@@ -1,4 +1,4 @@
-// The program `quorate`. Its commands are in files and folders of their own.
+// The CLI `quorate`. Its commands are in their own files and folders.
 
 import { constants } from 'node:os'
 import { type AnyCommand, createProgram, runProgram } from '@quorate/server/command-line'
@@ -27,7 +27,7 @@ Exit codes:
   2        wrong arguments
   3        the key, job or identity does not exist, or nobody holds the lock
   4        the key does not meet --if-version or --if-absent, or the job exists already
-  128 + N  signal N ended the program`
+  128 + N  signal N killed the process`
 
 /** Returns the tree of commands. `serve`, `doctor`, `cluster` and `job` are complete only if `args` names them. */
 export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {
@@ -66,7 +66,7 @@ export async function createQuorate(args: readonly string[], io: Io): Promise<An
   return program
 }
 
-/** Runs the program. Returns its exit code. */
+/** Runs the CLI. Returns its exit code. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
   const program = await createQuorate(args, io)
   try {

@@ -27,7 +27,7 @@ test('status and members show all nodes, and succeed if the group works', async 
 })
 
 test('events shows the kept events, and with --follow new ones', async ({ nodes }) => {
-  match((await finish('events')).out.join('\n'), /^20\S+Z {4}round +Node \d has ended a round/m)
+  match((await finish('events')).out.join('\n'), /^20\S+Z {4}round +Node \d has finished a round/m)
   const following = start(['events', 'stock', '--follow', '--json'])
   for (const message of ['first', 'second']) {
     nodes.node(1).service.record({ kind: 'stock', level: 'info', message })

@@ -26,7 +26,7 @@ export function decodeText(data: Uint8Array, subject: string, advice: string): s
   throw new Error(`${subject} must be UTF-8 text. ${advice}`)
 }
 
-/** Returns the beginning of a value on one line. */
+/** Returns the start of a value on one line. */
 export function brief(value: string): string {
   const line = value.trim().replaceAll(/\s+/g, ' ')
   return plain(line.length > 200 ? `${line.slice(0, 199)}…` : line)

@@ -1,4 +1,4 @@
-// Adds a bug to the store of one `quorate serve` process, which loads this module before the program. An environment
+// Adds a bug to the store of one `quorate serve` process, which loads this module before the CLI. An environment
 // variable names the bug. The nemesis must notice it (docs/nemesis.md).
 
 import { KeyValueStore } from '../src/server/key-value-store.ts'
@@ -24,7 +24,7 @@ export const seededFaults = {
       return Object.defineProperty(watch, 'progress', { get: () => this.state.revision })
     }
   },
-  /** A watch from a revision that does not exist yet begins with the present one. */
+  /** A watch from a revision that does not exist yet starts with the current one. */
   'early-resume'(): void {
     Watches.prototype.open = function (options) {
       return open.call(this, { ...options, from: Math.min(options.from, this.state.revision) })

@@ -1,4 +1,4 @@
-// Public exports, for programs that run the store. Its client is in `@quorate/client`.
+// Public exports, for applications that run the store. Its client is in `@quorate/client`.
 
 export { readEtcdProtocol } from './etcd/protocol.ts'
 export { type StoreReplica, store } from './machine/machine.ts'

@@ -39,7 +39,7 @@ for (const [how, end] of Object.entries(ends))
     await client.put('report', { handler: 'report' })
     await client.run('report')
     await reported
-    const lost = 'The node that sent this run does not answer'
+    const lost = 'The node that sent this run does not respond'
     equal(steps, ['attempt 1 begins', lost, 'attempt 2 begins'])
     const [first, second] = begun
     ok((second?.token ?? 0) > (first?.token ?? 0))

@@ -37,8 +37,8 @@ const timerOf = ({ id }: Run): string => `run ${id}`
 export const effectOf = ({ id, job }: Run): string => `run ${id} of ${job}`
 
 /**
- * Begins the first attempt of a run, after a random time up to the `delay` of its job. If a person has started the run,
- * it begins at once.
+ * Starts the first attempt of a run, after a random time up to the `delay` of its job. If a person has started the run,
+ * it starts immediately.
  */
 export function launch(state: Draft, ctx: Context, run: Run): void {
   const { delayMs } = policyOf((jobOf(state, run) as Job).spec)
@@ -77,7 +77,7 @@ function startEffect(
     typeof preferred === 'number' ? nodesFor(state, spec).filter((node) => node !== preferred) : tried
   const input: AttemptInput = { run: id, job, spec, dueMs, cause, target, attempt, avoid }
   ctx.start(effectOf(run), effect, input)
-  // If the run has waited for its lock, or its attempt was lost before it began, the deadline still applies.
+  // If the run has waited for its lock, or its attempt was lost before it started, the deadline still applies.
   const giveUpAt = run.giveUpAt ?? ctx.now + policyOf(spec).beginWithinMs
   saveRun(state, {
     ...run,
@@ -86,7 +86,7 @@ function startEffect(
     giveUpAt,
     message:
       effect === 'attempt'
-        ? `Begins as soon as it gets ${needsOf(spec, run)}`
+        ? `Starts as soon as it gets ${needsOf(spec, run)}`
         : `Waits for the lock '${spec.lock}'`,
   })
   ctx.schedule(timerOf(run), { afterMs: Math.max(0, giveUpAt - ctx.now) }, 'giveUp', id)
@@ -95,20 +95,20 @@ function startEffect(
 const needsOf = (spec: Job['spec'], { target }: Run): string =>
   `a free node with the labels ${labelsOf(spec, target).join(', ')}${spec.lock === undefined ? '' : ` and the lock '${spec.lock}'`}`
 
-/** Ends a run that no node has begun in time. */
+/** Ends a run that no node has started in time. */
 export function giveUp(state: Draft, id: number, ctx: Context): void {
   const run = state.runs.get(runKey(id)) as Run
-  const message = `Could not begin in time: it needs ${needsOf((jobOf(state, run) as Job).spec, run)}`
+  const message = `Could not start in time: it needs ${needsOf((jobOf(state, run) as Job).spec, run)}`
   const hasBegun = run.startedMs !== null || run.failures > 0
   stop(state, ctx, run, { status: hasBegun ? 'failed' : 'missed', message })
 }
 
-/** A runner's report that it begins an attempt. */
+/** A runner's report that it starts an attempt. */
 export interface Begun extends Pick<Run, 'attempt' | 'token'> {
   readonly run: number
 }
 
-/** Returns whether the attempt may begin. It may not if the run was stopped, or given to another node. */
+/** Returns whether the attempt may start. It may not if the run was stopped, or given to another node. */
 export function noteBegun(state: Draft, { run: id, attempt, token }: Begun, ctx: Context): boolean {
   const run = state.runs.get(runKey(id))
   const isExpected =
@@ -118,7 +118,7 @@ export function noteBegun(state: Draft, { run: id, attempt, token }: Begun, ctx:
     run.nextAttemptMs === null &&
     run.attempt === attempt
   if (!isExpected || !Number.isSafeInteger(token)) return false
-  // The runner repeats a report whose answer was lost.
+  // The runner repeats a report whose response was lost.
   if (run.status === 'running') return run.token === token
   // The job may have been paused or may have expired while the run waited for a node or a lock.
   const obstacle =
@@ -208,7 +208,7 @@ function noteRetry(run: Run, ending: Ending, { timeOfDay }: Context): Run['retri
   return listAttempts({ ...run, ...ending, message, endedMs }).slice(-retriedMax)
 }
 
-/** Returns the last attempts of a run that have begun on a node, the oldest first. */
+/** Returns the last attempts of a run that have started on a node, the oldest first. */
 export function listAttempts(run: Run): AttemptInfo[] {
   const { retried, attempt, node, token, startedMs, endedMs, status, message, exitCode } = run
   const before = retried.at(-1)

@@ -7,7 +7,7 @@ const count = (value: number, description: string, most: number = Number.MAX_SAF
 
 const mebi = 1024 * 1024
 
-/** Highest values allowed for `jobsMax` and `openRunsMax`. */
+/** Maximum values allowed for `jobsMax` and `openRunsMax`. */
 const highest = { jobs: 100_000, openRuns: 250_000 }
 
 /** Limit of the machine's timers. Each job has up to four timers. Each open run has one, and so may its account. */

@@ -10,7 +10,7 @@ import { changeJob, type Draft, type Job, type JobCause, type ReadonlyJobsState,
 /** Any job, as the value of `after`. */
 const any = '*'
 
-/** Highest number of jobs that run after the same job. One event can start all of them. */
+/** Maximum number of jobs that run after the same job. One event can start all of them. */
 const dependentsMax = 100
 /** Longest chain of jobs that run after one another. `dependentsOf` walks through the whole chain at each event. */
 const chainMax = 100
@@ -18,7 +18,7 @@ const chainMax = 100
 /** Events that the end of a run can cause. */
 export type EndEvent = 'success' | 'failure'
 
-/** Highest number of characters of output in an alert. Chat services refuse long messages. */
+/** Maximum number of characters of output in an alert. Chat services reject long messages. */
 const alertOutputMax = 1_000
 
 type Event = Pick<JobCause, 'on' | 'run' | 'message'>

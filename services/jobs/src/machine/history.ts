@@ -42,7 +42,7 @@ export function newRun(state: Draft, { name }: Job, occasion: Occasion): Run {
 }
 
 /**
- * Records that a run does not begin. Consecutive runs that are skipped for the same reason share one record. Otherwise,
+ * Records that a run does not start. Consecutive runs that are skipped for the same reason share one record. Otherwise,
  * such records would displace the real runs in the history.
  */
 export function recordNotBegun(

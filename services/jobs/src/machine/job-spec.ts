@@ -43,7 +43,7 @@ export const word = z
 
 export const jobName = word
   .regex(/^(?!\.{1,2}$)/, "must not be '.' or '..', because browsers remove these from URLs")
-  .regex(/^(?!__proto__$)/, 'must not be __proto__, because many programs lose this key of a file')
+  .regex(/^(?!__proto__$)/, 'must not be __proto__, because many parsers lose this key of a file')
 
 /** Text that a command receives as UTF-8. The operating system would end it at a NUL. */
 const commandText = z
@@ -54,7 +54,7 @@ const commandText = z
   )
 
 /**
- * Highest number of nested levels in a spec. Must be below 500, the limit of `@quorate/core`, because an attempt has
+ * Maximum number of nested levels in a spec. Must be below 500, the limit of `@quorate/core`, because an attempt has
  * further levels around its spec.
  */
 export const levelsMax = 100
@@ -222,13 +222,13 @@ export const jobFields = z.strictObject({
   tag: word.optional().describe('Tag that a node must have to run the job'),
   lock: lockName.optional().describe('Lock that a run holds'),
 
-  // Rules for runs that cannot begin or end as planned.
+  // Rules for runs that cannot start or end as planned.
   overlap: z
     .enum(['skip', 'allow', 'queue', 'replace'])
     .optional()
     .describe(
       'Rule for a run that is due while another run of the job has not ended. With `queue`, one run waits. ' +
-        'With `replace`, the other run is ended first. Default: `skip`, or `allow` for a job with `after`',
+        'With `replace`, the other run is stopped first. Default: `skip`, or `allow` for a job with `after`',
     ),
   missed: z
     .enum(['once', 'skip', 'all'])

@@ -146,8 +146,8 @@ const workFields = [
 const workOf = (spec: JobSpec): string => JSON.stringify(workFields.map((field) => spec[field]))
 
 /**
- * Returns when a new schedule begins. Normally, this is now. If the clocks were set back a little, a cron schedule
- * begins at the last due time, so that the job does not run twice for the same time.
+ * Returns when a new schedule starts. Normally, this is now. If the clocks were set back a little, a cron schedule
+ * starts at the last due time, so that the job does not run twice for the same time.
  */
 function beginOf({ cron }: JobSpec, before: Job | undefined, nowMs: number): number {
   const lastDueMs = before?.lastDueMs ?? nowMs
@@ -183,7 +183,7 @@ export function due(state: Draft, name: string, ctx: Context): void {
   const passedMs = untilMs === null ? 0 : untilMs - dueMs
   const lastDueMs = dueMs + passedMs - (everyMs === null ? 0 : passedMs % everyMs)
   changeJob(state, name, { lastDueMs })
-  // A cron timer repeats by itself. Set it again only if it must skip the due times until `untilMs`.
+  // A cron timer repeats automatically. Set it again only if it must skip the due times until `untilMs`.
   if (everyMs !== null || (untilMs !== null && job.spec.cron !== undefined))
     schedule(ctx, { ...job, lastDueMs })
   const occasion = { dueMs, untilMs, cause: { type: 'schedule' }, account: job.account } as const

@@ -1,4 +1,4 @@
-// The replicated machine of the jobs, with all its commands and timers. It decides when runs begin, and what follows
+// The replicated machine of the jobs, with all its commands and timers. It decides when runs start, and what follows
 // when they end. The runner of each node performs the attempts (../runner).
 
 import {
@@ -29,21 +29,21 @@ import {
 } from './state.ts'
 
 /**
- * Highest number of timers that fire in one log entry. Many can be due at the same time, and a replica can do nothing
+ * Maximum number of timers that fire in one log entry. Many can be due at the same time, and a replica can do nothing
  * else while it applies an entry.
  */
 const timersPerEntryMax = 500
 
 /**
- * Highest number of parts (items of `begun` and `output`) in a report: two for each attempt that a node can perform at
+ * Maximum number of parts (items of `begun` and `output`) in a report: two for each attempt that a node can perform at
  * the same time.
  */
 const reportPartsMax = 2_000
 
 export interface ReportInput {
   /**
-   * Attempts that are about to begin. The runner begins them only after the answer, so that the history contains every
-   * attempt that has begun.
+   * Attempts that are about to start. The runner starts them only after the response, so that the history contains
+   * every attempt that has started.
    */
   readonly begun: readonly Begun[]
   readonly output: readonly { readonly run: number; readonly token: number; readonly text: string }[]
@@ -53,7 +53,7 @@ export interface StopInput {
   readonly run: number
   /** Name of the client. */
   readonly by: string
-  /** Runs of jobs that begin with none of these prefixes count as unknown. Default: all runs are known. */
+  /** Runs of jobs that start with none of these prefixes count as unknown. Default: all runs are known. */
   readonly prefixes?: readonly string[]
 }
 
@@ -79,7 +79,7 @@ export const jobs = defineMachine({
         attemptEnded(state, input, outcome, ctx),
     },
     awaitLock: {
-      // A run that has not begun must not delay a drain.
+      // A run that has not started must not delay a drain.
       whenDraining: 'move',
       ...placement,
       done: (state: Draft, input: AttemptInput, outcome: EffectOutcome<LockTurn>, ctx: Context) =>
@@ -106,9 +106,9 @@ export const jobs = defineMachine({
       if (isOpen(run)) stop(state, ctx, run, { status: 'stopped', message: `Stopped by ${clientName(by)}` })
     },
 
-    /** Takes the reports of a node's runner. Returns the runs of `begun` whose attempts may begin. */
+    /** Takes the reports of a node's runner. Returns the runs of `begun` whose attempts may start. */
     report(state, { begun, output }: ReportInput, ctx) {
-      // If a forged list has no length, the sum is NaN. This condition refuses NaN, but `>` would accept it.
+      // If a forged list has no length, the sum is NaN. This condition rejects NaN, but `>` would accept it.
       if (!(begun.length + output.length <= reportPartsMax))
         reject('invalid', `A report can have at most ${reportPartsMax} parts`)
       const accepted = begun.filter((each) => noteBegun(state, each, ctx)).map(({ run }) => run)

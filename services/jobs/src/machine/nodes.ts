@@ -18,7 +18,7 @@ export const label = {
   node: (nodeid: number) => `node ${nodeid}`,
 }
 
-/** Highest number of labels of a node. */
+/** Maximum number of labels of a node. */
 export const labelsMax = 200
 const labelLengthMax = 200
 

@@ -4,9 +4,9 @@
 import { charge, roomOf } from './shares.ts'
 import { type Draft, outputKey, type ReadonlyJobsState, type Run, runKey } from './state.ts'
 
-/** Highest number of characters in a piece, unless more are added at once. */
+/** Maximum number of characters in a piece, unless more are added in one call. */
 const pieceSize = 4_096
-/** Highest number of characters of a run's output. The beginning of a longer one is dropped. */
+/** Maximum number of characters of a run's output. The start of a longer one is dropped. */
 export const outputSizeMax = 64 * 1024
 
 /** Returns the output of a run from a position on. Everything before `run.output.start` was dropped. */

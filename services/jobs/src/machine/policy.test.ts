@@ -99,7 +99,7 @@ test('overlap `skip`: no run begins while another one has not ended', () => {
   jobs.end(1)
   jobs.pass('1h')
   equal(jobs.history('a'), ['01:00 succeeded', '02:00-03:00 skipped', '04:00 waiting'])
-  match(jobs.get(2).message, /^Run 1 has not ended\. .*overlap$/)
+  match(jobs.get(2).message, /^Run 1 has not finished\. .*overlap$/)
 })
 
 test('overlap `allow`: runs begin in time, even if others have not ended', () => {

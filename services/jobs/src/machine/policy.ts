@@ -32,7 +32,7 @@ const texts = [
 ] as const
 
 /**
- * Highest number of runs of a job that are attempted at the same time. If the job runs on every node, this limit
+ * Maximum number of runs of a job that are attempted at the same time. If the job runs on every node, this limit
  * applies to each node. Without it, a job whose runs hang could occupy the nodes, so that no other job runs.
  */
 export const concurrencyMax = 100
@@ -64,7 +64,7 @@ function readPolicy(spec: JobSpec) {
     overlap,
     concurrency: overlap === 'allow' ? concurrencyMax : 1,
     missed: spec.missed ?? 'once',
-    /** An attempt that cannot begin within this time is given up. */
+    /** An attempt that cannot start within this time is given up. */
     beginWithinMs: spec.missed === 'skip' ? onTimeMs : Math.max(onTimeMs, durationMs(spec.missedFor ?? '1d')),
     retries: integer(spec.retries ?? (isAlert ? alertRetries : 0), 0, 100),
     retryAfterMs: Math.max(secondMs, durationMs(spec.retryAfter ?? '10s')),
@@ -114,7 +114,7 @@ export function whenDue(job: Job, { dueMs, nextMs, nowMs, isFull }: DueTime): Du
   return { untilMs: isSingle ? null : nowMs - lateMsMax, ending }
 }
 
-/** Returns why a job must not begin a run now; `null` if it can. */
+/** Returns why a job must not start a run now; `null` if it can. */
 export function obstacleTo({ spec, isPaused }: Job, cause: Cause, nowMs: number): string | null {
   if (nowMs > policyOf(spec).expiresMs) return `The job expired at ${spec.expires}`
   return isPaused && cause.type !== 'person' ? 'The job is paused' : null
@@ -134,8 +134,8 @@ export function whenBusy(
   if (run.cause.type === 'schedule' && isLate(run.dueMs, nowMs)) return 'wait'
   if (overlap === 'replace') return 'replace'
   const runs = [...others]
-  // After an outage, several runs can be due at once. So with `missed: 'all'`, a run is skipped only if another one had
-  // begun by its due time.
+  // After an outage, several runs can be due at the same time. So with `missed: 'all'`, a run is skipped only if
+  // another one had started by its due time.
   const isMissed =
     missed === 'all' && runs.every(({ startedMs }) => startedMs === null || startedMs > run.dueMs)
   return isMissed || (overlap === 'queue' && !runs.some(isQueued)) ? 'wait' : 'skip'
@@ -151,7 +151,7 @@ export function retryAfterMs(
   { status, failures, losses }: Pick<Run, 'status' | 'failures' | 'losses'>,
   isLost: boolean,
 ): number | null {
-  // With the status `waiting`, this attempt had not begun. So it can be repeated safely, and has not caused the loss.
+  // With the status `waiting`, this attempt had not started. So it can be repeated safely, and has not caused the loss.
   if (isLost && status === 'waiting') return secondMs
   if (isLost) return whenLost === 'retry' && losses < lossesMax ? 0 : null
   if (failures > retries) return null
@@ -167,7 +167,7 @@ function durationMs(duration: string): number {
   return Math.min(parseDuration(duration), 3_660 * dayMs)
 }
 
-/** Returns a time in milliseconds. A time without a zone is refused, because each node could read it differently. */
+/** Returns a time in milliseconds. A time without a zone is rejected, because each node could read it differently. */
 function instantMs(instant: string): number {
   const isInstant = /^\d{4}-\d\d-\d\dT[\d:.]{5,20}(Z|[+-]\d\d:\d\d)$/.test(instant)
   const ms = isInstant ? Date.parse(instant) : Number.NaN

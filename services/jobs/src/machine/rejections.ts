@@ -1,4 +1,4 @@
-// Reasons why the machine refuses a command.
+// Reasons why the machine rejects a command.
 
 import { Rejection } from '@quorate/core'
 

@@ -18,7 +18,7 @@ import {
   shareNode,
 } from './state.ts'
 
-/** Highest total size of a job's open runs, in characters of JSON. Each of them has a copy of the spec in memory. */
+/** Maximum total size of a job's open runs, in characters of JSON. Each of them has a copy of the spec in memory. */
 const openSizePerJobMax = 1_000_000
 /** A job can have this many open runs even if its spec is large. */
 const openRunsPerJobMin = 10
@@ -77,13 +77,13 @@ function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): num
       ? 'Too many runs have not ended. Stop some of them, or wait'
       : null) ??
     (decision === 'skip'
-      ? `Run ${first?.id} has not ended. Stop it, wait, or change the job's overlap`
+      ? `Run ${first?.id} has not finished. Stop it, wait, or change the job's overlap`
       : null)
   if (obstacle !== null) return refuse(state, ctx, job, occasion, { status: 'skipped', message: obstacle })
   const others = decision === 'replace' ? [...runsBeside(state, job, occasion)] : []
   const run = newRun(state, job, occasion)
   if (decision === 'start' && mayLaunch(state, run.account)) launch(state, ctx, run)
-  else saveRun(state, { ...run, message: 'Waits for earlier runs to end' })
+  else saveRun(state, { ...run, message: 'Waits for earlier runs to finish' })
   for (const each of others)
     stop(state, ctx, each, { status: 'stopped', message: `Replaced by run ${run.id}` })
   return run.id
@@ -104,13 +104,13 @@ function* runsBeside(
     }
 }
 
-/** Records why a run does not begin. If a person wants to start it, the command is rejected instead. */
+/** Records why a run does not start. If a person wants to start it, the command is rejected instead. */
 function refuse(state: Draft, ctx: Context, job: Job, occasion: Occasion, ending: Ending): number {
   if (occasion.cause.type === 'person') reject('not-startable', ending.message)
   return recordNotBegun(state, ctx, job, occasion, ending)
 }
 
-/** Begins the queued runs of a job, as far as its `concurrency` and the shares of their clients permit. */
+/** Starts the queued runs of a job, as far as its `concurrency` and the shares of their clients permit. */
 export function startNext(state: Draft, name: string, ctx: Context): void {
   const job = state.jobs.get(name)
   if (job === undefined) return
@@ -126,7 +126,9 @@ export function startNext(state: Draft, name: string, ctx: Context): void {
     }
 }
 
-/** Begins the queued runs of an account, as far as its share permits. Jobs whose runs have waited longest come first. */
+/**
+ * Starts the queued runs of an account, as far as its share permits. Jobs whose runs have waited longest come first.
+ */
 export function startNextFor(state: Draft, account: string, ctx: Context): void {
   const tried = new Set<string>()
   for (const [, { job }] of state.runs.where('queuedFor', account)) {

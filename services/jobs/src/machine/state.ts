@@ -97,25 +97,27 @@ export interface Run {
   readonly message: string
   /** Node that must run it, if the job has one run for each node. `null` if the run is not bound to a node. */
   readonly target: number | null
-  /** Node of the present or last attempt. Before the first, the same as `target`. */
+  /** Node of the current or last attempt. Before the first, the same as `target`. */
   readonly node: number | null
-  /** Nodes on which attempts have begun, the latest last. The next attempt avoids them. */
+  /** Nodes on which attempts have started, the latest last. The next attempt avoids them. */
   readonly tried: readonly number[]
-  /** Number of the present or last attempt; 0 before the first. */
+  /** Number of the current or last attempt; 0 before the first. */
   readonly attempt: number
   /** The last attempts after which the run went on, the oldest first. See `listAttempts`. */
   readonly retried: readonly AttemptInfo[]
   /** Number of attempts that have failed. */
   readonly failures: number
-  /** Number of attempts that have begun, and then lost their node, application or lock. `failures` excludes them. */
+  /** Number of attempts that have started, and then lost their node, application or lock. `failures` excludes them. */
   readonly losses: number
-  /** When the next attempt begins; `null` unless the run waits for this time. */
+  /** When the next attempt starts; `null` unless the run waits for this time. */
   readonly nextAttemptMs: number | null
-  /** Cluster time at which the run ends if no node has begun the present attempt; `null` once a node has begun it. */
+  /**
+   * Cluster time at which the run ends if no node has started the current attempt; `null` once a node has started it.
+   */
   readonly giveUpAt: number | null
-  /** Fencing token of the present or last attempt; 0 before the first. */
+  /** Fencing token of the current or last attempt; 0 before the first. */
   readonly token: number
-  /** When the present or last attempt began. */
+  /** When the current or last attempt started. */
   readonly startedMs: number | null
   readonly endedMs: number | null
   readonly exitCode: number | null
@@ -165,7 +167,7 @@ export interface AttemptResult {
   readonly isLost?: boolean
   /** The end of the output, if it was not reported yet. */
   readonly output?: string
-  /** Present if the attempt has not begun because its lock is busy: the node through which it should wait. */
+  /** Present if the attempt has not started because its lock is busy: the node through which it should wait. */
   readonly awaitsLockOn?: number
 }
 

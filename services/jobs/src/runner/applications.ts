@@ -1,8 +1,8 @@
-// An application is a separate process that performs jobs with functions of its own, the handlers. It connects to one
+// An application is a separate process that performs jobs with its own functions, the handlers. It connects to one
 // node, which hands runs over to it.
 //
-// An application has a lease on each of its runs. It must renew the lease before it begins the run, and then regularly.
-// If it cannot, it ends the handler when the lease expires. The run then counts as lost, and can begin elsewhere.
+// An application has a lease on each of its runs. It must renew the lease before it starts the run, and then regularly.
+// If it cannot, it ends the handler when the lease expires. The run then counts as lost, and can start elsewhere.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HandlerRun, RunLease } from '@quorate/client'
@@ -13,7 +13,7 @@ import { lost, type RunAttempt } from './attempt.ts'
 
 /** Sends messages to an application. */
 export interface Application {
-  /** Hands a run over. The application must not begin before it has renewed the lease. */
+  /** Hands a run over. The application must not start before it has renewed the lease. */
   run(run: HandlerRun): void
   /** Asks the application to end a run, and to report the outcome. */
   stop(run: number): void
@@ -31,16 +31,16 @@ export interface HandlerOutcome {
 
 /**
  * Longest lease of an application, in milliseconds. The replica waits at most five seconds for the end of a stopped
- * attempt. If an application that is cut off had a longer lease, it could still be at work when the next run begins.
+ * attempt. If an application that is cut off had a longer lease, it could still be at work when the next run starts.
  *
- * This node renews the lease without asking the group, for as long as its own lease lasts. So a handler outlasts a dead
+ * This node renews the lease without asking the group, for as long as its own lease lasts. So a handler survives a dead
  * host like any other attempt.
  */
 const leaseMsMax = 5_000
 
 /**
- * If the group has not recorded the beginning of a run within this time, in milliseconds, the application gets a lease
- * of 0 ms and asks again. So it can tell a group that stands still from a node that is gone.
+ * If the group has not recorded the start of a run within this time, in milliseconds, the application gets a lease
+ * of 0 ms and asks again. So it can tell a group that is stalled from a node that is gone.
  */
 const beginAnswerMs = 1_000
 
@@ -51,7 +51,7 @@ export interface Claim {
   readonly client: string
 }
 
-/** Highest number of different handlers that one identity may offer on a node: a quarter of the node's labels. */
+/** Maximum number of different handlers that one identity may offer on a node: a quarter of the node's labels. */
 const handlersShare = labelsMax / 4
 
 interface Connected extends Application {
@@ -72,7 +72,7 @@ export class Applications {
   readonly #changed: (handlers: readonly string[]) => void
 
   /**
-   * @param handlersMax returns the highest number of different handlers
+   * @param handlersMax returns the maximum number of different handlers
    * @param changed receives the names of all handlers when they change
    */
   constructor(
@@ -90,7 +90,7 @@ export class Applications {
     return this.#isDraining
   }
 
-  /** When a drain begins, asks all applications to connect again. They can complete the runs that they have. */
+  /** When a drain starts, asks all applications to connect again. They can complete the runs that they have. */
   setDraining(isDraining: boolean): void {
     this.#isDraining = isDraining
     if (isDraining) for (const application of [...this.#connected]) this.#sendAway(application)
@@ -214,11 +214,11 @@ class ApplicationRun {
   }
 
   /**
-   * Begins the attempt when the application asks for its first lease. Until then, the attempt can be repeated safely.
-   * Returns false if the attempt must not begin.
+   * Starts the attempt when the application asks for its first lease. Until then, the attempt can be repeated safely.
+   * Returns false if the attempt must not start.
    */
   begin(): Promise<boolean> {
-    // The application has answered, and now waits for the group. Its run must not count as lost if the group is slow.
+    // The application has responded, and now waits for the group. Its run must not count as lost if the group is slow.
     if (this.#begun === null) clearTimeout(this.#timer)
     this.#begun ??= this.attempt.begin().then(
       () => {
@@ -246,7 +246,7 @@ class ApplicationRun {
     }
     const leaseMs = Math.max(0, Math.floor(this.#leaseEndMs - nowMs))
     clearTimeout(this.#timer)
-    const message = 'The application that performed the run does not answer'
+    const message = 'The application that performed the run does not respond'
     this.#timer = setTimeout(() => {
       const isLost = this.#begun === null || !lease.signal.aborted
       this.#resolve({ ok: false, exitCode: null, message, isLost })

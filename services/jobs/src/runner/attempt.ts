@@ -15,9 +15,9 @@ export interface RunAttempt extends Omit<AttemptInput, 'spec' | 'target' | 'caus
   /** All work of the attempt must have ended when the lease expires. */
   readonly lease: HeldLease
   readonly output: Output
-  /** Tells the group that the attempt begins. @throws {Error} it must not begin */
+  /** Tells the group that the attempt starts. @throws {Error} it must not start */
   begin(): Promise<void>
 }
 
-/** Returns the result of an interrupted attempt. If it had begun, the job's `whenLost` decides what follows. */
+/** Returns the result of an interrupted attempt. If it had started, the job's `whenLost` decides what follows. */
 export const lost = (message: string): AttemptResult => ({ ok: false, exitCode: null, message, isLost: true })

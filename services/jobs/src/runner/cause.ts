@@ -7,7 +7,7 @@ import type { AttemptInput } from '../machine/state.ts'
 const events = {
   success: 'has succeeded',
   failure: 'has failed',
-  broken: 'has begun to fail',
+  broken: 'has started to fail',
   recovered: 'has recovered',
   overdue: 'is overdue',
 }
@@ -35,6 +35,6 @@ export function describeCause(
 
 /**
  * Removes colours and control characters, except line breaks and tabs. No environment variable can contain a NUL. Also
- * removes the halves of characters that were cut, for which strict parsers refuse the whole JSON.
+ * removes the halves of characters that were cut, for which strict parsers reject the whole JSON.
  */
 const clean = (text: string): string => stripVTControlCharacters(text).replace(/[^\P{Cc}\n\t]|\p{Cs}/gu, '')

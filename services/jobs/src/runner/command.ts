@@ -30,7 +30,7 @@ export async function runCommand(attempt: RunAttempt, launcher: Launcher): Promi
     env: { ...inherited(), SHELL: '/bin/sh', ...spec.env, ...secrets, ...variablesOf(attempt) },
     output: output.write,
   })
-  const message = signal === null ? `Exit code ${code}` : `Ended by ${signal}`
+  const message = signal === null ? `Exit code ${code}` : `Killed by ${signal}`
   return { ok: code === 0, exitCode: code, message: code === 0 ? '' : message }
 }
 
@@ -58,7 +58,7 @@ function variablesOf(attempt: RunAttempt): Readonly<Record<string, string>> {
 }
 
 /**
- * Returns the beginning of a command line that applies the limits of a job. It has full paths, because the job can
+ * Returns the start of a command line that applies the limits of a job. It has full paths, because the job can
  * change PATH.
  */
 function limitsOf({ spec: { limits = {} } }: RunAttempt): string[] {

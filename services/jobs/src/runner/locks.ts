@@ -10,7 +10,7 @@ import type { AttemptInput } from '../machine/state.ts'
 const keepMs = 3_000
 
 const noLocks: HoldLock = async (lock) => {
-  throw new Rejection('no-locks', `This program has no lock service, so it cannot hold the lock '${lock}'`)
+  throw new Rejection('no-locks', `This process has no lock service, so it cannot hold the lock '${lock}'`)
 }
 
 export class RunLocks {

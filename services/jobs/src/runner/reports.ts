@@ -1,5 +1,5 @@
 // Reports the beginnings of attempts, and their output, to the group. While one report is in flight, the parts of the
-// next one are collected. So a node that begins or performs many attempts does not fill the log with reports.
+// next one are collected. So a node that starts or performs many attempts does not fill the log with reports.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Output } from '@quorate/client/shared'
@@ -9,15 +9,15 @@ import { outputSizeMax } from '../machine/output.ts'
 
 /** Time between two reports of output, in milliseconds. */
 const outputEveryMs = 500
-/** Highest number of characters of output in one report. So a node reports about 32,000 characters a second at most. */
+/** Maximum number of characters of output in one report. So a node reports about 32,000 characters a second at most. */
 const outputMax = 16 * 1024
 /**
- * Highest number of characters of an attempt's output that wait to be reported. If more are added, the oldest are
+ * Maximum number of characters of an attempt's output that wait to be reported. If more are added, the oldest are
  * omitted, because the group would drop them anyway. 100 characters remain for the note that `Output.take` puts before
  * the output.
  */
 export const waitingMax: number = outputSizeMax - 100
-/** Longest wait for the answer to the last report of an attempt that has ended, in milliseconds. */
+/** Longest wait for the response to the last report of an attempt that has ended, in milliseconds. */
 const lastAnswerMsMax = 1_000
 /** Time before a report is repeated after a temporary error, in milliseconds. */
 const repeatAfterMs = 500
@@ -33,7 +33,7 @@ class Turns<Answer> {
   readonly #report: () => Promise<Answer>
   readonly #everyMs: number
   #next: Promise<Answer> | null = null
-  /** Fulfilled when the last report is answered. */
+  /** Fulfilled when the last report has its response. */
   answered: Promise<unknown> = Promise.resolve()
   /** Fulfilled when the next report may be sent. */
   #free: Promise<unknown> = Promise.resolve()
@@ -43,7 +43,7 @@ class Turns<Answer> {
     this.#everyMs = everyMs
   }
 
-  /** Returns the answer to the next report. */
+  /** Returns the response to the next report. */
   next(): Promise<Answer> {
     this.#next ??= this.#free.then(() => {
       this.#next = null
@@ -67,11 +67,11 @@ export class Reports {
     this.#replica = replica
   }
 
-  /** @throws {Error} the attempt must not begin */
+  /** @throws {Error} the attempt must not start */
   async begin(begun: Begun): Promise<void> {
     this.#begun.push(begun)
     if (!(await this.#beginTurns.next()).includes(begun.run))
-      throw new Error('The run was stopped before it began')
+      throw new Error('The run was stopped before it started')
   }
 
   /** Returns the output of an attempt. Everything that is written to it is reported. */
@@ -82,7 +82,7 @@ export class Reports {
   }
 
   /**
-   * Stops reporting an output, and returns the part that was not reported. First waits for the answer to the last
+   * Stops reporting an output, and returns the part that was not reported. First waits for the response to the last
    * report, so that the output is complete when the run ends. Waits only briefly: in an outage, the attempt would
    * otherwise lose its lease, and count as lost.
    */

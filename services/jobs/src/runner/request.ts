@@ -1,4 +1,4 @@
-// Sends the HTTP request of a job. `fetch` is unsuitable, because it gives up after five minutes without an answer.
+// Sends the HTTP request of a job. `fetch` is unsuitable, because it gives up after five minutes without a response.
 
 import { once } from 'node:events'
 import http, { type ClientRequest, type IncomingMessage } from 'node:http'
@@ -13,7 +13,7 @@ import type { RunAttempt } from './attempt.ts'
 import { readSecret, readSecrets } from './secrets.ts'
 
 /**
- * Sends the request of an attempt. The attempt succeeds if the answer has a status from 200 to 299, and is complete:
+ * Sends the request of an attempt. The attempt succeeds if the response has a status from 200 to 299, and is complete:
  * many servers send the status first, and stop their work if the client hangs up.
  */
 export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Promise<AttemptResult> {
@@ -49,7 +49,7 @@ export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Prom
   try {
     for await (const data of answer as IncomingMessage) output.write(data)
   } catch (error) {
-    throw new Error(`The answer with the status ${statusCode} broke off: ${reasonOf(error as Error)}`)
+    throw new Error(`The response with the status ${statusCode} broke off: ${reasonOf(error as Error)}`)
   }
   const ok = statusCode >= 200 && statusCode < 300
   const target = statusCode >= 300 && statusCode < 400 ? received.location : undefined
@@ -67,14 +67,14 @@ function describeRedirect(location: string | undefined, url: string, isSecret: b
 async function readUrl(path: string, attempt: RunAttempt, launcher: Launcher): Promise<string> {
   const { data: url } = httpUrl.safeParse(await readSecret(path, attempt, launcher))
   if (url === undefined)
-    throw new Error(`The file ${path} must contain a URL that begins with http:// or https://`)
+    throw new Error(`The file ${path} must contain a URL that starts with http:// or https://`)
   return url
 }
 
-/** Throws when the connection is closed. If the server answers with a protocol upgrade, `close` is the only event. */
+/** Throws when the connection is closed. If the server responds with a protocol upgrade, `close` is the only event. */
 async function closed(request: ClientRequest): Promise<never> {
   await once(request, 'close')
-  throw new Error('The server sent no valid answer')
+  throw new Error('The server sent no valid response')
 }
 
 /** Returns the default body of a request, which describes the attempt. Chat services show `text`. */

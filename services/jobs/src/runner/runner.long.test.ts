@@ -366,7 +366,7 @@ test('a request fails if the server wants to change the protocol', async (contex
   const { status, message } = await requestTo(context, (_, response) => {
     response.socket?.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n')
   })
-  equal([status, message], ['failed', 'The server sent no valid answer'])
+  equal([status, message], ['failed', 'The server sent no valid response'])
 })
 
 const longText = '.'.repeat(240_000)
@@ -379,7 +379,7 @@ test('a request reads a long answer to its end, and keeps the end', async (conte
 test('a request has not succeeded if a long answer breaks off, or does not end in time', async (context) => {
   const broken = await requestTo(context, (_, response) => response.write(longText, () => response.destroy()))
   is(broken.status, 'failed')
-  match(broken.message, /^The answer with the status 200 broke off/)
+  match(broken.message, /^The response with the status 200 broke off/)
   const endless = await requestTo(context, (_, response) => response.write(longText), { timeout: '200ms' })
   is(endless.status, 'timed-out')
 })
@@ -447,7 +447,7 @@ test('requests, commands and handlers receive the same alert, without control ch
   })
   disconnect()
   const [host, output, link] = [hostname(), 'red é\n', `https://proxy.example/quorate/#/jobs/a%2Fb/${run}`]
-  const text = `The job a/b has begun to fail on ${host} (node 1, run ${run}): "Full"!\n\`\`\`\nred é\n\`\`\`\n${link}`
+  const text = `The job a/b has started to fail on ${host} (node 1, run ${run}): "Full"!\n\`\`\`\nred é\n\`\`\`\n${link}`
   const cause = {
     type: 'job',
     job: 'a/b',
@@ -484,7 +484,7 @@ test('the run of a silent application is lost', async (context) => {
   const { token } = await until(() => given[0])
   await context.applications.renew(claim(id, token))
   const { status, message } = await ended(context, id)
-  equal([status, message], ['lost', 'The application that performed the run does not answer'])
+  equal([status, message], ['lost', 'The application that performed the run does not respond'])
   disconnect()
 })
 

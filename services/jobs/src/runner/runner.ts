@@ -18,7 +18,7 @@ import { type PermissionOptions, Permissions } from './permissions.ts'
 import { Reports } from './reports.ts'
 import { sendRequest } from './request.ts'
 
-/** Calls `use` with the present tags, and again after each change. */
+/** Calls `use` with the current tags, and again after each change. */
 export type LiveTags = (use: (tags: readonly string[]) => void) => void
 
 export interface RunnerOptions extends PermissionOptions {
@@ -26,7 +26,7 @@ export interface RunnerOptions extends PermissionOptions {
   readonly concurrency?: number | undefined
   /** Gets the locks that jobs need. Without this function, jobs with a `lock` fail on this node. */
   readonly holdLock?: HoldLock | undefined
-  /** Further tags of this node, which come and go. A run that has begun continues without its tag. */
+  /** Further tags of this node, which come and go. A run that has started continues without its tag. */
   readonly liveTags?: LiveTags | undefined
   /** Returns the URL of the web page, for links in alerts. Default: alerts have no links. */
   readonly pageUrl?: (() => string | null) | undefined
@@ -35,7 +35,7 @@ export interface RunnerOptions extends PermissionOptions {
 }
 
 /**
- * Highest number of runs that wait for their locks through one node. Each needs a session of the lock service, which by
+ * Maximum number of runs that wait for their locks through one node. Each needs a session of the lock service, which by
  * default permits 1,000 for each node. Further runs wait until they can join the queue of their lock.
  */
 const lockWaitsMax = 500
@@ -118,18 +118,18 @@ class Runner {
     try {
       if (spec.lock !== undefined) lock = await this.#locks.take(input, signal)
     } catch (error) {
-      // Only a rejection fails the run. Any other error comes from an outage, after which the run can begin again.
+      // Only a rejection fails the run. Any other error comes from an outage, after which the run can start again.
       if (error instanceof Rejection) throw error
       return lost((error as Error).message)
     }
     if (spec.lock !== undefined && lock === null)
       return { ok: false, exitCode: null, message: 'Its lock is busy', awaitsLockOn: this.#nodeid }
     try {
-      // The group may have assigned the attempt just before the tag went away. Another node can still begin it.
+      // The group may have assigned the attempt just before the tag went away. Another node can still start it.
       if (!this.#permissions.hasTag(spec))
         return lost(`Node ${this.#nodeid} does not have the tag '${spec.tag}'`)
       const begin = (): Promise<void> => orAborted(this.#reports.begin({ run, attempt, token }), signal)
-      // An attempt with a handler begins later: when the application asks for its first lease.
+      // An attempt with a handler starts later: when the application asks for its first lease.
       if (spec.handler === undefined) await begin()
       const output = this.#reports.open({ run, token })
       const lockToken = lock?.token ?? null
@@ -149,14 +149,15 @@ class Runner {
 
   /** Performs an attempt until its time is over, or its lock is lost. */
   async #performInTime(attempt: RunAttempt, lock: HeldLock | null): Promise<AttemptResult> {
-    // Requests have a shorter default, because servers that accept a request and never answer are common.
+    // Requests have a shorter default, because servers that accept a request and never respond are common.
     const { request, timeout = request === undefined ? '1d' : '5m' } = attempt.spec
     using lease = new Lease({ within: lock === null ? [attempt.lease] : [attempt.lease, lock] })
     const timedOut = new Error(`It took longer than its timeout of ${timeout}`)
     const timer = setTimeout(() => lease.end(timedOut), parseDuration(timeout))
     try {
       const result = await this.#perform({ ...attempt, lease }).catch(failed)
-      // If no application has begun the run, the attempt counts as lost, not as timed out. So the run can still begin.
+      // If no application has started the run, the attempt counts as lost, not as timed out. So the run can still
+      // start.
       if (result.isLost === true || !lease.signal.aborted) return result
       // The timeout counts only if it ended the lease. It may also expire later, while the command is ending.
       const isTimeout = lease.signal.reason === timedOut

@@ -12,7 +12,7 @@ import { runStatus } from './schemas.ts'
 export function measure(node: JobsNode): () => void {
   addGauges(node.metrics, 'quorate_jobs_', {
     defined: ['Jobs', () => node.state.jobs.size],
-    defined_max: ['Number of jobs at which new ones are refused', () => node.state.config.jobsMax],
+    defined_max: ['Number of jobs at which new ones are rejected', () => node.state.config.jobsMax],
     failing: ['Jobs with a failed run since their last success', () => countJobs(node, 'isBroken')],
     overdue: ['Jobs that are overdue', () => countJobs(node, 'isOverdue')],
     open_runs: ['Runs that have not ended', () => node.state.openRuns],
@@ -82,7 +82,7 @@ function measureJobs(state: ReadonlyJobsState, scope: Scope): Registry {
     if (durationMs !== null) duration.set({ job_name: name }, durationMs / 1000)
   }
   addGauges(registry, 'quorate_jobs_', {
-    unmeasured: ['Jobs that this answer leaves out', () => Math.max(0, count - measuredJobsMax)],
+    unmeasured: ['Jobs that this response leaves out', () => Math.max(0, count - measuredJobsMax)],
   })
   return registry
 }

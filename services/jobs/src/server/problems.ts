@@ -10,7 +10,7 @@ import type { JobsNode } from './define.ts'
 
 /** Reports the problems of jobs, and records failed runs. Returns a function that ends the records. */
 export function reportProblems(node: JobsNode): () => void {
-  // Each kind has a list of its own, so that many failing jobs do not hide one that cannot run.
+  // Each kind has its own list, so that many failing jobs do not hide one that cannot run.
   for (const find of [findUnrunnable, findFailing, findOverdue]) node.addProblems(() => find(node.state))
   node.addProblems(() => (isOnHold(node.replica) ? [onHold] : []))
   return followEndedRuns(node, (run) => {

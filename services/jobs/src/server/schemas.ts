@@ -60,7 +60,7 @@ export const runStatus = z
       '`waiting`: for its delay, for the end of another run, for a node or lock that it needs, or for its next attempt. ' +
       '`lost`: its node, application or lock was lost, and it must not be attempted again. ' +
       '`stopped`: by a person, or by the next run. ' +
-      '`skipped`: not started, for example because another run of the job had not ended, or the job was paused. ' +
+      '`skipped`: not started, for example because another run of the job had not finished, or the job was paused. ' +
       '`missed`: the group or its nodes could not start it in time',
   })
 
@@ -84,13 +84,13 @@ export const runInfo = z
       .number()
       .nullable()
       .describe(
-        'Node of the current or last attempt. Until the first attempt begins, the node that must run it, ' +
+        'Node of the current or last attempt. Until the first attempt starts, the node that must run it, ' +
           'or `null` if no particular node must run it',
       ),
     attempt: z.number().describe('Number of the current or last attempt; 0 before the first'),
-    nextAttemptMs: time.nullable().describe('When the next attempt begins, if the run waits for it'),
+    nextAttemptMs: time.nullable().describe('When the next attempt starts, if the run waits for it'),
     token: z.number().describe('Fencing token of the current or last attempt; 0 before the first'),
-    startedMs: time.nullable().describe('When the current or last attempt began'),
+    startedMs: time.nullable().describe('When the current or last attempt started'),
     endedMs: time.nullable(),
     exitCode: z.number().nullable(),
     output: z
@@ -119,7 +119,7 @@ export const runDetails = runInfo
   .extend({
     attempts: z
       .array(attemptInfo)
-      .describe('The last attempts that have begun, at most 11, the oldest first'),
+      .describe('The last attempts that have started, at most 11, the oldest first'),
   })
   .meta({ title: 'RunDetails', description: 'A run with its attempts' })
 

@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { word } from '../machine/job-spec.ts'
 import type { LiveTags } from '../runner/runner.ts'
 
-/** Each writer has a key `tags.NAME` of its own, so that none overwrites the tag of another. The value is the tag. */
+/** Each writer has its own key `tags.NAME`, so that none overwrites the tag of another. The value is the tag. */
 const schema = z.object({
   tags: z
     .record(z.string(), word)

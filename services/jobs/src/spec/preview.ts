@@ -5,7 +5,7 @@ import { parseDuration } from '@quorate/client/base'
 import { timesOfCron } from '@quorate/core/cron'
 
 export interface PreviewOptions {
-  /** Highest number of times. */
+  /** Maximum number of times. */
   readonly max: number
   /** The job that the spec would replace. An unchanged `every` keeps the rhythm of that job. */
   readonly before?: JobInfo | undefined

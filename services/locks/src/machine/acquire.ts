@@ -8,16 +8,16 @@ import { checkName, checkValue, idLengthMax, reject } from './rejections.ts'
 import { type ReadonlyLockState, type Request, requestKey, type Session, type Want } from './state.ts'
 import { checkKind, type Draft, enqueue, holdOf, lockOf, unhold } from './tables.ts'
 
-/** Highest number of locks in one request, so that no request takes long to apply. */
+/** Maximum number of locks in one request, so that no request takes long to apply. */
 const wantsMax = 64
 const waitMsMax = 365 * 24 * 3_600_000
 
 /**
  * Identifies a request, and is part of every command about it.
  *
- * A client that got no answer cannot know whether its command is still in flight, for example in a node that hangs.
+ * A client that got no response cannot know whether its command is still in flight, for example in a node that hangs.
  * An `acquire` that is applied late could take a lock that the client has already released. The client therefore
- * continues with a higher `generation`, and late commands with a lower one are refused.
+ * continues with a higher `generation`, and late commands with a lower one are rejected.
  */
 export interface RequestName {
   readonly session: string
@@ -47,7 +47,7 @@ export type RequestStatus =
   | { readonly status: 'none' }
 
 /**
- * The request would close a cycle of waits, and is refused. `acquire` returns this as a result: a rejection would undo
+ * The request would close a cycle of waits, and is rejected. `acquire` returns this as a result: a rejection would undo
  * all changes of the command, even the count of the work that the search for cycles has done.
  */
 export interface Deadlock {
@@ -129,7 +129,7 @@ export function checkGeneration({ sessions }: Draft, { session: id, generation =
   sessions.set(id, { ...session, generation })
 }
 
-/** Refuses an id that is in use for another request. Otherwise the client would get the answer to the old request. */
+/** Rejects an id that is in use for another request. Otherwise the client would get the response to the old request. */
 function checkSame({ requests }: Draft, { session, id, owner, wants }: AcquireInput): void {
   const sent = requests.get(requestKey(session, id))
   if (sent === undefined) return

@@ -8,7 +8,7 @@ const milliseconds = (value: number, description: string) =>
   z.int().min(100).default(value).describe(description)
 
 /**
- * Highest values allowed for `sessionsMax`, `waitersMax` and `locksMax`. Each session, waiting request and blocked lock
+ * Maximum values allowed for `sessionsMax`, `waitersMax` and `locksMax`. Each session, waiting request and blocked lock
  * may need a timer.
  */
 const timersOf = { sessions: 500_000, waiters: 500_000, locks: 1_000_000 }
@@ -23,10 +23,10 @@ export const timersPerEntryMax = 1_000
 
 export const config = z
   .object({
-    ttlMinMs: milliseconds(2_000, 'Shortest lifetime that a session may have without a renewal'),
+    ttlMinMs: milliseconds(2_000, 'Shortest TTL that a session may have without a renewal'),
     ttlMaxMs: milliseconds(
       300_000,
-      'Longest lifetime of a session. A client that dies keeps its locks for this long',
+      'Longest TTL of a session. A client that dies keeps its locks for this long',
     ),
     lockDelayMaxMs: milliseconds(
       60_000,

@@ -1,10 +1,10 @@
-// Finds deadlocks: cycles of requests that wait for each other. Each request is checked before it begins to wait, and
-// refused if it would close a cycle. That is enough, because a waiting request never asks for more locks.
+// Finds deadlocks: cycles of requests that wait for each other. Each request is checked before it starts to wait, and
+// rejected if it would close a cycle. That is enough, because a waiting request never asks for more locks.
 //
 // The search simulates how the service would continue (Holt, Some deadlock properties of computer systems, 1972).
 // Owners that wait for nothing release their locks. Free locks go to the next waiters, which then release them in turn.
 // Requests that still wait at the end would wait forever. If the new request is among them, the search looks for a
-// chain of waits from this request back to its own owner. If there is such a chain, the request is refused.
+// chain of waits from this request back to its own owner. If there is such a chain, the request is rejected.
 
 import { countWork, hasBudget } from './budgets.ts'
 import type { LockContext } from './events.ts'
@@ -21,7 +21,7 @@ export interface CycleStep {
 }
 
 /**
- * Highest number of requests and locks that one search reads. Every replica waits for the search, so its cost must not
+ * Maximum number of requests and locks that one search reads. Every replica waits for the search, so its cost must not
  * grow with what clients have stored. Locks beyond this limit count as free. So larger deadlocks are not found, but
  * each deadlock that is found is real.
  */
@@ -33,11 +33,11 @@ const looksMax = 2_000
  */
 const looksMin = 50
 
-/** Highest number of steps in the report of a cycle. Reports are replicated and stored, so they must be short. */
+/** Maximum number of steps in the report of a cycle. Reports are replicated and stored, so they must be short. */
 const stepsMax = 8
 
 export interface Cycle {
-  /** The first steps of the cycle, beginning with the wait of the new request. */
+  /** The first steps of the cycle, starting with the wait of the new request. */
   readonly steps: readonly CycleStep[]
   readonly length: number
 }
@@ -52,7 +52,10 @@ export function findCycle(state: Draft, ctx: LockContext, request: Request): Cyc
   const search = new Search(state, request, hasFullBudget ? looksMax : looksMin)
   const cycle = search.cycle()
   if (cycle === null && search.isCutShort && !hasFullBudget)
-    reject('too-many-waiters', 'Too many requests had to be checked for deadlocks at once: try again')
+    reject(
+      'too-many-waiters',
+      'Too many requests had to be checked for deadlocks at the same time: try again',
+    )
   countWork(state, ctx, 'searched', search.looks)
   return cycle
 }
@@ -294,7 +297,7 @@ function giveBack(owner: Owner, changed: Set<Resource>): void {
   owner.resources.clear()
 }
 
-/** Returns whether the lock has room for `want` beside its holders. Ignores lock delays, which end by themselves. */
+/** Returns whether the lock has room for `want` beside its holders. Ignores lock delays, which end automatically. */
 const hasRoom = ({ lock }: Resource, want: Want): boolean => fits(lock, want, Number.POSITIVE_INFINITY)
 
 /** Returns the holders of the lock if they leave no room for `want`, and otherwise nobody. */

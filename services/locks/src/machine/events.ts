@@ -1,4 +1,4 @@
-// Events that the machine emits. A server uses them to answer waiting clients. If it has missed some, it reads the
+// Events that the machine emits. A server uses them to respond to waiting clients. If it has missed some, it reads the
 // state instead.
 
 import type { AnyEffects, AnyTimers, Context } from '@quorate/core'

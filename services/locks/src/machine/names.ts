@@ -13,7 +13,7 @@ export function findNameProblem(name: string, lengthMax: number): string | null 
     return `must be 1 to ${lengthMax} characters without a NUL`
   // JSON can express half of a surrogate pair, but UTF-8 cannot. So no shell could ask for such a name.
   if (halfOfPair.test(name)) return 'must not contain half of a surrogate pair'
-  // Responses contain JSON objects with names as keys, and many programs lose the key `__proto__`.
+  // Responses contain JSON objects with names as keys, and many parsers lose the key `__proto__`.
   return name === '__proto__' ? 'must not be __proto__' : null
 }
 

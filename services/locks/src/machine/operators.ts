@@ -83,7 +83,7 @@ export function pause(
 const resumeTimer = 'resume'
 
 /**
- * Grants free locks to their waiters, in the order of the locks' names. `from` is the name to begin with. A timer
+ * Grants free locks to their waiters, in the order of the locks' names. `from` is the name to start with. A timer
  * continues work that is too much for one log entry.
  */
 export function grantWaiting(state: Draft, from: string, ctx: LockContext): void {

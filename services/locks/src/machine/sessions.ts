@@ -17,7 +17,7 @@ export interface OpenSessionInput {
   /** `null` stands for the group's default, which each renewal reads again. */
   readonly ttlMs: number | null
   readonly lockDelayMs: number
-  /** Whether durations beyond the configured limits are refused. By default, they are shortened or lengthened. */
+  /** Whether durations beyond the configured limits are rejected. By default, they are shortened or lengthened. */
   readonly isExact?: boolean
 }
 
@@ -28,7 +28,7 @@ export interface SessionLease {
 
 export const programLengthMax = 200
 
-/** Highest number of sessions that one command can renew. A replica does nothing else while it applies a command. */
+/** Maximum number of sessions that one command can renew. A replica does nothing else while it applies a command. */
 export const renewalsMax = 500
 
 /**

@@ -8,17 +8,17 @@ export interface Session {
   readonly client: string
   /** Program and host that opened the session, as its client has stated them; `null` if it has not. */
   readonly program: string | null
-  /** Lifetime that the last grant or renewal named. */
+  /** TTL that the last grant or renewal named. */
   readonly ttlMs: number
-  /** Whether each renewal takes the group's default lifetime, because the client has named none. */
+  /** Whether each renewal takes the group's default TTL, because the client has named none. */
   readonly hasDefaultTtl: boolean
   /** Cluster time until which the session lives at least. A stall of the group postpones its expiry. */
   readonly expiresAtMs: number
-  /** How long its locks stay blocked if it expires or is ended by an operator; 0 frees them at once. */
+  /** How long its locks stay blocked if it expires or is ended by an operator; 0 frees them immediately. */
   readonly lockDelayMs: number
   /** Number of locks that it holds or waits for. */
   readonly requests: number
-  /** Highest generation in its commands so far. A command with a lower one is refused: see `RequestName`. */
+  /** Highest generation in its commands so far. A command with a lower one is rejected: see `RequestName`. */
   readonly generation: number
 }
 
@@ -58,7 +58,7 @@ export interface Request {
   readonly sequence: number
   /** Fencing token of each lock, in the order of `wants`; `null` while the request waits. */
   readonly tokens: readonly number[] | null
-  /** Cluster time at which it was granted or, while it waits, at which it began to wait. */
+  /** Cluster time at which it was granted or, while it waits, at which it started to wait. */
   readonly sinceMs: number
 }
 
@@ -186,7 +186,7 @@ export const placeKey = (lock: string, sequence: number): string => `${lockPrefi
 export const holderKey = ({ lock, mode }: Want, { session, owner, sequence }: Request): string =>
   `${holdsKey(lock, { session, owner })}${mode}${separator}${ordinal(sequence)}`
 
-/** Beginning of the keys of an owner's holds of a lock. */
+/** Start of the keys of an owner's holds of a lock. */
 export const holdsKey = (lock: string, { session, owner }: Pick<Request, 'session' | 'owner'>): string =>
   `${lockPrefix(lock)}${session}${separator}${owner}${separator}`
 
@@ -196,7 +196,7 @@ export const tokenKey = (lock: string, token: number): string => `${lockPrefix(l
 /** Key of a named value. The values of a lock are neighbours. */
 export const valueKey = (lock: string, name: string): string => `${lockPrefix(lock)}${name}`
 
-/** Beginning of all keys that belong to a lock. */
+/** Start of all keys that belong to a lock. */
 export const lockPrefix = (lock: string): string => `${lock}${separator}`
 
 /** First key after all that belong to a lock. */

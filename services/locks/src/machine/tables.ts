@@ -153,7 +153,7 @@ const delayTimer = (lock: string): string => `delay ${lock}`
 export const lockOf = ({ locks }: Pick<ReadonlyLockState, 'locks'>, name: string): Lock =>
   locks.get(name) ?? unused
 
-/** Returns whether the lock has room for `want` beside its present holders. */
+/** Returns whether the lock has room for `want` beside its current holders. */
 export function fits(lock: Lock, want: Want, nowMs: number): boolean {
   if (lock.delayedUntilMs > nowMs) return false
   if (want.mode === 'permits') return lock.used + want.count <= want.of

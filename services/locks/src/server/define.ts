@@ -38,7 +38,7 @@ export const sessionName = ({ name }: Identity, id: string): string => `${name}:
 export function checkOwner(identity: Identity, session: string): void {
   const prefix = sessionName(identity, '')
   if (session.startsWith(prefix)) return
-  const message = `'${session}' is not a session of ${identity.name}, whose sessions begin with '${prefix}'`
+  const message = `'${session}' is not a session of ${identity.name}, whose sessions start with '${prefix}'`
   throw new RequestError(403, 'forbidden', message)
 }
 

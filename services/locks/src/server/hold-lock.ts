@@ -1,4 +1,4 @@
-// Locks for code that runs in the node itself, such as scheduled jobs. Other programs use the client library.
+// Locks for code that runs in the node itself, such as scheduled jobs. Other applications use the client library.
 
 import { randomUUID } from 'node:crypto'
 import { describeProgram, pause } from '@quorate/client/base'
@@ -24,7 +24,7 @@ export interface HeldLock extends HeldLease {
  * Waits for a lock, and holds it until `release` is called.
  *
  * @param holder text that describes this holder to others
- * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: the lock service refuses
+ * @throws {Rejection} `busy`: the lock is not free, and `options.wait` is false. Other codes: the lock service rejects
  * @throws {Error} the group could not be reached for too long
  * @throws the reason of `signal`, if it fires before this node has the lock
  */
@@ -39,7 +39,7 @@ export type HoldLock = (
  * Returns a function that acquires locks for this node.
  *
  * @param ttlMs how long this node can be cut off before others get the lock. `HeldLock.signal` fires up to 5 s
- * earlier. Default: the group's default, which outlasts the death of another host
+ * earlier. Default: the group's default, which survives the death of another host
  */
 export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number | null = null): HoldLock {
   const client = clientOfNode(nodeid)
@@ -61,7 +61,7 @@ export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number | null =
     const lease = new RenewableLease(openedAtMs + opened.ttlMs, { graceMs, reason })
     const release = (): void => {
       lease.end(new Error(`The lock '${lock}' was released`))
-      // If this fails, the session expires by itself.
+      // If this fails, the session expires automatically.
       replica.submit.closeSession(session).catch(() => {})
     }
     try {
@@ -69,7 +69,7 @@ export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number | null =
       const token = await acquire(replica, { session, lock, holder, wait }, lease, signal)
       return { token, signal: lease.signal, expiresAtNs: () => lease.expiresAtNs(), release }
     } catch (error) {
-      // After an outage, the group refuses the request because the session has expired. The lease knows the real cause.
+      // After an outage, the group rejects the request because the session has expired. The lease knows the real cause.
       const cause = lease.signal.aborted ? lease.signal.reason : error
       release()
       throw cause
@@ -92,7 +92,7 @@ async function keepAlive(
       ttlMs = (await renew()).ttlMs
       lease.extend(sentAtMs + ttlMs)
     } catch (error) {
-      // A rejection is final. Other errors may be temporary: try again until the lease ends by itself.
+      // A rejection is final. Other errors may be temporary: try again until the lease ends automatically.
       if (error instanceof Rejection) lease.end(error)
     }
   }

@@ -17,7 +17,7 @@ export function measure(node: LockNode, topics: Topics<LockEvent>): void {
     holds: ['Locks that are held, counted once for each holder', () => node.state.holders.size],
     waiters: ['Lock requests that wait', () => node.state.waiting],
     size_bytes: ['Estimated memory for the data of clients', () => node.state.bytes],
-    quota_bytes: ['Size at which the service refuses new data', () => node.state.config.bytesMax],
+    quota_bytes: ['Size at which the service rejects new data', () => node.state.config.bytesMax],
     paused: ['1 while an operator has paused all grants', () => Number(node.state.paused)],
   })
   const remedy = 'Look for clients that do not release their locks, or raise the setting locks.bytesMax'

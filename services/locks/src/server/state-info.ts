@@ -15,7 +15,7 @@ import {
 } from '../machine/state.ts'
 import { lockOf } from '../machine/tables.ts'
 
-/** Highest number of holders, and of waiters, to show for each lock in a list. */
+/** Maximum number of holders, and of waiters, to show for each lock in a list. */
 const listedMax = 10
 /** The same limit for a lock that is shown alone, and for the requests of a session. */
 const shownMax = 1_000

@@ -37,7 +37,7 @@ import {
 const notes = `
 These commands need root and the Debian package. It is safe to repeat one after an interruption. They never
 touch a corosync.conf that they did not create. In a cluster of pcs or Proxmox, the voters follow the node
-list by themselves.`
+list automatically.`
 
 const joinNotes = `
 The host copies Corosync's configuration and key, and /etc/quorate/job-users. A host with the name and the
@@ -93,7 +93,7 @@ export function clusterCommands(program: Command, io: Io): void {
     .argument('<host>', `the host that has printed the token, as HOST or HOST:PORT`, parseHost)
     .option('--token <token>', 'join token from "cluster init", "cluster join" or "cluster token create"')
     .option('--address <ip>', `${addressHelp}. Default: those from which it reaches the others`, collect)
-    .option('--ca <file>', 'certificate of your own authority, if the host has a --tls-cert')
+    .option('--ca <file>', 'certificate of your own CA, if the host has a --tls-cert')
     .option('--json', 'print the result as JSON')
     .addHelpText('after', joinNotes)
     .action((url, { token: given, address: addresses = [], ca, json }) =>
@@ -143,7 +143,7 @@ export function clusterCommands(program: Command, io: Io): void {
   group
     .command('refresh', { hidden: true })
     .description('fetch the changes of the node list that this host has missed')
-    .action(async () => io.out(`Answers of other hosts: ${await refreshNodeList(hostPaths, io.signal)}`))
+    .action(async () => io.out(`Responses of other hosts: ${await refreshNodeList(hostPaths, io.signal)}`))
 
   addConnectionOptions(
     group

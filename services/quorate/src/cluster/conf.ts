@@ -1,4 +1,4 @@
-// The files of a cluster that `quorate cluster` manages, and the corosync.conf with which it begins.
+// The files of a cluster that `quorate cluster` manages, and the corosync.conf with which it starts.
 
 import { lookup } from 'node:dns/promises'
 import { chmodSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -37,7 +37,7 @@ export const linksMax = 8
 
 /**
  * How long a removed node stays in the list while it still runs, in milliseconds. It may drain for 60 s. If its
- * Corosync were cut off instead of stopped, the group would stand still for a token timeout.
+ * Corosync were cut off instead of stopped, the group would stall for a token timeout.
  */
 export const leavingMs = 90_000
 
@@ -119,7 +119,7 @@ export const totemSettings = {
   crypto_hash: 'sha256',
   token: 1_000,
   token_coefficient: 125,
-  // The token rests after this many rotations without a message. With Corosync's 30, it would keep a processor busy
+  // The token rests after this many rotations without a message. With Corosync's 30, it would keep a core busy
   // while the replicas apply and sync.
   seqno_unchanged_const: 1,
 }

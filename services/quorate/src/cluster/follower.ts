@@ -13,7 +13,7 @@ import { derivePeerToken } from './routes.ts'
 
 export interface FollowerOptions {
   readonly paths: HostPaths
-  /** Port at which the other nodes answer. */
+  /** Port at which the other nodes listen. */
   readonly port: number
   readonly log: Pick<Routes['log'], 'info' | 'warn'>
 }
@@ -114,7 +114,7 @@ class Follower {
     return !this.#node.status.ring?.nodeids.includes(nodeid) || performance.now() - sinceMs > leavingMs
   }
 
-  /** Returns the roster; `null` if this node's may be outdated, and no other host answers. */
+  /** Returns the roster; `null` if this node's may be outdated, and no other host responds. */
   async #learn(access: PeerAccess | null): Promise<NodeListChanges | null> {
     const { nodeid: self, replica } = this.#node
     const own = readRoster(this.#node)

@@ -29,7 +29,7 @@ import {
   seal,
 } from './invitation.ts'
 
-/** Returns the output of a program. @throws {ProgramError} it has failed; the message contains what it has printed */
+/** Returns the output of a command. @throws {ProgramError} it has failed; the message contains what it has printed */
 async function execute(program: string, ...args: string[]): Promise<string> {
   // `su` without `-` gives root a PATH that lacks Corosync's tools.
   const env = { ...process.env, PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }

@@ -10,7 +10,7 @@ import { readIfExists } from './conf.ts'
 export interface JoinToken {
   readonly clusterId: string
   readonly secret: string
-  /** The start of the SHA-256 of the authority's certificate. With it, the new host recognizes the cluster. */
+  /** The start of the SHA-256 of the CA's certificate. With it, the new host recognizes the cluster. */
   readonly authority: string
 }
 

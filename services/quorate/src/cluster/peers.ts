@@ -12,7 +12,7 @@ export interface PeerAccess {
   /** Id of this host's node. */
   readonly nodeid: number
   readonly port: number
-  /** Certificate of the authority, in PEM. */
+  /** Certificate of the CA, in PEM. */
   readonly ca: string
   readonly token: string
 }
@@ -20,7 +20,7 @@ export interface PeerAccess {
 /** Hosts that are down delay the start of Corosync by this time, in milliseconds. */
 const answerMs = 2_000
 
-/** Returns the rosters of those hosts that answer. */
+/** Returns the rosters of those hosts that respond. */
 export async function fetchRosters(
   { port, ca, token }: PeerAccess,
   addresses: readonly string[],
@@ -50,9 +50,9 @@ export function mergeRosters(rosters: readonly NodeListChanges[]): NodeListChang
 }
 
 /**
- * Brings corosync.conf up to date before Corosync starts. Returns the number of hosts that have answered.
+ * Brings corosync.conf up to date before Corosync starts. Returns the number of hosts that have responded.
  *
- * @throws {Error} the editor has refused the changes
+ * @throws {Error} the editor has rejected the changes
  */
 export async function refreshNodeList(
   { peerAccess, conf, editor }: HostPaths,

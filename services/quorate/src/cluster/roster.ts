@@ -116,7 +116,7 @@ export function addHost(roster: Roster, listed: readonly NodeEntry[], applicant:
 /** Registers an unused join token. Does nothing if the roster has it already. */
 export function addToken(roster: Roster, added: Omit<TokenRecord, 'host' | 'node' | 'isRevoked'>): Roster {
   if (roster.tokens.some(({ token }) => token === added.token)) return roster
-  // A token expires by the clock of its own host, which may be behind.
+  // A token expires by its own host's clock, which may be behind.
   const kept = roster.tokens.filter(({ expiresAtMs }) => Date.now() < expiresAtMs + 7 * 86_400_000)
   return { ...roster, tokens: [...kept, { ...added, host: null, node: null, isRevoked: false }] }
 }

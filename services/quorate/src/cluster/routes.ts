@@ -78,7 +78,7 @@ const credentials = strict({
 /** A host that has joined gets this long to start, before the next one may join. In milliseconds. */
 const startMs = 60_000
 
-/** Returns the token with which the nodes ask each other for the roster. It does not reveal the authority's key. */
+/** Returns the token with which the nodes ask each other for the roster. It does not reveal the CA's key. */
 export const derivePeerToken = (key: string): string =>
   createHmac('sha256', key).update('roster').digest('hex')
 

@@ -8,7 +8,7 @@ import { clusterRoutes } from './routes.ts'
 /**
  * Does nothing unless `quorate cluster` manages this host's corosync.conf.
  *
- * @param port port at which the other nodes answer
+ * @param port port at which the other nodes listen
  */
 export function serveCluster(app: Routes, node: ServiceNode, port: number): void {
   const clusterId = node.nodeList.length === 0 ? null : readClusterId(hostPaths.conf)

@@ -113,7 +113,7 @@ export interface JoinOptions {
   readonly url: URL
   readonly token: JoinToken
   readonly addresses: readonly string[]
-  /** The operator's own authority, in PEM, if the node has a certificate from it. */
+  /** The operator's own CA, in PEM, if the node has a certificate from it. */
   readonly ca: string | undefined
 }
 
@@ -179,7 +179,7 @@ export async function createJoinToken(io: Io): Promise<Outcome> {
   return await invite(client, clusterId)
 }
 
-/** Sends a request until its answer is not 202, and says what it waits for. @throws {ServiceError} */
+/** Sends a request until its response is not 202, and says what it waits for. @throws {ServiceError} */
 export async function repeatWhileWaiting<T>(nodes: Nodes, request: Request, io: Io): Promise<T> {
   const say = sayWaiting(io)
   // The audit logs each request, and a job may take hours.
@@ -259,7 +259,7 @@ function explainStandstill(status: Status | null): string {
   return status.standing.message
 }
 
-/** Waits for a moment until this host's node votes, and answers other hosts. */
+/** Waits for a moment until this host's node votes, and serves other hosts. */
 async function untilSettled(client: GroupClient, io: Io): Promise<void> {
   for (const endMs = performance.now() + voteMs; performance.now() < endMs; await pause(lookMs, io.signal)) {
     io.signal.throwIfAborted()
@@ -303,10 +303,10 @@ async function invite(client: GroupClient, clusterId: string): Promise<Outcome> 
 const certificateBytesMax = 16_384
 
 /**
- * Returns the certificate of the cluster's authority, in PEM. It comes from a host that is not trusted yet, so it
+ * Returns the certificate of the cluster's CA, in PEM. It comes from a host that is not trusted yet, so it
  * counts only if the token pins it.
  *
- * @throws {ProgramError} the host does not answer, or has another authority
+ * @throws {ProgramError} the host does not respond, or has another CA
  */
 export async function fetchAuthority(url: URL, { authority }: JoinToken): Promise<string> {
   let ca = ''

@@ -5,7 +5,7 @@ import { failed, ok, readReason, runTool, skipped, type Verdict, warning } from 
 
 const synchronize = 'Synchronize it with NTP, for example with "apt install chrony"'
 
-/** timedatectl asks the kernel, so it does not matter which program sets the clock. */
+/** timedatectl asks the kernel, so it does not matter which daemon sets the clock. */
 export async function checkSynchronized(signal: AbortSignal): Promise<Verdict> {
   const answer = await runTool('timedatectl', ['show', '--property=NTPSynchronized', '--value'], { signal })
   if (answer.end !== 'succeeded')
@@ -21,7 +21,7 @@ const wrongMsMin = 60_000
  * Compares this host's clock with that of the node, which knows whether its own agrees with the group. `clusterTimeMs` is
  * of no use here: it never jumps, so it still differs after the clocks of all hosts were corrected.
  *
- * @param askedMs reading of this host's clock before the request; `answeredMs` is one after the answer
+ * @param askedMs reading of this host's clock before the request; `answeredMs` is one after the response
  */
 export function judgeGroupClock(
   { node, quorum, timeMs, problems }: Pick<Status, 'node' | 'quorum' | 'timeMs' | 'problems'>,
@@ -33,7 +33,7 @@ export function judgeGroupClock(
       `Node ${node} has no majority, so it does not know the group's time`,
       'See "quorate status"',
     )
-  // A slow answer must not count as a difference.
+  // A slow response must not count as a difference.
   const differenceMs = Math.max(0, askedMs - timeMs, timeMs - answeredMs)
   const isNodeWrong = problems.some((each) => each.code === 'wrong-clock' && each.node === node)
   const remedy = `${synchronize}. If it is right, correct the clocks of the other hosts`

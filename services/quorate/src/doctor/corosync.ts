@@ -162,17 +162,17 @@ const askDaemon = (options: ToolOptions): Promise<ToolRun> =>
 const isRefused = ({ output }: ToolRun): boolean => output.includes('CS_ERR_ACCESS')
 
 function judgeDaemon(answer: ToolRun): Verdict {
-  if (answer.end === 'succeeded' || isRefused(answer)) return ok('Corosync runs, and answers')
+  if (answer.end === 'succeeded' || isRefused(answer)) return ok('Corosync runs, and responds')
   if (answer.end === 'missing') return skipped(answer.output)
   if (answer.end === 'hung')
     return failed(
-      `Corosync runs, but has not answered in ${patienceMs / 1000} s`,
+      `Corosync runs, but has not responded in ${patienceMs / 1000} s`,
       `Check the load of this host, and ${log}. If this lasts, run "systemctl restart corosync"`,
     )
   return failed(`Corosync cannot be used: ${readReason(answer)}`, `Check the room in /dev/shm, and ${log}`)
 }
 
-/** @param own the daemon's answer to the user of this process */
+/** @param own the daemon's response to the user of this process */
 async function checkAccess(own: ToolRun, signal: AbortSignal): Promise<Verdict> {
   const ownAccess = `Corosync ${isRefused(own) ? 'does not admit' : 'admits'} this user`
   const user = await runTool('id', [serviceUser], { signal })

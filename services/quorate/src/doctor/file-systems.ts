@@ -43,7 +43,7 @@ function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0)
   } catch (error) {
-    // A process of another user refuses the signal.
+    // A process of another user rejects the signal.
     return (error as NodeJS.ErrnoException).code !== 'ESRCH'
   }
 }
@@ -59,14 +59,14 @@ const diskFreeBytesMin = 8 * 2 ** 20
 
 const tmpfsType = 0x01021994
 
-/** Linux's O_TMPFILE. Such a file has no name, so it neither disturbs a storage nor outlives this process. */
+/** Linux's O_TMPFILE. Such a file has no name, so it neither disturbs a data directory nor outlives this process. */
 const namelessFile = 0o20000000 | constants.O_DIRECTORY
 
 /** @param storage absolute path of the storage. If it does not exist yet, the nearest folder above it is measured */
 export async function checkDisk(storage: string): Promise<Verdict> {
   let timer: NodeJS.Timeout | undefined
   const hung = new Promise<Verdict>((resolve) => {
-    const message = `The disk of ${storage} has not answered in ${patienceMs / 1000} s`
+    const message = `The disk of ${storage} has not responded in ${patienceMs / 1000} s`
     timer = setTimeout(resolve, patienceMs, failed(message, 'Check the disk, and see the log of the kernel'))
   })
   try {

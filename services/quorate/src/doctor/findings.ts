@@ -25,7 +25,7 @@ export const warning: (message: string, remedy: string) => Verdict = verdict('wa
 export const failed: (message: string, remedy: string) => Verdict = verdict('failed')
 export const skipped: (message: string, remedy?: string) => Verdict = verdict('skipped')
 
-/** A program or a disk that does not answer within this time counts as hung, in milliseconds. */
+/** A program or a disk that does not respond within this time counts as hung, in milliseconds. */
 export const patienceMs = 10_000
 
 export interface ToolRun {
@@ -57,7 +57,7 @@ export function runTool(program: string, args: readonly string[], options: ToolO
       else if (options.signal.aborted) reject(error)
       else if (error.code === 'ENOENT') resolve({ end: 'missing', output: `${program} is not installed` })
       else if (error.killed)
-        resolve({ end: 'hung', output: `${program} has not ended in ${patienceMs / 1000} s` })
+        resolve({ end: 'hung', output: `${program} has not finished in ${patienceMs / 1000} s` })
       else resolve({ end: 'failed', output: output || error.message.trim() })
     })
   })

@@ -34,7 +34,10 @@ test('the alert of the README arrives although the webhook answers 503 once', as
     const [failed, alert] = [...replica.state.jobs.runs].map(([, run]) => run)
     equal([alert?.status, texts.length], ['succeeded', 2])
     const text = texts[1] as string
-    match(text, `reports/daily has begun to fail on ${hostname()} (node ${failed?.node}, run 1): Exit code 1`)
+    match(
+      text,
+      `reports/daily has started to fail on ${hostname()} (node ${failed?.node}, run 1): Exit code 1`,
+    )
     match(text, '\nNo space left\n')
     ok(
       urlsOf(nodes).some((url) => text.endsWith(`\n${url}/#/jobs/reports%2Fdaily/1`)),

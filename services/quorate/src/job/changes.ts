@@ -16,7 +16,7 @@ export interface Change {
   readonly spec: FileJob | undefined
 }
 
-/** Returns the changes that turn the present jobs into the wanted ones. */
+/** Returns the changes that turn the current jobs into the wanted ones. */
 export function changesTo(present: readonly JobInfo[], wanted: Jobs, isPruned: boolean): Change[] {
   const before = new Map(present.map((job) => [job.name, job]))
   const specs = new Map(Object.entries(wanted))
@@ -35,7 +35,7 @@ const comparable = (before: JobInfo | undefined, wanted: FileJob | undefined): F
 
 /**
  * Returns the names of the jobs in the order in which to change them. If A runs after B, B is changed first. In another
- * order, the old `after` of one job and the new `after` of another could form a cycle, which the service refuses.
+ * order, the old `after` of one job and the new `after` of another could form a cycle, which the service rejects.
  *
  * @throws {ProgramError} a job runs after itself
  */
@@ -68,7 +68,7 @@ export function differenceOf({ job, before, spec }: Change): string {
 /**
  * Makes the changes, several at a time. Jobs with `after` are changed last, one by one: see `inOrder`.
  *
- * @throws the error of a change that failed. Changes that had not begun are not made
+ * @throws the error of a change that failed. Changes that had not started are not made
  */
 export async function makeChanges(
   client: JobClient,

@@ -92,7 +92,7 @@ test('a warning is printed at once if no node can run a job', async () => {
   match(problems[0] ?? '', /^No node can run 'foreign' at present.*job-users/)
   const run = start(['job', 'run', 'foreign', '--wait'])
   await until(() => run.problems.length > 1)
-  match(run.problems[0] ?? '', /^Run \d+: waiting\. Begins as soon as .* command, user daemon$/)
+  match(run.problems[0] ?? '', /^Run \d+: waiting\. Starts as soon as .* command, user daemon$/)
   match(run.problems[1] ?? '', /job-users/)
   equal((await finish('job', 'logs', 'foreign')).problems, ["No run of 'foreign' has started"])
   await done('stop', 'foreign')

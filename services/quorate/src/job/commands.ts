@@ -42,7 +42,7 @@ const fieldOptions = [
   new Option('--lock <lock>', 'hold this lock while COMMAND runs'),
   new Option(
     '--overlap <policy>',
-    'what to do if the last run has not ended; default: skip (with --after: allow)',
+    'what to do if the last run has not finished; default: skip (with --after: allow)',
   ).choices(jobSpec.shape.overlap.unwrap().options),
   new Option(
     '--missed <policy>',
@@ -55,7 +55,7 @@ const fieldOptions = [
     '--retry-after <duration>',
     'time before the first retry, doubled for each further one; default: 10s',
   ),
-  new Option('--timeout <duration>', 'end COMMAND after this time; default: 1d'),
+  new Option('--timeout <duration>', 'kill COMMAND after this time; default: 1d'),
   new Option('--when-lost <policy>', 'what to do if the node of a run dies; default: retry').choices(
     jobSpec.shape.whenLost.unwrap().options,
   ),
@@ -110,7 +110,7 @@ export function jobCommands(program: Command, io: Io): void {
   for (const option of fieldOptions) add.addOption(option)
 
   command('ls', 'list jobs with their next and last times')
-    .argument('[prefix]', 'only jobs that begin with this', '')
+    .argument('[prefix]', 'only jobs that start with this', '')
     .action((prefix, { json }, self) =>
       withClient(JobClient, self, io, async (client) => {
         const jobs = await collect(client.list(prefix))
@@ -179,7 +179,7 @@ export function jobCommands(program: Command, io: Io): void {
       'number of the run; default: the last that has started. Of several nodes, one that failed',
       wholeNumber(),
     )
-    .option('-f, --follow', 'go on until the run ends')
+    .option('-f, --follow', 'go on until the run finishes')
     .action((job, id, { follow: isFollowed }, self) =>
       withClient(
         JobClient,
@@ -210,14 +210,14 @@ export function jobCommands(program: Command, io: Io): void {
     await client.pause(job)
     return 'paused'
   })
-  change('resume', 'end a pause', async (client, job) => {
+  change('resume', 'resume a paused job', async (client, job) => {
     await client.resume(job)
     return 'resumed'
   })
-  change('stop', 'end the runs of a job', async (client, job) => {
+  change('stop', 'stop the runs of a job', async (client, job) => {
     if ((await client.get(job)) === null) missing(job)
     let result = 'no run to stop'
-    // First stop the runs that wait: they would begin as soon as the running ones have ended.
+    // First stop the runs that wait: they would start as soon as the running ones have ended.
     for (const status of ['waiting', 'running'] as const)
       for (const { id } of await collect(client.runs({ job, status }))) {
         await client.stop(id)
@@ -225,7 +225,7 @@ export function jobCommands(program: Command, io: Io): void {
       }
     return result
   })
-  change('delete', 'delete a job and its history, and end its runs', async (client, job) => {
+  change('delete', 'delete a job and its history, and stop its runs', async (client, job) => {
     if (!(await client.delete(job))) missing(job)
     const dependents = (await collect(client.list())).filter(({ spec }) => spec.after === job)
     warnAbout(dependents, io)

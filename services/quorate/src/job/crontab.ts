@@ -111,7 +111,7 @@ function specOf(
   }
 }
 
-// If a line has a day and a weekday, cron normally runs the command when one of them matches. But if one of them begins
+// If a line has a day and a weekday, cron normally runs the command when one of them matches. But if one of them starts
 // with `*`, both must match. So `0 0 1-7 * */7` means the first Sunday of each month, since `*/7` matches only Sunday.
 // Our own expressions say this with a `+`.
 function scheduleOf(cron: string): string {
@@ -145,7 +145,7 @@ export const ownerOfCrontab = (file: string): string | undefined =>
   /\/var\/spool\/cron\/(?:crontabs\/)?([^/-][^/]*)$/.exec(resolve(file))?.[1]
 
 /**
- * Returns whether each command of a crontab begins with the name of a user, followed by another word.
+ * Returns whether each command of a crontab starts with the name of a user, followed by another word.
  *
  * @param passwd content of /etc/passwd
  */

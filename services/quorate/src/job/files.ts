@@ -43,7 +43,7 @@ export function exportAndApply(group: Command, io: Io): void {
   group
     .command('export')
     .description('print jobs as a file for "quorate job apply"')
-    .argument('[prefix]', 'only jobs that begin with this', '')
+    .argument('[prefix]', 'only jobs that start with this', '')
     .action((prefix, _, self) =>
       withClient(JobClient, self, io, async (client) => {
         const jobs = await collect(client.list(prefix))

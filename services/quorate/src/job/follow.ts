@@ -19,12 +19,12 @@ export async function follow(client: JobClient, id: number, io: Io): Promise<num
     const job = await client.get(run.job)
     if (job !== null) warnAbout([job], io)
   }
-  // Ignore errors of `explain`: if no node answers, `client.follow` below fails as well.
+  // Ignore errors of `explain`: if no node responds, `client.follow` below fails as well.
   const timer = setTimeout(() => void explain().catch(() => {}), patienceMs)
   using silence = announceWait(io, () => `the first output or the end of run ${id}`)
   try {
     let ended: RunInfo | undefined
-    // Beginning of a line whose rest has not arrived. `out` adds a line feed, which would split the line.
+    // Start of a line whose rest has not arrived. `out` adds a line feed, which would split the line.
     let line = ''
     for await (const event of client.follow(id, io.signal)) {
       silence[Symbol.dispose]()

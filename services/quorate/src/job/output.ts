@@ -77,11 +77,11 @@ export function detailsText(job: JobDetails): string {
   return [...lines.map(plain), runsText(runs.slice(0, 10))].join('\n')
 }
 
-/** Says why a run waits, did not begin or has failed. */
+/** Says why a run waits, did not start or has failed. */
 export function messageOf({ message, nextAttemptMs, untilMs }: RunInfo): string {
   const more = [
     ...(message === '' ? [] : [message]),
-    ...(nextAttemptMs === null ? [] : [`Begins at ${timeText(nextAttemptMs)}`]),
+    ...(nextAttemptMs === null ? [] : [`Starts at ${timeText(nextAttemptMs)}`]),
     ...(untilMs === null ? [] : [`Covers all due times until ${timeText(untilMs)}`]),
   ]
   return brief(more.join('. '))

@@ -16,7 +16,7 @@ export const addJobOptions = (program: Command): Command<[], JobOptions & Record
   program
     .option(
       '--privileged <socket>',
-      'let the privileged process at this socket run the commands of jobs, as the users that root has listed. Default: commands run as the user of this program',
+      'let the privileged process at this socket run the commands of jobs, as the users that root has listed. Default: commands run as the user of this process',
     )
     .option(
       '--job-kinds <kinds>',
@@ -46,7 +46,7 @@ function kinds(text: string): JobKind[] {
   throw new InvalidArgumentError(`It must be none, or some of ${jobKinds.join(',')}.`)
 }
 
-/** @param dev whether this is a trial. Jobs can then run as the user of this program, even if that is root */
+/** @param dev whether this is a trial. Jobs can then run as the user of this process, even if that is root */
 export const runnerOptions = ({
   privileged,
   jobKinds: kinds,

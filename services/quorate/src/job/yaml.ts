@@ -69,7 +69,7 @@ function parseYaml(text: string, file: string, schema: 'core' | 'failsafe' = 'co
     // For an alias without an anchor, such as *.log, `parse` throws a ReferenceError.
     const needsQuotes = error instanceof ReferenceError || quotesMissing.includes(code)
     const hint = needsQuotes
-      ? "\n\nValues that begin with *, @ or a quote, or contain ': ', need quotes, such as cron: '* * * * *'"
+      ? "\n\nValues that start with *, @ or a quote, or contain ': ', need quotes, such as cron: '* * * * *'"
       : ''
     throw new ProgramError(1, `${file}: ${message.trimEnd()}${hint}`)
   }

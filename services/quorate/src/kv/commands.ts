@@ -56,7 +56,7 @@ export function kvCommands(program: Command, io: Io): void {
   command('delete', 'delete a key, or all keys with a prefix')
     .argument('<key>')
     .option(...ifVersion)
-    .addOption(new Option('--prefix', 'delete all keys that begin with KEY').conflicts('ifVersion'))
+    .addOption(new Option('--prefix', 'delete all keys that start with KEY').conflicts('ifVersion'))
     .option('--dry-run', 'only list the keys that would be deleted')
     .action((key, { json = false, ifVersion: condition, prefix, dryRun }, self) =>
       withClient(StoreClient, self, io, async (client) => {
@@ -76,7 +76,7 @@ export function kvCommands(program: Command, io: Io): void {
     )
 
   command('ls', 'list keys with their values')
-    .argument('[prefix]', 'only keys that begin with this', '')
+    .argument('[prefix]', 'only keys that start with this', '')
     .action((prefix, { json }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         for await (const found of client.list(prefix))
@@ -85,7 +85,7 @@ export function kvCommands(program: Command, io: Io): void {
     )
 
   command('watch', 'list keys, and then print each change until Ctrl-C')
-    .argument('[prefix]', 'only keys that begin with this', '')
+    .argument('[prefix]', 'only keys that start with this', '')
     .action((prefix, { json }, self) =>
       withClient(
         StoreClient,

@@ -1,4 +1,4 @@
-// A client of etcd that can only read. It speaks gRPC: etcd's JSON gateway may be switched off, and refuses the
+// A client of etcd that can only read. It speaks gRPC: etcd's JSON gateway may be switched off, and rejects the
 // client certificates of etcd's users.
 
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
@@ -38,7 +38,7 @@ type Answer<Result> = { readonly result: Result } | { readonly code: number; rea
 /** Time that etcd may stay silent, in milliseconds. */
 const silenceMs = 60_000
 
-/** Each message begins with a flag for compression, and four bytes of length. */
+/** Each message starts with a flag for compression, and four bytes of length. */
 const headBytes = 5
 
 export class EtcdClient implements Disposable {
@@ -59,7 +59,7 @@ export class EtcdClient implements Disposable {
     }
   }
 
-  /** @throws {ProgramError} etcd does not answer, or refuses */
+  /** @throws {ProgramError} etcd does not respond, or rejects */
   async call<Method extends keyof Responses>(method: Method, request: object): Promise<Responses[Method]> {
     const { user } = this.#options
     if (this.#token !== null || user === null) {
@@ -120,13 +120,13 @@ export class EtcdClient implements Disposable {
       const advice = 'Check the URL, --etcd-ca, and whether etcd needs --etcd-cert'
       throw new ProgramError(
         1,
-        `etcd does not answer at ${url}: ${reasonOf(cause as Error).trim()}. ${advice}`,
+        `etcd does not respond at ${url}: ${reasonOf(cause as Error).trim()}. ${advice}`,
       )
     }
   }
 
   #accept<Result>(answer: Answer<Result>): Result {
     if ('result' in answer) return answer.result
-    throw new ProgramError(1, `etcd at ${this.#options.url} has refused the request: ${answer.message}`)
+    throw new ProgramError(1, `etcd at ${this.#options.url} has rejected the request: ${answer.message}`)
   }
 }

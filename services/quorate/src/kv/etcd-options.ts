@@ -10,10 +10,10 @@ export function addEtcdOptions(command: AnyCommand): void {
     new Option('--from-etcd <url>', 'copy the keys and leases of this etcd, with their revisions').argParser(
       parseUrl,
     ),
-    new Option('--etcd-prefix <prefix>', 'only keys that begin with this'),
+    new Option('--etcd-prefix <prefix>', 'only keys that start with this'),
     new Option('--lease-owner <name>', "identity with which etcd's clients will renew their leases here"),
     new Option('--replace', "first delete the store's keys with the prefix, or all its keys"),
-    new Option('--etcd-ca <file>', "certificate of the authority that signed etcd's certificate, in PEM"),
+    new Option('--etcd-ca <file>', "certificate of the CA that signed etcd's certificate, in PEM"),
     new Option('--etcd-cert <file>', 'client certificate for etcd, in PEM'),
     new Option('--etcd-key <file>', 'private key of this certificate'),
     new Option('--etcd-user <name>', 'user of etcd'),

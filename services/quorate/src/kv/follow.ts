@@ -44,7 +44,7 @@ const retryMs = 1_000
 
 /**
  * Yields the values of all keys by their paths, and again after each transaction. Transactions that arrive while the
- * caller is busy are joined, so it never falls behind. The map continues to change, so read it at once.
+ * caller is busy are joined, so it never falls behind. The map continues to change, so read it immediately.
  */
 async function* followValues(
   client: StoreClient,
@@ -77,14 +77,14 @@ async function* followValues(
   }
 }
 
-/** A host may boot while the group is away. Its programs then start with the files that it has. */
+/** A host may boot while the group is away. Its applications then start with the files that it has. */
 async function untilAvailable<Result>(ask: () => Promise<Result>, io: Io): Promise<Result> {
   for (let isFirst = true; ; isFirst = false) {
     try {
       return await ask()
     } catch (error) {
       if (!(error instanceof ServiceError && error.code === 'unavailable') || io.signal.aborted) throw error
-      if (isFirst) io.problem(`${error.message}. The files stay as they are until the group answers`)
+      if (isFirst) io.problem(`${error.message}. The files stay as they are until the group responds`)
     }
     await sleep(retryMs, undefined, { signal: io.signal })
   }

@@ -165,7 +165,7 @@ test('keys and leases move with their revisions, from an etcd and back, also as 
   const withCertificate = (key: string) => finish(...secure, '--etcd-cert', root.cert, '--etcd-key', key)
   is((await withCertificate(root.key)).code, 0)
   is((await withCertificate(server.key)).code, 2)
-  match((await finish(...secure)).problems.join(), /does not answer/)
+  match((await finish(...secure)).problems.join(), /does not respond/)
 })
 
 tests.run()

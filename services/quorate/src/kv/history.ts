@@ -50,15 +50,15 @@ export function historyCommands(group: Command, io: Io): void {
 
   group
     .command('compact')
-    .description('drop the history of all keys, to make room. The present values stay')
-    .option('--revision <n>', 'keep the history from this revision on (default: the present one)', positive)
+    .description('drop the history of all keys, to make room. The current values stay')
+    .option('--revision <n>', 'keep the history from this revision on (default: the current one)', positive)
     .option(...json)
     .option('--dry-run', 'only show the revision')
     .action(({ json, revision, dryRun }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         if (dryRun) return previewCompaction(client, revision, json === true, io)
         const compacted = await client.compact(revision)
-        await io.out(json ? JSON.stringify({ compacted }) : `The history now begins at revision ${compacted}`)
+        await io.out(json ? JSON.stringify({ compacted }) : `The history now starts at revision ${compacted}`)
       }),
     )
 }

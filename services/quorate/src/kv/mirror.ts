@@ -1,7 +1,7 @@
 // A folder whose files equal keys. Any client with the right prefix can choose the names, so they count as hostile.
 //
 // The folder `.quorate` within it has the list of the files that came from keys. No other file is ever deleted, and the
-// file of a key is deleted even if the key has gone while no program ran.
+// file of a key is deleted even if the key has gone while no process ran.
 
 import {
   closeSync,

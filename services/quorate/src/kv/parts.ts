@@ -50,7 +50,7 @@ export async function sendInParts<Item>(
     }
     if (keys.length > 0) await sendPart(keys)
   } catch (error) {
-    if (imported > 0) io.problem(`The import has ended after ${countKeys(imported)}. ${advice}`)
+    if (imported > 0) io.problem(`The import has stopped after ${countKeys(imported)}. ${advice}`)
     throw error
   } finally {
     io.progress?.('')

@@ -13,7 +13,7 @@ export function exportAndImport(group: Command, io: Io): void {
   group
     .command('export')
     .description('print keys as a file for "quorate kv import", all from one revision')
-    .argument('[prefix]', 'only keys that begin with this', '')
+    .argument('[prefix]', 'only keys that start with this', '')
     .action((prefix, _, self) =>
       withClient(StoreClient, self, io, async (client) => {
         let leased = 0

@@ -181,7 +181,7 @@ for (const isStdinTerminal of [false, true])
     try {
       await finish('lock', 'release', 'foreign', '--force')
       is(await running.code, 123)
-      match(running.problems.at(-1) ?? '', / another user\. To end it: sudo kill -KILL -- -?\d+$/)
+      match(running.problems.at(-1) ?? '', / another user\. To kill it: sudo kill -KILL -- -?\d+$/)
     } finally {
       process.kill = kill
       process.kill(pid, 'SIGKILL')

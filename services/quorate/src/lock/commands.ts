@@ -16,27 +16,27 @@ COMMAND receives the fencing token of its lock in $QUORATE_LOCK_TOKEN and the na
 $QUORATE_LOCK_NAME. quorate passes signals on to COMMAND. When the lock is lost or about to expire,
 COMMAND and everything that it has started receive SIGTERM, and SIGKILL after the time of --grace.
 If quorate itself hangs, they receive SIGKILL before others get the lock. If quorate is killed, they
-receive SIGKILL at once.
+receive SIGKILL immediately.
 
-If a signal ends COMMAND, programs that COMMAND has started may still be running. quorate holds the lock
-until they have ended, and sends them SIGKILL after the time of --grace. At a terminal, quorate instead
-releases the lock as soon as COMMAND has ended, and lets these programs continue.
+If a signal kills COMMAND, programs that COMMAND has started may still be running. quorate holds the lock
+until they have exited, and sends them SIGKILL after the time of --grace. At a terminal, quorate instead
+releases the lock as soon as COMMAND has exited, and lets these programs continue.
 
 A lock is not reentrant. If COMMAND or a job runs "quorate lock run" for a lock that it already holds,
 that fails instead of waiting for ever.
 
 Under nohup, quorate and COMMAND continue when the terminal closes.
 
-If no node answers after a signal such as Ctrl-C, quorate exits after 2 s, or at once after another
+If no node responds after a signal such as Ctrl-C, quorate exits after 2 s, or immediately after another
 Ctrl-C. Others then get the lock after the time of --ttl.
 
 When any host dies, nobody can renew a lock until Corosync has excluded that host. The default of --ttl
-follows Corosync's timeouts, and outlasts this: it is 27 s for three nodes with Corosync's defaults.
+follows Corosync's timeouts, and survives this: it is 27 s for three nodes with Corosync's defaults.
 
 Exit codes: the code of COMMAND (128 + N if signal N killed it), or
   123  the lock was lost
   124  the lock was not free in time
-  125  no node answered, or the service refused the request
+  125  no node responded, or the service rejected the request
   126  COMMAND cannot be executed
   127  COMMAND was not found`
 
@@ -66,7 +66,7 @@ export function lockCommands(program: Command, io: Io): void {
     .option(...timeout)
     .option(
       '--ttl <duration>',
-      'time until others get the lock if the service cannot be reached; default: enough to outlast a dead host',
+      'time until others get the lock if the service cannot be reached; default: enough to survive a dead host',
       duration,
     )
     .option(
@@ -92,7 +92,7 @@ export function lockCommands(program: Command, io: Io): void {
     })
 
   command('ls', 'list the locks in use')
-    .argument('[prefix]', 'only locks whose name begins with this', '')
+    .argument('[prefix]', 'only locks whose name starts with this', '')
     .action((prefix, { json }, self) =>
       withClient(LockClient, self, io, async (client) => {
         for await (const lock of client.list(prefix)) await io.out(json ? JSON.stringify(lock) : lineOf(lock))
@@ -109,7 +109,7 @@ export function lockCommands(program: Command, io: Io): void {
     )
 
   command('watch', 'list the locks in use, and then print each change until Ctrl-C')
-    .argument('[prefix]', 'only locks whose name begins with this', '')
+    .argument('[prefix]', 'only locks whose name starts with this', '')
     .action((prefix, { json }, self) =>
       withClient(
         LockClient,
@@ -143,7 +143,7 @@ export function lockCommands(program: Command, io: Io): void {
     .option(...timeout)
     .option(
       '--ttl <duration>',
-      'time until others may lead if the service cannot be reached; default: enough to outlast a dead host',
+      'time until others may lead if the service cannot be reached; default: enough to survive a dead host',
       duration,
     )
     .action((name, value, { json = false, timeout: waitMs, ttl }, self) =>

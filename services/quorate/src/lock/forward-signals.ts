@@ -1,6 +1,6 @@
 // Forwards signals from `quorate lock run` to its command.
 //
-// Without a terminal, the command has a process group of its own. At a terminal, it shares the group of this program,
+// Without a terminal, the command has its own process group. At a terminal, it shares the group of this process,
 // and the terminal sends the signal of Ctrl-C to both.
 
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -35,8 +35,8 @@ export function forwardSignals(
     handlers.set(signal, () => void (group === null && forward(signal)))
   if (group === null) {
     handlers.set('SIGCONT', () => void child.kill('SIGCONT'))
-    // Even if stdin is no terminal, stdout or stderr may be one. Ctrl-Z then reaches only this program. The command
-    // must pause, too, because this program cannot keep the lock alive while paused.
+    // Even if stdin is no terminal, stdout or stderr may be one. Ctrl-Z then reaches only this process. The command
+    // must pause, too, because this process cannot keep the lock alive while paused.
     handlers.set('SIGTSTP', () => {
       child.kill('SIGSTOP')
       process.kill(process.pid, 'SIGSTOP')

@@ -1,4 +1,4 @@
-// `quorate lock run`: runs a command while this program holds the lock.
+// `quorate lock run`: runs a command while this process holds the lock.
 
 import type { ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
@@ -23,7 +23,7 @@ export interface RunOptions extends AcquireOptions {
 /**
  * @throws {ProgramError} the command has failed, lost its lock or did not run. The error has the exit code, and no
  * message, because all messages were printed
- * @throws the reason of `signal`, if it fires while the program waits for the lock
+ * @throws the reason of `signal`, if it fires while the process waits for the lock
  */
 export async function runCommand(
   command: readonly string[],
@@ -31,7 +31,7 @@ export async function runCommand(
   connection: LockClientOptions,
   { problem, signal, isStdinTerminal, ...others }: Io,
 ): Promise<void> {
-  // The command writes to the same terminal or log, so our messages begin with the name of this program.
+  // The command writes to the same terminal or log, so our messages start with the name of this process.
   const io = { ...others, signal, isStdinTerminal, problem: (line: string) => problem(`quorate: ${line}`) }
   let code: number
   try {
@@ -48,7 +48,7 @@ export async function runCommand(
     await using _ = closing(client, io)
     const acquire = { ...options, program: describeProgram(command[0]) }
     const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
-    // A signal that has arrived by now ends this program. Later ones go to the command.
+    // A signal that has arrived by now ends this process. Later ones go to the command.
     signal.throwIfAborted()
     reportWait = () => {}
     code = await runUnder(lock, command, { name: options.name, graceMs: session.graceMs, passesToken }, io)
@@ -69,7 +69,7 @@ async function runUnder(
 ): Promise<number> {
   const { signal } = lock
   const printLoss = (): void =>
-    io.problem(`The lock '${name}' is lost, so the command is being ended. ${signal.reason.message}`)
+    io.problem(`The lock '${name}' is lost, so the command is being stopped. ${signal.reason.message}`)
   signal.addEventListener('abort', printLoss)
   const { QUORATE_TOKEN: _token, ...withoutToken } = process.env
   const env = {
@@ -96,7 +96,7 @@ async function runUnder(
       env,
       stdio: 'inherit',
     })
-    // While signals are forwarded, a second Ctrl-C does not end this program. Its end would kill the command, or
+    // While signals are forwarded, a second Ctrl-C does not end this process. Its end would kill the command, or
     // processes that the command has started, during their cleanup.
     using _ = forwardSignals(child, io)
     const code = await exitCodeOf(child, lock, io)
@@ -125,7 +125,7 @@ async function exitCodeOf(child: ChildProcess, { signal }: Lock, io: Io): Promis
       child.on('error', (error: NodeJS.ErrnoException) => {
         if (error.syscall?.startsWith('spawn')) return reject(error)
         const target = io.isStdinTerminal ? child.pid : `-${child.pid}`
-        io.problem(`The command runs as another user. To end it: sudo kill -KILL -- ${target}`)
+        io.problem(`The command runs as another user. To kill it: sudo kill -KILL -- ${target}`)
         if (signal.aborted) resolve(codes.lost)
       })
     })

@@ -1,4 +1,5 @@
-// Waits for a lock. Keeps trying if the nodes stop answering meanwhile, because scripts do not repeat a failed command.
+// Waits for a lock. Keeps trying if the nodes stop responding meanwhile, because scripts do not repeat a failed
+// command.
 
 import { type Lock, type LockClient, ServiceError, type Session, type Want } from '@quorate/client'
 import { pause } from '@quorate/client/base'
@@ -23,8 +24,8 @@ export interface AcquireOptions {
 }
 
 /**
- * Acquires the lock. Fails if no node answers at the start. If the session expires later because no node answers, opens
- * another one, which waits at the end of the queue.
+ * Acquires the lock. Fails if no node responds at the start. If the session expires later because no node responds,
+ * opens another one, which waits at the end of the queue.
  *
  * @throws the errors of `LockClient.openSession` and `Session.acquire`
  */
@@ -91,8 +92,8 @@ export function listOuterTokens(): number[] {
 }
 
 /**
- * Repeats a request while no node answers or a limit of the service is reached, at most until `endMs`. After an outage,
- * sessions that clients have given up still count towards the limits until they expire.
+ * Repeats a request while no node responds or a limit of the service is reached, at most until `endMs`. After an
+ * outage, sessions that clients have given up still count towards the limits until they expire.
  */
 async function outlast<T>(ask: () => Promise<T>, endMs: number, { signal, problem }: Io): Promise<T> {
   // An outage needs no message here. If the outage lasts, the session expires, and `waitForLock` reports that.

@@ -1,4 +1,4 @@
-// The implementation of the commands for storages. commands.ts loads this file only when such a command runs,
+// The implementation of the commands for data directories. commands.ts loads this file only when such a command runs,
 // because this file needs all of `@quorate/core`.
 
 import { resolve } from 'node:path'

@@ -184,7 +184,10 @@ test('a storage can be backed up and restored', async () => {
   const to = folder.file('restored')
   const said = await done('restore', file, to, '--voters', '4,5', '--node', '5', '--group', 'g')
   match(said, /of group 'g' on node 5, .*\nnew group id \d+\nvoters 4, 5 by majority\n/)
-  match(said, /one with an empty storage on each other node \(4\).*Never start a replica of the old group/)
+  match(
+    said,
+    /one with an empty data directory on each other node \(4\).*Never start a replica of the old group/,
+  )
   match(said, /revoked after this backup are valid again/)
   const { record, log } = JSON.parse(await done('inspect', to, '--json'))
   equal([record.commit, record.certain, record.blank], [log.last, log.last, false])
@@ -216,7 +219,7 @@ test('a missing or an empty storage is refused', async () => {
   ok(!readdirSync(folder.path).includes('nowhere'))
   await (await openStorage({ path })).close()
   await fails(/nowhere cannot be used: it is a directory, not a backup/, 'restore', path, folder.file('x'))
-  await fails(/contains a storage to which no replica has written yet/, 'log', path)
+  await fails(/is a data directory to which no replica has written yet/, 'log', path)
 })
 
 for (const args of [

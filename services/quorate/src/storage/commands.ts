@@ -1,5 +1,5 @@
 // The commands for the storage of a stopped replica: inspect, log, replay and restore. Also `backup`, which reads such a
-// storage or asks a running group.
+// data directory or asks a running group.
 
 import { isatty } from 'node:tty'
 import { type Command, nodeids, Option, UsageError, wholeNumber } from '@quorate/server/command-line'
@@ -10,12 +10,12 @@ const loadTools = () => import('./actions.ts')
 
 const archiveOption = [
   '--archive <k>',
-  'read an old state that the replica has archived, instead of the present one; 1 is the oldest',
+  'read an old state that the replica has archived, instead of the current one; 1 is the oldest',
   wholeNumber({ min: 1 }),
 ] as const
 
 const backupNotes = `
-The backup contains every change that was confirmed before this command began. The group works on meanwhile.
+The backup contains every change that was confirmed before this command started. The group works on meanwhile.
 Run the command as root on a host of the group, or give it the access token of an operator.`
 
 export function backupCommand(program: Command, io: Io): void {
@@ -32,7 +32,7 @@ export function backupCommand(program: Command, io: Io): void {
     .action(async (file, { storage, ...options }, self) => {
       if (storage === undefined && (options.to ?? options.archive) !== undefined)
         throw new UsageError(
-          '--to and --archive need --storage: a running group gives only its present state.',
+          '--to and --archive need --storage: a running group gives only its current state.',
         )
       if (storage !== undefined && self.getOptionValueSource('url') === 'cli')
         throw new UsageError('Give either --url for a running group, or --storage for a stopped node.')
@@ -84,7 +84,7 @@ export function storageCommands(program: Command, io: Io): void {
 
   program
     .command('restore')
-    .description('make a storage for a new group')
+    .description('make a data directory for a new group')
     .argument('<file>', 'the backup; - is the standard input')
     .argument('<dir>', 'the new storage')
     .option('--json', 'print one JSON object')

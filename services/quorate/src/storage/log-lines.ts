@@ -11,7 +11,7 @@ interface LogOptions {
   readonly to?: number | undefined
 }
 
-/** Highest number of commands to show for an entry, which may have hundreds. */
+/** Maximum number of commands to show for an entry, which may have hundreds. */
 const shownMax = 20
 
 type BodyOf<Type extends EntryBody['type']> = Extract<EntryBody, { type: Type }>

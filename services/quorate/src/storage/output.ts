@@ -1,4 +1,4 @@
-// Results of the commands for storages, as objects and as text.
+// Results of the commands for data directories, as objects and as text.
 
 import type { StorageOwner, StorageRecord } from '@quorate/core/ports'
 import { asJson, asText, describeBallot, endOf, type StateAt } from '@quorate/core/tools'
@@ -22,11 +22,11 @@ interface Inspection {
   readonly archives: readonly { readonly commit: number; readonly last: number }[]
   /** Size of all files of the storage, or of the backup. */
   readonly diskBytes: number
-  /** SHA-256 of a backup; `null` for a storage. */
+  /** SHA-256 of a backup; `null` for a data directory. */
   readonly digest: string | null
 }
 
-/** Inspects a storage or a backup. Reads the whole snapshot to find damage in it. */
+/** Inspects a data directory or a backup. Reads the whole snapshot to find damage in it. */
 export async function inspection(
   { stored, archives, diskBytes, digest }: Source,
   signal: AbortSignal,
@@ -96,7 +96,7 @@ export function restoreText({ path, owner, voters, group, index }: RestoredStora
   const start =
     others.length === 0
       ? 'Start its replica.'
-      : `Start its replica, and one with an empty storage on each other node (${others.join(', ')}). The group begins when all of them run.`
+      : `Start its replica, and one with an empty data directory on each other node (${others.join(', ')}). The group starts when all of them run.`
   return [
     `${path}: storage ${ownerText(owner)}, with the state after entry ${count(index)}`,
     `new group id ${group?.random}`,

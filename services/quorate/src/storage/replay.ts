@@ -1,5 +1,5 @@
 // Replays a log with a machine from a module of the user. That module may import another copy of `@quorate/core`, which
-// has classes of its own, such as `Table`. So the replay uses the copy that the module imports.
+// has its own classes, such as `Table`. So the replay uses the copy that the module imports.
 
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -56,7 +56,7 @@ async function loadMachine(path: string, name: string | undefined): Promise<Mach
 }
 
 async function load(path: string): Promise<Readonly<Record<string, unknown>>> {
-  // Node.js 22.18 and later load TypeScript by themselves.
+  // Node.js 22.18 and later load TypeScript natively.
   const { typescript } = process.features as { readonly typescript?: string | false }
   if (!typescript && ['.ts', '.mts'].includes(extname(path))) (await import('tsx/esm/api')).register()
   try {

@@ -12,15 +12,15 @@ export interface Source {
   readonly diskBytes: number
   /** Reads the archives. A backup has none. */
   archives(): Promise<readonly Stored[]>
-  /** SHA-256 of a backup; `null` for a storage. */
+  /** SHA-256 of a backup; `null` for a data directory. */
   readonly digest: string | null
   close(): Promise<void>
 }
 
 /**
- * Opens a storage or a backup.
+ * Opens a data directory or a backup.
  *
- * @param archive number of the archive to read, 1 for the oldest; `undefined` for the present contents
+ * @param archive number of the archive to read, 1 for the oldest; `undefined` for the current contents
  * @throws {QuorateError} as `readStorage` and `openBackup`; `BadOption`: there is no such archive
  */
 export async function openSource(given: string, archive?: number, work: LongWork = {}): Promise<Source> {
@@ -64,7 +64,7 @@ async function chosen(
   archive: number | undefined,
 ): Promise<Stored> {
   if (archive === undefined)
-    return stored ?? bad(`${path} contains a storage to which no replica has written yet`)
+    return stored ?? bad(`${path} is a data directory to which no replica has written yet`)
   const all = await archives()
   return (
     all[archive - 1] ??

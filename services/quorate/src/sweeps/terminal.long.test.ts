@@ -136,7 +136,7 @@ test("a client cannot control the terminal that shows a node's log", async () =>
   })
   try {
     await until(() => shown.includes('in a browser'))
-    await using clients = new Clients(`${/answers at (\S+)/.exec(shown)?.[1]}`)
+    await using clients = new Clients(`${/listens on (\S+)/.exec(shown)?.[1]}`)
     const end = new AbortController()
     await clients.jobs.put(name, { handler: name })
     const working = clients.jobs.work({ [name]: () => Promise.reject(new Error(evil)) }, end.signal)

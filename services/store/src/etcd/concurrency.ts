@@ -1,5 +1,5 @@
 // The services Lock and Election. Each contender puts a key below the name, with its lease, and has its turn once no
-// older key is left. etcd's clients do the same by themselves, so both kinds of contenders exclude each other.
+// older key is left. etcd's clients do the same themselves, so both kinds of contenders exclude each other.
 
 import { Rejection } from '@quorate/core'
 import { type Identity, type RpcCall, RpcError } from '@quorate/server'
@@ -39,7 +39,7 @@ interface Entry {
   readonly revision: number
 }
 
-/** Lifetime of the lease that a request without one gets, as in etcd. The lease is never renewed. */
+/** TTL of the lease that a request without one gets, as in etcd. The lease is never renewed. */
 const defaultTtlMs = 60_000
 
 const below = ({ name }: Pick<Contest, 'name'>): KeyRange => withPrefix(`${toKey(name)}/`)

@@ -1,4 +1,4 @@
-// The errors of etcd. Its clients recognize them by their texts and codes, so these are literal.
+// The errors of etcd. Its clients recognize them by their messages and codes, so these are literal.
 
 import { QuorateError, Rejection, type Replica } from '@quorate/core'
 import { RequestError, RpcError, type RpcMetadata } from '@quorate/server'
@@ -40,7 +40,7 @@ const rejections: { readonly [Code in RejectionCode]?: keyof typeof errors } = {
   full: 'noSpace',
 }
 
-/** Returns `null` for a bug. Refusals that etcd does not have keep our own texts. */
+/** Returns `null` for a bug. Rejections that etcd does not have keep our own messages. */
 export function explain(error: unknown, metadata: RpcMetadata): RpcError | null {
   if (error instanceof RpcError) return error
   if (error instanceof Rejection) {

@@ -82,7 +82,7 @@ async function answer(node: StoreNode, method: EtcdMethod, request: FastifyReque
   if ('answer' in method) {
     const answer = await method.answer(requests[0] as never, call)
     // The conversion waits for the client's turn to encode. Otherwise, all reads that the group has confirmed together
-    // would be in memory at once.
+    // would be in memory at the same time.
     const convert = (response: object) => ({ toJSON: () => toJson(method.output, response) })
     if (typeof answer !== 'function') return convert(answer)
     await reply.type('application/json').sendRepeatable(async () => convert(await answer()))

@@ -1,4 +1,4 @@
-// The service Lease. etcd counts lifetimes in seconds.
+// The service Lease. etcd counts TTLs in seconds.
 
 import { Rejection } from '@quorate/core'
 import type { Identity } from '@quorate/server'
@@ -10,7 +10,7 @@ import { etcdError } from './errors.ts'
 import { type Etcd, type Int64, type Methods, toBigInt, toLease, toNumber } from './messages.ts'
 import { Bell, Reader } from './waiting.ts'
 
-/** Shortest lifetime in seconds, as in etcd with its default timeouts. */
+/** Shortest TTL in seconds, as in etcd with its default timeouts. */
 const ttlMin = 2
 
 interface LeaseRequest {
@@ -20,7 +20,7 @@ interface LeaseRequest {
 export function leaseMethods({ store, header }: Etcd): Methods {
   const { node } = store
 
-  /** A lease that does not exist gets an answer without a lifetime, so that the stream continues for the others. */
+  /** A lease that does not exist gets a response without a TTL, so that the stream continues for the others. */
   async function keepAlive(identity: Identity, id: bigint): Promise<object> {
     try {
       const { revision, ttlMs } = await store.keepAlive(identity, id)
@@ -89,7 +89,7 @@ export function leaseMethods({ store, header }: Etcd): Methods {
 /** Renewals of one stream that may be in flight. */
 const renewalsMax = 64
 
-/** Answers several requests at the same time, and yields the answers in their order. */
+/** Handles several requests at the same time, and yields the responses in their order. */
 async function* inOrder<Request>(
   requests: AsyncIterable<Request>,
   answer: (request: Request) => Promise<object>,
@@ -102,7 +102,7 @@ async function* inOrder<Request>(
     const request = open.length < renewalsMax ? reader.take() : undefined
     if (request !== undefined) {
       const answered = answer(request)
-      // The error is thrown below, when this answer is next.
+      // The error is thrown below, when this response is next.
       answered.catch(() => {})
       open.push(answered)
     } else if (open.length > 0) yield await (open.shift() as Promise<object>)

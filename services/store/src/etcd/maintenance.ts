@@ -21,7 +21,7 @@ export const clusterMethods = ({ store: { node }, header }: Etcd): Methods => ({
     async answer({ linearizable }: { readonly linearizable: boolean }) {
       if (linearizable) await node.barrier()
       const members = node.status.nodes.map(({ node: ID, name, url, role }) => {
-        // A node that only programs on its own host can reach advertises no URL.
+        // A node that only applications on its own host can reach advertises no URL.
         const reached = url ?? (ID === node.nodeid ? node.pageUrl : null)
         return { ID, name, clientURLs: reached === null ? [] : [reached], isLearner: role !== 'voter' }
       })

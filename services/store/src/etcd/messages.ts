@@ -88,7 +88,7 @@ export type Methods = Readonly<
     | {
         answer(request: never, call: RpcCall): object | Promise<object>
         readonly isPublic?: boolean
-        /** True if the answer can take any time. */
+        /** True if the response can take any time. */
         readonly waits?: boolean
       }
     | { stream(requests: AsyncIterable<never>, call: RpcCall): AsyncIterable<object> }

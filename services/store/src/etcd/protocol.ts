@@ -1,4 +1,4 @@
-// The messages and services of etcd v3 that the store answers. Their names, numbers and types are those of
+// The messages and services of etcd v3 that the store implements. Their names, numbers and types are those of
 // https://etcd.io/docs/v3.5/dev-guide/api_reference_v3/. A test compares them with etcd's own definitions.
 
 import protobuf from 'protobufjs'
@@ -193,7 +193,7 @@ message HealthCheckResponse {
 
 let root: protobuf.Root | undefined
 
-/** Returns the messages and services of etcd that the store answers, for protobufjs. The first call parses them. */
+/** Returns the messages and services of etcd that the store implements, for protobufjs. The first call parses them. */
 export function readEtcdProtocol(): protobuf.Root {
   if (root !== undefined) return root
   root = new protobuf.Root()

@@ -3,7 +3,7 @@
 import type { KeyValueStore } from '../server/key-value-store.ts'
 import type { KeyEvent, WatchOptions } from '../server/watches.ts'
 
-/** Wakes a call that waits. If it does not wait at present, its next wait ends at once. */
+/** Wakes a call that waits. If it does not wait at present, its next wait ends immediately. */
 export class Bell {
   readonly #signal: AbortSignal
   #hasRung = false

@@ -1,5 +1,5 @@
-// The service Watch. One stream carries many watches. The stream makes an answer only when its client can take one, so a
-// slow client holds its watches back instead of filling the node's memory.
+// The service Watch. One stream carries many watches. The stream makes a response only when its client can take one, so
+// a slow client holds its watches back instead of filling the node's memory.
 
 import { Quota, RequestError, type RpcCall, type RpcError, rpcCodes } from '@quorate/server'
 import { sizeOfChange } from '../machine/changes.ts'
@@ -42,13 +42,13 @@ interface Watcher {
   readonly wantsProgress: boolean
   readonly mayFragment: boolean
   readonly giveBack: () => void
-  /** True if it has reported nothing since the last interval of progress began. */
+  /** True if it has reported nothing since the last interval of progress started. */
   isQuiet: boolean
 }
 
 const filters = { noPut: 0, noDelete: 1 }
 
-/** The id in an answer that concerns no single watch. */
+/** The id in a response that concerns no single watch. */
 const noWatch = -1
 
 /** Time between two notices of progress for a quiet watch that has asked for them, in milliseconds. */
@@ -245,7 +245,7 @@ function selectEvents(given: readonly number[]): Watcher['isWanted'] {
 /** Formats an error as etcd's client in Go does, which compares this text. */
 const describe = ({ message }: RpcError): string => `rpc error: code = PermissionDenied desc = ${message}`
 
-/** Divides events into parts of at most `bytesMax`. An event that is larger by itself gets a part of its own. */
+/** Divides events into parts of at most `bytesMax`. An event that is larger on its own gets a separate part. */
 function split(events: readonly KeyEvent[], bytesMax: number): KeyEvent[][] {
   const parts: KeyEvent[][] = []
   let bytes = Number.POSITIVE_INFINITY

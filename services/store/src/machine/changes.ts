@@ -35,18 +35,18 @@ export function charge(state: State, by: string | null, bytes: number): void {
   else state.accounts.set(by, used)
 }
 
-/** Returns whether the store refuses all that adds to its size. etcd calls this the alarm `NOSPACE`. */
+/** Returns whether the store rejects all that adds to its size. etcd calls this the alarm `NOSPACE`. */
 export const isFull = ({ bytes, config, isAlarmRaised }: StoreState): boolean =>
   isAlarmRaised || bytes >= config.bytesMax
 
 export const roomAdvice =
   'Old values count, too. Delete keys, and then let an operator run "quorate kv compact"'
 
-/** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends by itself. */
+/** The request that reaches a quota still succeeds. So the alarm follows from the state, and ends automatically. */
 export function checkRoom(state: StoreState, { name, hasShare }: Caller): void {
   const { bytesMax, bytesPerClientMax } = state.config
   if (state.isAlarmRaised)
-    reject('full', 'An operator has raised the alarm NOSPACE. "etcdctl alarm disarm" ends it')
+    reject('full', 'An operator has raised the alarm NOSPACE. "etcdctl alarm disarm" clears it')
   if (isFull(state)) reject('full', `The store has reached its quota of ${bytesMax} bytes. ${roomAdvice}`)
   if (hasShare && (state.accounts.get(name) ?? 0) >= bytesPerClientMax)
     reject('full', `'${name}' has reached its share of ${bytesPerClientMax} bytes. ${roomAdvice}`)
@@ -156,7 +156,7 @@ function moveKey(state: State, ctx: Context, key: Key, from: bigint | null, to: 
   if (old?.isImplicit && countAttached(state, from) === 0) dropLease(state, old, ctx)
 }
 
-/** Schedules the next compaction by age. So a revision outlasts `keepHistoryMs` by a tenth at most, or by an hour. */
+/** Schedules the next compaction by age. So a revision outlives `keepHistoryMs` by a tenth at most, or by an hour. */
 export function scheduleAging(state: State, ctx: Context): void {
   state.isAging = true
   ctx.schedule('age', { afterMs: Math.min(state.config.keepHistoryMs / 10, 3_600_000) }, 'age')

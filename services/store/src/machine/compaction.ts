@@ -1,11 +1,11 @@
-// Compaction sets a mark at once. A timer then drops what is no longer needed, a part in each log entry.
+// Compaction sets a mark immediately. A timer then drops what is no longer needed, a part in each log entry.
 
 import type { Context } from '@quorate/core'
 import { charge, scheduleAging, sizeOfChange } from './changes.ts'
 import { type Position, positionAt, reject, revisionAt, type State, type StoreState } from './state.ts'
 
 /**
- * Time from the mark to the sweep, in milliseconds. Nodes read the answers of transactions and the events of watches
+ * Time from the mark to the sweep, in milliseconds. Nodes read the responses of transactions and the events of watches
  * from the history, a moment after the entry that made them.
  */
 const sweepDelayMs = 1_000
@@ -30,7 +30,7 @@ function refuseCompacted(wanted: number, compacted: number): never {
   )
 }
 
-/** Drops the history before a revision. Returns the present revision. */
+/** Drops the history before a revision. Returns the current revision. */
 export function compact(state: State, { revision }: { readonly revision: number }, ctx: Context): number {
   if (!Number.isSafeInteger(revision)) reject('future-revision', `There is no revision ${revision}`)
   checkRevision(state, revision)
@@ -58,7 +58,7 @@ export function sweep(state: State, revision: number, ctx: Context): void {
       return
     }
     if (previous !== null) drop(state, previous)
-    // A watch may begin at the compacted revision, and must then see its deletions.
+    // A watch may start at the compacted revision, and must then see its deletions.
     if (value !== null || revisionAt(position) === revision) continue
     drop(state, position)
     if (state.deleted.get(key) === position) state.deleted.delete(key)

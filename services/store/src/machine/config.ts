@@ -7,10 +7,10 @@ const count = (value: number, description: string, most: number = Number.MAX_SAF
 
 const mebibyte = 1024 * 1024
 
-/** Highest value of `requestBytesMax`. */
+/** Maximum value of `requestBytesMax`. */
 export const requestBytesLimit = 8 * mebibyte
 
-/** Highest value of `keysPerRequestMax`. */
+/** Maximum value of `keysPerRequestMax`. */
 export const keysPerRequestLimit = 100_000
 
 /** Longest key, in bytes. With the id of a lease in front, it still fits into the key of a table. */
@@ -19,7 +19,7 @@ export const keyBytesMax = 1_000
 export const config = z.object({
   bytesMax: count(
     1_024 * mebibyte,
-    'Quota for keys, values, their history and leases. A full store refuses to grow',
+    'Quota for keys, values, their history and leases. A full store rejects writes',
   ),
   bytesPerClientMax: count(
     256 * mebibyte,
@@ -28,7 +28,7 @@ export const config = z.object({
   requestBytesMax: count(1.5 * mebibyte, 'Size of one request, and so of one value', requestBytesLimit),
   answerBytesMax: count(
     64 * mebibyte,
-    "Size of one answer of etcd's interfaces, with 500 bytes for each key",
+    "Size of one response of etcd's interfaces, with 500 bytes for each key",
     256 * mebibyte,
   ),
   operationsMax: count(128, 'Comparisons of a transaction, and operations in each of its branches', 4_096),

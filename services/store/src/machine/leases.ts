@@ -16,7 +16,7 @@ import {
 /** Keys that expired leases delete in one log entry. The last lease may exceed this. */
 const expiredKeysMax = 1_000
 
-/** Longest lifetime, as in etcd: 285 years. */
+/** Longest TTL, as in etcd: 285 years. */
 export const ttlMsMax = 9_000_000_000_000
 
 export const mayUse = ({ owner }: Lease, { name, hasShare }: Caller): boolean => !hasShare || owner === name
@@ -74,7 +74,7 @@ export function addLease(
 export function renewLease(state: State, lease: Lease, ctx: Context): Lease {
   const { id, ttlMs } = lease
   if (!(ttlMs >= 1 && ttlMs <= ttlMsMax))
-    reject('bad-request', `The lifetime of a lease must be 1 to ${ttlMsMax} ms (got ${ttlMs})`)
+    reject('bad-request', `The TTL of a lease must be 1 to ${ttlMsMax} ms (got ${ttlMs})`)
   if (state.leases.get(leaseKey(id))?.ttlMs !== ttlMs) state.leases.set(leaseKey(id), lease)
   ctx.schedule(leaseTimer(id), { ttlMs }, 'expire', id)
   return lease

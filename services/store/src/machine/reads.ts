@@ -1,5 +1,5 @@
-// Reads of ranges, in the present and in the past. They run on one node, on a state that never changes, and never in a
-// reducer. Each is a generator that pauses after some work, so that the node can serve others meanwhile.
+// Reads of ranges, at the current revision and at past ones. They run on one node, on a state that never changes, and
+// never in a reducer. Each is a generator that pauses after some work, so that the node can serve others meanwhile.
 
 import { sizeOfChange } from './changes.ts'
 import {
@@ -21,7 +21,7 @@ export type Pausable<Result> = Generator<undefined, Result, void>
 /** Entries that a read looks at between two pauses. */
 const stepsPerPause = 500
 
-/** Highest number of keys that a read sorts. Sorting cannot pause. */
+/** Maximum number of keys that a read sorts. Sorting cannot pause. */
 const sortedMax = 100_000
 
 /** A change with its revision. */
@@ -137,9 +137,9 @@ function* count(state: StoreState, { from, below }: KeyRange, before: Position):
 
 export interface RangeQuery {
   readonly range: KeyRange
-  /** Default: the present revision. */
+  /** Default: the current revision. */
   readonly revision?: number | undefined
-  /** Highest number of keys in the answer. Default: all. */
+  /** Maximum number of keys in the response. Default: all. */
   readonly limit?: number | undefined
   /** Keys that are equal in this stay in ascending order. Default: `key`. */
   readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined
@@ -148,7 +148,7 @@ export interface RangeQuery {
   readonly filter?:
     | { readonly [Field in 'createRevision' | 'modRevision']: readonly [min: number, max: number] }
     | undefined
-  /** Default: the answer has keys and values. */
+  /** Default: the response has keys and values. */
   readonly only?: 'keys' | 'count' | undefined
 }
 
@@ -160,7 +160,7 @@ export interface RangeResult {
   readonly count: number
 }
 
-/** The bytes that an answer may still take. */
+/** The bytes that a response may still take. */
 export class Room {
   readonly #bytesMax: number
   #bytes = 0
@@ -181,15 +181,15 @@ export class Room {
   take(found: KeyValue, withValue = true): KeyValue {
     if (this.tryTake(found, withValue)) return found
     const advice = 'Ask for fewer keys, or set a limit. If the request has changes, they were applied'
-    return reject('too-large', `The answer would have more than ${this.#bytesMax} bytes. ${advice}`)
+    return reject('too-large', `The response would have more than ${this.#bytesMax} bytes. ${advice}`)
   }
 }
 
 /**
  * Reads a range as it was before the change at `before`. The caller has checked that this is not compacted. A page in the
- * order of the keys ends early if the answer is full.
+ * order of the keys ends early if the response is full.
  *
- * @throws {Rejection} `too-large`: the answer is full, or there are too many keys to sort
+ * @throws {Rejection} `too-large`: the response is full, or there are too many keys to sort
  */
 export function* readRange(
   state: StoreState,

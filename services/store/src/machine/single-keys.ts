@@ -1,4 +1,4 @@
-// The commands behind `/keys/KEY`: one key, a condition on its version, and perhaps a lifetime. In this interface, the
+// The commands behind `/keys/KEY`: one key, a condition on its version, and perhaps a TTL. In this interface, the
 // version of a key is the revision of its last put.
 
 import type { Condition } from '@quorate/client'
@@ -48,7 +48,7 @@ export function renew(
   const { lease: id, modRevision } = checkPresent(state, input, ctx)
   const lease = id === null ? undefined : getLease(state, id, caller)
   // Another lease may have further keys, which the caller knows nothing of.
-  if (!lease?.isImplicit) reject('no-lease', `${showKey(key)} has no lifetime to renew: put it with ttlMs`)
+  if (!lease?.isImplicit) reject('no-lease', `${showKey(key)} has no TTL to renew: put it with ttlMs`)
   // The new TTL may be shorter than the time that is left.
   ctx.cancel(leaseTimer(lease.id))
   renewLease(state, { ...lease, ttlMs }, ctx)

@@ -29,7 +29,7 @@ export const oneKey = (key: Key): KeyRange => ({ from: key, below: `${key}\0` })
 export const isOneKey = ({ from, below }: KeyRange): boolean =>
   below?.length === from.length + 1 && below === `${from}\0`
 
-/** Returns the range of all keys that begin with a prefix. */
+/** Returns the range of all keys that start with a prefix. */
 export function withPrefix(prefix: Key): KeyRange {
   let end = prefix.length
   // A regular expression would need quadratic time.
@@ -95,7 +95,7 @@ export interface Lease {
   readonly ttlMs: number
   /** Name of the identity that received it. */
   readonly owner: string
-  /** True if the lease was made for one put with a lifetime. It then ends when it has no key any more. */
+  /** True if the lease was made for one put with a TTL. It then ends when it has no key any more. */
   readonly isImplicit: boolean
 }
 
@@ -154,7 +154,7 @@ export const rejections = [
   'not-found',
   /** The key does not meet the condition. `version` is the key's present version. */
   'version-mismatch',
-  /** The key has no lifetime to renew. */
+  /** The key has no TTL to renew. */
   'no-lease',
   /** The lease does not exist, or has expired. */
   'lease-not-found',

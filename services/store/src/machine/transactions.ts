@@ -1,8 +1,8 @@
 // Transactions: comparisons choose a branch, whose operations then run in one revision.
 //
 // The reducer reads no range, and returns no value: it only says which branches ran, and how many keys each operation
-// changed. The node that answers the client reads the rest from the history. So a large range stalls no other replica,
-// and values do not pile up in the replicated outcomes of commands.
+// changed. The node that responds to the client reads the rest from the history. So a large range stalls no other
+// replica, and values do not pile up in the replicated outcomes of commands.
 
 import type { Context } from '@quorate/core'
 import { checkRoom, findKey, Revision } from './changes.ts'
@@ -219,9 +219,9 @@ export interface TransactionResult {
 }
 
 /**
- * Returns the whole answer to a transaction, from the state after it or a later one.
+ * Returns the whole response to a transaction, from the state after it or a later one.
  *
- * @returns `null` if a compaction has dropped what the answer needs
+ * @returns `null` if a compaction has dropped what the response needs
  */
 export function* readResult(
   state: StoreState,

@@ -1,4 +1,5 @@
-// The store as all interfaces of a node use it. It checks permissions, decides what needs the log, and reads the answers.
+// The store as all interfaces of a node use it. It checks permissions, decides what needs the log, and reads the
+// responses.
 
 import { type Commands, QuorateError } from '@quorate/core'
 import { checkRole, type Identity, RequestError, type ServiceNode } from '@quorate/server'
@@ -155,7 +156,7 @@ export function checkValue({ state }: StoreNode, value: Uint8Array): void {
     throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
 }
 
-/** Checks the permissions for all branches, so that a refusal tells nothing about the keys. */
+/** Checks the permissions for all branches, so that a rejection tells nothing about the keys. */
 function check(identity: Identity, transaction: Transaction): { isChange: boolean; isLarge: boolean } {
   const scope = identity.prefixes === null ? null : new KeyScope(identity)
   let [isChange, isLarge, keys] = [false, false, 0]
@@ -178,6 +179,6 @@ function refuseLate(state: StoreState): never {
   throw new RequestError(
     504,
     'answer-compacted',
-    `The request was applied, but a compaction up to revision ${state.compacted} has dropped what its answer needs. Read the keys again`,
+    `The request was applied, but a compaction up to revision ${state.compacted} has dropped what its response needs. Read the keys again`,
   )
 }

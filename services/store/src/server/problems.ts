@@ -10,7 +10,7 @@ export function monitorStore(node: StoreNode): void {
     leases: ['Leases', () => node.state.leases.size],
     revision: ['Revision of the last change', () => node.state.revision],
     size_bytes: ['Size of keys, values, their history and leases', () => node.state.bytes],
-    quota_bytes: ['Size at which the store refuses writes', () => node.state.config.bytesMax],
+    quota_bytes: ['Size at which the store rejects writes', () => node.state.config.bytesMax],
   })
   const remedy = `${roomAdvice}. Or raise the setting`
   node.addProblems(() => {
@@ -35,6 +35,6 @@ export function monitorStore(node: StoreNode): void {
 
 const alarm: FoundProblem = {
   code: 'store-full',
-  message: 'The store refuses writes, because an operator has raised the alarm NOSPACE',
-  remedy: 'End it with "etcdctl alarm disarm"',
+  message: 'The store rejects writes, because an operator has raised the alarm NOSPACE',
+  remedy: 'Clear it with "etcdctl alarm disarm"',
 }

@@ -28,7 +28,7 @@ export interface WatchOptions {
   /** First revision to report. It may lie in the future. */
   readonly from: number
   readonly withPrevious?: boolean
-  /** Called when `next` has something new. It must not call `next` itself at once. */
+  /** Called when `next` has something new. It must not call `next` itself synchronously. */
   wake(): void
 }
 
@@ -103,7 +103,7 @@ export class Watch {
   readonly #watches: Watches
   readonly #options: WatchOptions
   readonly #noteIdle: (watch: Watch, isIdle: boolean) => void
-  /** The store's `compacted` when the watch began. */
+  /** The store's `compacted` when the watch started. */
   readonly #compacted: number
   /** Next revision to read. It stays behind while the watch is idle. */
   #next: number
@@ -128,7 +128,7 @@ export class Watch {
 
   /**
    * Returns the next events; `null` if there are none at present. Call it again after each result, and after each call
-   * of `wake`. Call it once at the beginning.
+   * of `wake`. Call it once at the start.
    */
   next(): WatchNews | null {
     if (this.#status !== 'reading') return null

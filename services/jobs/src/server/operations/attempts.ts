@@ -91,5 +91,5 @@ export const attemptOperations = {
 const noHandlers = 'This node runs no jobs with handlers, because of its --job-kinds. Ask another node'
 
 function rejectEnded(run: number): never {
-  throw new RequestError(410, 'run-ended', `Run ${run} has ended or was given up: end its handler`)
+  throw new RequestError(410, 'run-ended', `Run ${run} has ended or was given up: stop its handler`)
 }

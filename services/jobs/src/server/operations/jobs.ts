@@ -153,7 +153,7 @@ const unproven =
   'the one that `npm start` or `quorate serve --dev` has printed. On a node of a cluster, run the command as root'
 
 /**
- * Refuses a job that could reach more than its author.
+ * Rejects a job that could reach more than its author.
  *
  * @throws {RequestError} `identity-needed`, `forbidden`
  */

@@ -96,7 +96,7 @@ export const runOperations = {
   ],
 
   stop: define.command({
-    summary: 'Stops a run, if it has not ended yet',
+    summary: 'Stops a run, if it has not finished yet',
     role: 'client',
     names: 'scoped',
     audit: ['run'],

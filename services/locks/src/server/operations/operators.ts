@@ -26,7 +26,7 @@ export const operatorOperations = {
   }),
 
   endSession: define.command({
-    summary: 'Ends a session of any client',
+    summary: 'Closes a session of any client',
     role: 'operator',
     audit: ['session'],
     input: strict({ session }),

@@ -104,7 +104,7 @@ export const requestOperations = {
 
   release: define.command({
     ...inSession,
-    summary: 'Releases what the request holds, or ends its wait',
+    summary: 'Releases what the request holds, or cancels its wait',
     input: strict(requestFields),
     result: z.object({ released: z.boolean() }),
     run(input, call) {

@@ -54,7 +54,7 @@ export const sessionOperations = {
         .describe('The default follows the timeouts of Corosync, and each renewal names it'),
       lockDelayMs: milliseconds
         .default(0)
-        .describe('How long the locks stay blocked after the session expires or an operator ends it'),
+        .describe('How long the locks stay blocked after the session expires or an operator closes it'),
     }).prefault({}),
     result: lease.extend({
       session: z.string(),
