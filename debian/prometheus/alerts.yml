@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They use only /metrics, which needs no token, and expect that the name of each scrape job
-# begins with "quorate". See section 5 of docs/deploy.md.
+# starts with "quorate". See section 5 of docs/deploy.md.
 #
 # Each node reports the problems of all nodes. So most rules drop the label "instance", and one problem is one alert.
 # A node may be away for five minutes, which is enough for an upgrade or a reboot.
@@ -82,7 +82,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The store refuses writes, or has used 90 % of its quota.
+          summary: The store rejects writes, or has used 90 % of its quota.
           remedy: Delete keys, or raise the setting store.bytesMax. "quorate status" shows the sizes.
 
       - alert: QuorateSettingRefused
@@ -91,7 +91,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A setting was refused, so its previous value still holds.
+          summary: A setting was rejected, so its previous value still holds.
           remedy: '"quorate status" names the setting and the reason. Correct its value.'
 
       - alert: QuorateJobFailing
