@@ -25,6 +25,13 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
  *
  * A value that the schema refuses is tried as other types, such as a number or a boolean. If the schema refuses all of
  * them, `problems` lists the value. The last valid value stays in use, or the schema's default if there was none.
+ * If the configuration is then still invalid, the whole change is ignored.
+ *
+ * - A value is converted only if the schema's error names its key. For a union of objects, it may name only the object.
+ * - A key cannot be both a value and a section. If there are `a` and `a.b`, then `a` is a problem.
+ * - If the schema rejects unknown keys (`z.strictObject`), a misspelt key leaves its whole section unchanged.
+ * - If it ignores them (`z.object`), a key that resembles a known one is a problem. This needs a schema that implements
+ *   Standard JSON Schema, as zod does from version 4.2 on.
  *
  * ```ts
  * const config = await liveConfig({ map, prefix: 'service', schema: z.object({ batchMax: z.number().default(100) }) })
@@ -231,14 +238,14 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   async #evaluate(): Promise<{ accepted: Accepted<T> | null; problems: ConfigProblem[] }> {
     const found = this.#found
-    const { accepted, refusals } = await accept(
+    const { accepted, rejections } = await accept(
       this.#schema,
       found,
       this.#current?.readings ?? null,
       this.#separator,
     )
     if (accepted !== null) deepFreeze(accepted.value)
-    const reasons = new Map([...refusals, ...this.#misspelt(found.keys())])
+    const reasons = new Map([...rejections, ...this.#misspelt(found.keys())])
     const problems = [...reasons].map(([path, reason]) => ({
       key: path === '' ? this.prefix.slice(0, -1) : this.prefix + path,
       value: found.get(path),

@@ -1,4 +1,4 @@
-// Turns entries of the map into a value of the schema. docs/configuration.md, "How values are read", has the rules.
+// Turns entries of the map into a value of the schema. The comment of `liveConfig` has the rules.
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { SourceValue } from '../config-map.ts'
@@ -7,7 +7,7 @@ import type { SourceValue } from '../config-map.ts'
 export type Readings = ReadonlyMap<string, unknown>
 
 /** Reasons why values are refused or missing, by path. The path `''` stands for the whole configuration. */
-export type Refusals = ReadonlyMap<string, string>
+export type Rejections = ReadonlyMap<string, string>
 
 export interface Accepted<T> {
   readonly value: T
@@ -18,11 +18,11 @@ export interface Accepted<T> {
 export interface Evaluation<T> {
   /** `null` if the configuration cannot be used. */
   readonly accepted: Accepted<T> | null
-  readonly refusals: Refusals
+  readonly rejections: Rejections
 }
 
 /** A refused value: its conversions that were not tried yet, and the schema's reasons so far. */
-interface Refused {
+interface Rejected {
   readonly untried: unknown[]
   readonly reasons: string[]
 }
@@ -42,28 +42,28 @@ export async function accept<T>(
 ): Promise<Evaluation<T>> {
   const pathOf = ({ path = [] }: StandardSchemaV1.Issue): string =>
     path.map((segment) => String(typeof segment === 'object' ? segment.key : segment)).join(separator)
-  const refusals = new Map<string, string>()
+  const rejections = new Map<string, string>()
   const readings = new Map(found)
   // `limits` cannot have a value of its own if there is `limits.batchMax`.
   for (const [path, below] of levelsOf(found.keys(), separator))
     if (readings.delete(path))
-      refusals.set(path, `it cannot have a value, because it is the section that contains ${below}`)
-  const refused = new Map<string, Refused>()
+      rejections.set(path, `it cannot have a value, because it is the section that contains ${below}`)
+  const rejected = new Map<string, Rejected>()
   for (;;) {
     const result = await validate(schema, nest(readings, separator))
-    if (result.issues === undefined) return { accepted: { value: result.value, readings }, refusals }
+    if (result.issues === undefined) return { accepted: { value: result.value, readings }, rejections }
     // Keep only the first issue of each path. A second call of `convert` for the same value could replace a conversion
     // before the schema has seen it.
     const issues = new Map(result.issues.toReversed().map((issue) => [pathOf(issue), issue]))
-    const converted = [...issues].map(([path, issue]) => convert(path, issue, readings, refused))
+    const converted = [...issues].map(([path, issue]) => convert(path, issue, readings, rejected))
     if (converted.includes(true)) continue
     // No conversion is left. Fall back to the last accepted values, unless the schema has refused these, too.
-    const newlyRefused = new Set(result.issues.map(pathOf).filter((path) => !refusals.has(path)))
-    for (const path of newlyRefused) {
-      refusals.set(path, (refused.get(path) as Refused).reasons.slice(0, 2).join('; '))
+    const newlyRejected = new Set(result.issues.map(pathOf).filter((path) => !rejections.has(path)))
+    for (const path of newlyRejected) {
+      rejections.set(path, (rejected.get(path) as Rejected).reasons.slice(0, 2).join('; '))
       fallBack(readings, path, last, separator)
     }
-    if (newlyRefused.size === 0 || refusals.has('')) return { accepted: null, refusals }
+    if (newlyRejected.size === 0 || rejections.has('')) return { accepted: null, rejections }
   }
 }
 
@@ -84,11 +84,11 @@ function convert(
   path: string,
   issue: StandardSchemaV1.Issue,
   readings: Map<string, unknown>,
-  refused: Map<string, Refused>,
+  rejected: Map<string, Rejected>,
 ): boolean {
   const reading = readings.get(path)
-  const { untried, reasons } = refused.get(path) ?? { untried: otherReadings(reading), reasons: [] }
-  refused.set(path, { untried, reasons })
+  const { untried, reasons } = rejected.get(path) ?? { untried: otherReadings(reading), reasons: [] }
+  rejected.set(path, { untried, reasons })
   if (reasons.length === 0) reasons.push(issue.message)
   else if (reasons[0] !== issue.message) reasons.push(`as ${typeof reading} ${reading}: ${issue.message}`)
   if (untried.length === 0) return false

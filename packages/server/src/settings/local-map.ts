@@ -1,5 +1,12 @@
-// This node's map, with the changes that others make in it. docs/configuration.md, "Who has changed a key", has the
-// reasons for the rules.
+// This node's map, with the changes that others make in it. The map does not say who has written a key, so:
+//
+// - Our own write: only one is in flight, and Corosync reports a change before it responds to the next call. So a report
+//   of this key and value before that response is ours.
+// - A reload: Corosync sets `config.reload_in_progress`, and copies all keys of the file into the map as strings. We write
+//   other types, so each key of the file appears as a change. We compare it with the file's previous value.
+// - The file's previous values are hashes in the key `_inFile`. The group also remembers the last value that it took from
+//   a file, so a node that has missed a reload does not repeat it later.
+// - A restart of Corosync counts as a start. A person has made every other change.
 
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
@@ -115,7 +122,7 @@ export class LocalMap {
    */
   write(key: string, value: SettingValue | undefined): Promise<void> {
     const typed = typeof value === 'string' ? toText(value) : value === undefined ? undefined : addType(value)
-    return this.#inTurn(() => this.#writeNow(key, typed))
+    return this.#schedule(() => this.#writeNow(key, typed))
   }
 
   /**
@@ -125,7 +132,7 @@ export class LocalMap {
    * @throws {CorosyncError} the daemon is not running
    */
   writeBack(keys: readonly string[], find: (key: string) => SettingValue | undefined): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#schedule(async () => {
       await this.#writeNow(this.#inFileKey, toText(JSON.stringify(this.#inFile)))
       for (const key of keys) {
         const value = find(key)
@@ -139,7 +146,7 @@ export class LocalMap {
     this.#tracking = undefined
   }
 
-  #inTurn(write: () => Promise<void>): Promise<void> {
+  #schedule(write: () => Promise<void>): Promise<void> {
     const written = this.#lastWrite.then(write)
     this.#lastWrite = Promise.allSettled([written])
     return written
