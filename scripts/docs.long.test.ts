@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { chromium } from 'playwright-core'
+import { type Browser, chromium, type Page } from 'playwright-core'
 import { test } from 'uvu'
 import { equal, match, ok } from 'uvu/assert'
 import { buildSite, findBrokenLinks, html } from './docs/site.ts'
@@ -27,18 +27,32 @@ test('the site builds, with the API reference and the linked sources', async () 
 
 const executablePath = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout.trim()
 if (executablePath === '')
-  console.log('The search is not tested. It needs a browser: apt-get install chromium.')
+  console.log('The search and the diagrams are not tested. They need a browser: apt-get install chromium.')
 
-;(executablePath === '' ? test.skip : test)('the search leads to a generated page', async () => {
+const browserTest = executablePath === '' ? test.skip : test
+const launch = (): Promise<Browser> => chromium.launch({ executablePath, args: ['--no-sandbox'] })
+
+async function openPage(browser: Browser, path: string): Promise<Page> {
   ok(existsSync(join(html, 'index.html')), 'the site is built')
-  await using browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] })
   const page = await browser.newPage()
   page.setDefaultTimeout(300_000)
   await page.route('**', (route) => {
     const { pathname } = new URL(route.request().url())
     return route.fulfill({ path: join(html, pathname.replace(/\/$/, '/index.html')) })
   })
-  await page.goto('http://localhost/', { waitUntil: 'networkidle' })
+  await page.goto(`http://localhost${path}`, { waitUntil: 'networkidle' })
+  return page
+}
+
+browserTest('the diagrams are drawn', async () => {
+  await using browser = await launch()
+  const page = await openPage(browser, '/docs/how-it-works.html')
+  for (const text of ['PREPARE', 'ACK']) await page.locator('.diagram svg', { hasText: text }).waitFor()
+})
+
+browserTest('the search leads to a generated page', async () => {
+  await using browser = await launch()
+  const page = await openPage(browser, '/')
   await page.getByRole('button', { name: 'Search' }).click()
   await page.getByRole('searchbox').fill('quorate_voters_present')
   await page.locator('.result[href*="/reference/metrics"]').first().click()

@@ -1,4 +1,4 @@
-// Builds the site. Its tools are a project of their own in docs/site, so that `npm start` need not install them.
+// Builds the site. Its tools are a separate project in docs/site, so that `npm start` need not install them.
 
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ export async function buildSite(report: (step: string) => void): Promise<void> {
   const modifiedMs = (path: string): number =>
     statSync(join(site, path), { throwIfNoEntry: false })?.mtimeMs ?? 0
   if (modifiedMs('node_modules/.package-lock.json') < modifiedMs('package-lock.json')) {
-    report('Installing VitePress and TypeDoc')
+    report('Installing VitePress, TypeDoc and Mermaid')
     await run('npm', ['ci', '--ignore-scripts', '--no-audit'], site)
   }
   rmSync(join(site, 'dist'), { recursive: true, force: true })

@@ -55,6 +55,13 @@ export default defineConfig({
           .replaceAll(' ', '-'),
     },
     attrs: { disable: true },
+    config({ renderer: { rules } }) {
+      const { fence } = rules
+      rules.fence = (tokens, at, ...rest) =>
+        tokens[at].info === 'mermaid'
+          ? `<Diagram source="${encodeURIComponent(tokens[at].content)}" />`
+          : fence(tokens, at, ...rest)
+    },
   },
   themeConfig: {
     nav: [

@@ -1,4 +1,8 @@
 import theme from 'vitepress/theme'
+import { Diagram } from './diagram.js'
 import './style.css'
 
-export default theme
+export default {
+  extends: theme,
+  enhanceApp: ({ app }) => void app.component('Diagram', Diagram),
+}
