@@ -11,7 +11,7 @@ import { allResults, mainResults, systems } from './workloads.ts'
 
 type Find = (name: string) => JudgedRow | undefined
 
-const marked = /(?<=<!-- measured: written by the bench -->).*(?=<!-- measured: end -->)/s
+const marked = /(?<=<!-- measured: written by the benchmark -->).*(?=<!-- measured: end -->)/s
 /** The summary has this many wins, and as many losses. */
 const summaryLines = 4
 
