@@ -26,7 +26,7 @@ export function writePages(folder: string): void {
       return join(path, 'index.md')
     }
     if (path.endsWith('.md')) return findPage(path)
-    if (/\.(png|svg)$/.test(path)) {
+    if (/\.(gif|png|svg)$/.test(path)) {
       cpSync(join(root, path), join(folder, path))
       return path
     }
