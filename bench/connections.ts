@@ -116,7 +116,7 @@ async function startNodes(cluster: BenchCluster, folder: string, clients: number
     const command = quorateCommand(...options, join(folder, `node-${node.id}`))
     return new LineProgram(node, ['env', 'NODE_ENV=production', ...command])
   })
-  await Promise.all(nodes.map((node) => node.answer()))
+  await Promise.all(nodes.map((node) => node.respond()))
   return nodes
 }
 
@@ -125,7 +125,7 @@ async function startCrowd(cluster: BenchCluster): Promise<LineProgram> {
   const urls = cluster.servers.map(({ address }) => `http://${address}:${servicePort}`)
   const program = new URL('connections/crowd.ts', import.meta.url)
   const crowd = new LineProgram(cluster.client, sourceCommand(program, ...urls))
-  await crowd.answer()
+  await crowd.respond()
   return crowd
 }
 

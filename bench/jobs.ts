@@ -153,7 +153,7 @@ async function startNodes(cluster: BenchCluster, folder: string): Promise<LinePr
     const own = ['--storage', join(folder, `node-${node.id}`), '--operator', operatorSocket(folder, node.id)]
     return new LineProgram(node, ['env', 'NODE_ENV=production', ...quorateCommand(...options, ...own)])
   })
-  await Promise.all(nodes.map((node) => node.answer()))
+  await Promise.all(nodes.map((node) => node.respond()))
   return nodes
 }
 
@@ -162,7 +162,7 @@ async function startClient(cluster: BenchCluster, command: string, socket: strin
   const urls = cluster.servers.map(({ address }) => `http://${address}:${port}`)
   const program = new URL('jobs/client.ts', import.meta.url)
   const client = new LineProgram(cluster.client, sourceCommand(program, command, `unix:${socket}`, ...urls))
-  await client.answer()
+  await client.respond()
   return client
 }
 

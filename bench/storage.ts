@@ -100,7 +100,7 @@ async function commits(
     new LineProgram(cluster.node(caller), sourceCommand(new URL(`storage/${name}`, import.meta.url), path))
   const syncs = program('syncs.ts', folder)
   const storage = program('writes.ts', join(folder, 'writes'))
-  await storage.answer()
+  await storage.respond()
   for (const inFlight of [1, 256]) await storage.call(`writes ${inFlight} ${warmUpMs / 5}`)
   const syncUs: number[] = []
   /** Median duration of a sync in each trial, measured while the replicas of `volatile` commit commands. */

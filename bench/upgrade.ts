@@ -43,7 +43,7 @@ async function upgrade(count: number, { progress }: BenchContext): Promise<Row[]
     const command = sourceCommand(program, join(folder, `${nodeid}`), `${version}`)
     // With real-time priority, the migrations would starve the daemons.
     members.set(nodeid, new LineProgram(cluster.node(nodeid), command, []))
-    return member(nodeid).answer()
+    return member(nodeid).respond()
   }
   await Promise.all(nodeids.map((nodeid) => start(nodeid, 1)))
   await member(1).call(`fill ${count}`)

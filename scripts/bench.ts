@@ -1,12 +1,12 @@
 // `npm run bench -- NAME`: measures, prints a table, and compares the figures with the goals.
 
-import { createProgram, main, Option, positiveNumber, UsageError } from '@quorate/server/command-line'
+import { createCli, main, Option, positiveNumber, UsageError } from '@quorate/server/command-line'
 import { clusterUnavailable } from '@quorate/testkit'
 import { benchNames, type JudgedRow, loadBench, missedGoals, readGoals, withGoals } from './bench/bench.ts'
 import { formatTable, formatVersions, hostVersions } from './bench/table.ts'
 import { installCorosync } from './install-packages.ts'
 
-const program = createProgram('npm run bench --', 'Measures Quorate. docs/performance.md has the figures.')
+const cli = createCli('npm run bench --', 'Measures Quorate. docs/performance.md has the figures.')
   .argument('[name]', 'the bench to run; --list shows all')
   .option('--list', 'lists the benches, and what they measure')
   .option('--quick', 'measures briefly, with rougher figures')
@@ -84,4 +84,4 @@ function reportMissed(rows: readonly JudgedRow[], goals: Readonly<Record<string,
   if (missed.length > 0) process.exitCode = 1
 }
 
-await main(program)
+await main(cli)

@@ -1,10 +1,10 @@
 // `npm run check`: runs the tests of scripts/checks, except the long ones.
 
-import { createProgram, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/command-line'
 import { selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
 
-const program = createProgram(
+const cli = createCli(
   'npm run check --',
   "Checks types, format, lint, import rules, unused code, and the documentation's examples and links. Writes nothing.",
 ).action(async () => {
@@ -12,4 +12,4 @@ const program = createProgram(
   if (failed > 0) process.exitCode = 1
 })
 
-await main(program)
+await main(cli)

@@ -2,7 +2,7 @@
 // reports.
 
 import { join } from 'node:path'
-import { createProgram, main, UsageError } from '@quorate/server/command-line'
+import { createCli, main, UsageError } from '@quorate/server/command-line'
 import { installCorosync } from './install-packages.ts'
 import { root } from './root.ts'
 import { temporaryFolder } from './temporary-folder.ts'
@@ -16,7 +16,7 @@ const sources = [
   ...['--include', 'packages/*/src/**', '--include', 'services/*/src/**', '--exclude', '**/*.test.ts'],
 ]
 
-const program = createProgram(
+const cli = createCli(
   'npm run coverage --',
   'Runs the tests of npm test under coverage. Prints a table, and writes coverage/index.html and coverage/lcov.info.',
 )
@@ -33,4 +33,4 @@ const program = createProgram(
     if (failed > 0) process.exitCode = 1
   })
 
-await main(program)
+await main(cli)

@@ -3,12 +3,12 @@
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { createProgram, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/command-line'
 import { generateReference } from './docs/reference.ts'
 import { buildSite, html, site, siteTool } from './docs/site.ts'
 import { root } from './root.ts'
 
-const program = createProgram(
+const cli = createCli(
   'npm run docs --',
   'Updates docs/reference from the code, and builds the site with search and the API reference. Fails if a link is broken.',
 )
@@ -22,4 +22,4 @@ const program = createProgram(
     else console.log(`The site is in ${relative(root, html)}. To read it, run: npm run docs -- --serve`)
   })
 
-await main(program)
+await main(cli)

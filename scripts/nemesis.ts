@@ -2,7 +2,7 @@
 // Design: docs/nemesis.md.
 
 import {
-  createProgram,
+  createCli,
   main,
   Option,
   positiveNumber,
@@ -46,7 +46,7 @@ Exit code 0 means:
 For locks and jobs, it also means that no single fault has ended work on another host.
 Otherwise the exit code is 1, and history and logs are kept. Needs root and Corosync.`
 
-const program = createProgram(
+const cli = createCli(
   'npm run nemesis --',
   'Runs replicas on real Corosync daemons under random faults, and checks what clients saw.',
 )
@@ -158,4 +158,4 @@ function judgeAgain(folder: string, json: boolean): void {
   if (verdict !== 'ok') process.exitCode = 1
 }
 
-await main(program)
+await main(cli)

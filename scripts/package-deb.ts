@@ -1,11 +1,11 @@
 // `npm run package:deb`: the program `quorate` as a Debian package, for hosts without a clone.
 
 import { resolve } from 'node:path'
-import { createProgram, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/command-line'
 import { buildDeb } from './build-deb.ts'
 import { installBuildTools } from './install-packages.ts'
 
-const program = createProgram(
+const cli = createCli(
   'npm run package:deb --',
   'Builds the Debian package of the program quorate, with its own Node.js. Install it with: apt install ./FILE',
 )
@@ -15,4 +15,4 @@ const program = createProgram(
     console.log(await buildDeb(resolve(folder)))
   })
 
-await main(program)
+await main(cli)

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { createProgram, main } from '@quorate/server/command-line'
+import { createCli, main } from '@quorate/server/command-line'
 import { chromium, type Page } from 'playwright-core'
 
 const file = 'docs/images/playground.gif'
@@ -46,30 +46,22 @@ async function record(address: string, folder: string): Promise<string[]> {
 }
 
 await main(
-  createProgram('npm run recording --', `Records ${file}. Needs chromium and imagemagick.`).action(
-    async () => {
-      const folder = await mkdtemp(join(tmpdir(), 'quorate-recording-'))
-      const playground = spawn('npm', ['start', '--', '--port', '0'], {
-        stdio: ['ignore', 'pipe', 'inherit'],
-      })
-      try {
-        for await (const line of createInterface(playground.stdout)) {
-          const [, address] = /Open (\S+)/.exec(line) ?? []
-          if (address === undefined) continue
-          execFileSync('convert', [
-            ...(await record(address, folder)),
-            '+dither',
-            '-layers',
-            'Optimize',
-            file,
-          ])
-          return console.log(`Recorded ${file}`)
-        }
-        throw new Error('npm start has failed')
-      } finally {
-        playground.kill()
-        await rm(folder, { recursive: true })
+  createCli('npm run recording --', `Records ${file}. Needs chromium and imagemagick.`).action(async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'quorate-recording-'))
+    const playground = spawn('npm', ['start', '--', '--port', '0'], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    })
+    try {
+      for await (const line of createInterface(playground.stdout)) {
+        const [, address] = /Open (\S+)/.exec(line) ?? []
+        if (address === undefined) continue
+        execFileSync('convert', [...(await record(address, folder)), '+dither', '-layers', 'Optimize', file])
+        return console.log(`Recorded ${file}`)
       }
-    },
-  ),
+      throw new Error('npm start has failed')
+    } finally {
+      playground.kill()
+      await rm(folder, { recursive: true })
+    }
+  }),
 )

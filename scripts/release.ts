@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { createProgram, main, UsageError } from '@quorate/server/command-line'
+import { createCli, main, UsageError } from '@quorate/server/command-line'
 import { buildDeb } from './build-deb.ts'
 import { packCopy } from './checks/packages/tarballs.ts'
 import { installBuildTools } from './install-packages.ts'
@@ -25,11 +25,11 @@ async function release(folder: string): Promise<void> {
   console.log(folder)
 }
 
-const program = createProgram(
+const cli = createCli(
   'npm run release --',
   'Writes the tarballs of all packages, the Debian package and their checksums (SHA256SUMS). Publishes nothing.',
 )
   .argument('[folder]', 'where to write them; it must be empty or missing', 'dist/release')
   .action((folder) => release(resolve(folder)))
 
-await main(program)
+await main(cli)

@@ -1,7 +1,7 @@
 // `npm run simulate`: plays the protocol in simulated clusters with faults. Design: docs/simulation.md.
 
 import { availableParallelism } from 'node:os'
-import { createProgram, main, Option, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { createCli, main, Option, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { simulateFile } from '@quorate/testkit/simulation'
 import { seededFaultNames } from '../packages/core/seeded-faults/catalogue.ts'
 import { faultParser } from './parse-fault.ts'
@@ -40,7 +40,7 @@ const parseSeededFault = faultParser(seededFaultNames)
 const settingNames = settings.map((option) => option.attributeName())
 
 const [nodes, standbys, changes, learners, disks, policy, operator, strangers, upgrade, steps] = settings
-const program = createProgram('npm run simulate --', 'Plays the protocol in simulated clusters with faults.')
+const cli = createCli('npm run simulate --', 'Plays the protocol in simulated clusters with faults.')
   .option('--seeds <n>', 'number of runs', wholeNumber({ min: 1 }), 1000)
   .option('--from <s>', 'the first seed', wholeNumber(), 1)
   .option('--jobs <j>', 'worker processes', wholeNumber({ min: 1 }), availableParallelism())
@@ -116,14 +116,14 @@ const program = createProgram('npm run simulate --', 'Plays the protocol in simu
 
 /** Returns the options that a command needs, besides `--seed`, to play one of the runs again. */
 function replayOptions(): string {
-  const repeated = program.options.filter(
+  const repeated = cli.options.filter(
     (option) =>
       [...settingNames, 'fault'].includes(option.attributeName()) &&
-      program.getOptionValueSource(option.attributeName() as never) === 'cli',
+      cli.getOptionValueSource(option.attributeName() as never) === 'cli',
   )
   return repeated
     .map((option) => {
-      const value = program.getOptionValue(option.attributeName())
+      const value = cli.getOptionValue(option.attributeName())
       return ` ${option.long}${typeof value === 'boolean' ? '' : ` ${value}`}`
     })
     .join('')
@@ -131,4 +131,4 @@ function replayOptions(): string {
 
 const [first, ...others] = process.argv.slice(2)
 if (first === '--machine') process.exitCode = await simulateFile(others)
-else await main(program)
+else await main(cli)

@@ -1,6 +1,6 @@
 // `npm test` and `npm run test:all`.
 
-import { createProgram, main, UsageError } from '@quorate/server/command-line'
+import { createCli, main, UsageError } from '@quorate/server/command-line'
 import { buildTools, hostTools, installCorosync, installPromtool } from './install-packages.ts'
 import { noTests, selectTests } from './test/files.ts'
 import { runTests } from './test/run.ts'
@@ -22,7 +22,7 @@ const forLongTests = [
   'libvotequorum-dev',
 ]
 
-const program = createProgram('npm test --', 'Checks types, lint and documentation, and runs all fast tests.')
+const cli = createCli('npm test --', 'Checks types, lint and documentation, and runs all fast tests.')
   .argument('[patterns...]', 'only the test files whose path contains one of these')
   .option('--all', 'also the long tests (*.long.test.ts), as npm run test:all does')
   .option('--list', 'prints the paths of the test files, and runs none')
@@ -45,4 +45,4 @@ On GitHub Actions, --all also fails if a test was skipped.`,
     if (failed > 0 || (long && skipped > 0 && 'GITHUB_ACTIONS' in process.env)) process.exitCode = 1
   })
 
-await main(program)
+await main(cli)

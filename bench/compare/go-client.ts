@@ -29,6 +29,6 @@ export async function startGoClient(
     ['env', `QUORATE_TOKEN=${token}`, goClient, api, ...endpoints],
     [],
   )
-  await client.answer()
+  await client.respond()
   return client
 }

@@ -91,10 +91,10 @@ export class Installation {
   }
 }
 
-const createToken = (node: ClusterNode, { program }: Shipped): Promise<string> =>
+const createToken = (node: ClusterNode, { program: cli }: Shipped): Promise<string> =>
   eventually('an access token', async () => {
     const args = ['token', 'create', 'bench', '--role', 'client', '--url', `unix:${operatorSocket}`]
-    const { code, stdout, stderr } = await node.exec(program[0], [...program.slice(1), ...args])
+    const { code, stdout, stderr } = await node.exec(cli[0], [...cli.slice(1), ...args])
     if (code !== 0) throw new Error(stderr)
     return stdout.trim()
   })

@@ -35,8 +35,8 @@ export async function buildShipped(folder: string): Promise<Shipped> {
     join(home, 'node/bin/node'),
     ...(text.match(/(?<= )--\S+/g) ?? []),
   ]
-  const program: Command = ['env', ...variables, script]
-  return { name: 'quorate', packages: [], program, node, prepare: serve([...program, 'serve']) }
+  const cli: Command = ['env', ...variables, script]
+  return { name: 'quorate', packages: [], program: cli, node, prepare: serve([...cli, 'serve']) }
 }
 
 const serve =
@@ -50,11 +50,11 @@ const serve =
 /** The service of bank.ts, on the package's Node.js. */
 export function bank(shipped: Shipped): Shipped {
   const [, ...args] = sourceCommand(new URL('bank.ts', import.meta.url))
-  const program: Command = [...shipped.node, ...args]
+  const cli: Command = [...shipped.node, ...args]
   return {
     ...shipped,
-    program,
-    prepare: serve(program),
+    program: cli,
+    prepare: serve(cli),
     async connect(cluster, token = '') {
       const url = `http://${cluster.node(1).address}:${servicePort}`
       const client = new LineProgram(
@@ -62,7 +62,7 @@ export function bank(shipped: Shipped): Shipped {
         sourceCommand(new URL('bank-client.ts', import.meta.url), url, token),
         [],
       )
-      await client.answer()
+      await client.respond()
       return client
     },
   }

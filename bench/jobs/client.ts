@@ -31,7 +31,7 @@ async function begin(): Promise<void> {
 
 /** Adds or changes the first `count` jobs. */
 async function put(count: number, cronOf: (place: number) => string): Promise<void> {
-  await using client = new JobClient({ urls: [operator], answerMs: 30_000 })
+  await using client = new JobClient({ urls: [operator], responseTimeoutMs: 30_000 })
   let next = 0
   await inParallel(putAtOnce, async () => {
     const place = next++

@@ -15,6 +15,6 @@ export async function startLockService(cluster: BenchCluster, folder: string): P
   const nodes = cluster.servers.map(
     (node) => new LineProgram(node, sourceCommand(program, join(folder, `node-${node.id}`))),
   )
-  await Promise.all(nodes.map((node) => node.answer()))
+  await Promise.all(nodes.map((node) => node.respond()))
   return nodes
 }

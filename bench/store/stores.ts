@@ -23,7 +23,7 @@ export class Stores {
       const command = sourceCommand(program, join(this.#folder, `node-${nodeid}`))
       const node = new LineProgram(this.#cluster.node(nodeid), command)
       this.#nodes.set(nodeid, node)
-      return node.answer()
+      return node.respond()
     })
     await Promise.all(started)
   }

@@ -79,7 +79,7 @@ export class LineProgram {
    *
    * @throws {Error} the program has ended; the message contains its stderr
    */
-  async answer(): Promise<string> {
+  async respond(): Promise<string> {
     const { value, done } = await this.#lines.next()
     if (done !== true) return value
     const [code, signal] = await this.#ended
@@ -90,7 +90,7 @@ export class LineProgram {
 
   ask(command: string): Promise<string> {
     this.#child.stdin.write(`${command}\n`)
-    return this.answer()
+    return this.respond()
   }
 
   /** Sends a command to a program that uses `serveCommands`, and returns the result. */

@@ -17,7 +17,7 @@ export class Peers {
   /** Starts `command` on three nodes. Resolves when all see each other. */
   static async start(nodes: readonly ClusterNode[], command: Command): Promise<Peers> {
     const peers = nodes.map((node) => new LineProgram(node, command))
-    await Promise.all(peers.map((peer) => peer.answer()))
+    await Promise.all(peers.map((peer) => peer.respond()))
     return new Peers(peers)
   }
 
@@ -27,16 +27,16 @@ export class Peers {
    * @throws {Error} a member has not delivered all messages
    */
   async throughput(bytes: number, window: number, ms: number): Promise<number> {
-    const answer = await this.#sender.ask(`throughput ${bytes} ${window} ${ms}`)
-    const [messages = 0, nanoseconds = 0] = answer.split(' ').map(Number)
+    const response = await this.#sender.ask(`throughput ${bytes} ${window} ${ms}`)
+    const [messages = 0, nanoseconds = 0] = response.split(' ').map(Number)
     await this.#complete()
     return (messages / nanoseconds) * 1e9
   }
 
   /** Returns the time in µs until the sender receives its own message, for each message sent within `ms`. */
   async roundTripsUs(bytes: number, ms: number): Promise<number[]> {
-    const answer = await this.#sender.ask(`roundtrip ${bytes} ${ms}`)
-    return answer.split(' ').map((nanoseconds) => Number(nanoseconds) / 1000)
+    const response = await this.#sender.ask(`roundtrip ${bytes} ${ms}`)
+    return response.split(' ').map((nanoseconds) => Number(nanoseconds) / 1000)
   }
 
   /** Ends the programs. */

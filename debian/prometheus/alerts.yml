@@ -13,7 +13,7 @@ groups:
           severity: warning
         annotations:
           summary: "Prometheus cannot read the metrics of {{ $labels.instance }}."
-          remedy: >-
+          hint: >-
             Start the host, and see "systemctl status quorate" there. If the service runs, Prometheus' list of targets
             says what fails, such as the network or an expired token.
 
@@ -24,7 +24,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.node }} is dead or cut off, so the group survives one failure less."
-          remedy: Start the node, or restore the network to it. Run "quorate doctor" on its host.
+          hint: Start the node, or restore the network to it. Run "quorate doctor" on its host.
 
       - alert: QuorateNoQuorum
         expr: quorate_primary == 0 unless quorate_catching_up == 1
@@ -33,7 +33,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is not part of a majority, and commits nothing."
-          remedy: Run "quorate status" on this host. Start the nodes that it names, or restore the network to them.
+          hint: Run "quorate status" on this host. Start the nodes that it names, or restore the network to them.
 
       - alert: QuorateCatchUpSlow
         expr: quorate_catching_up == 1
@@ -42,7 +42,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has been fetching missing entries for an hour."
-          remedy: See its progress with "quorate status". Check its disk and its network with "quorate doctor".
+          hint: See its progress with "quorate status". Check its disk and its network with "quorate doctor".
 
       # A reboot changes the ring twice. The limit leaves room to reboot all hosts in turn.
       - alert: QuorateRingUnstable
@@ -52,7 +52,7 @@ groups:
           severity: warning
         annotations:
           summary: "Corosync on {{ $labels.instance }} keeps forming new rings, and the group pauses each time."
-          remedy: >-
+          hint: >-
             Check the links with "quorate doctor". If hosts pause, as virtual machines do, raise totem.token in
             corosync.conf.
 
@@ -63,7 +63,7 @@ groups:
           severity: warning
         annotations:
           summary: "More than 1 % of the disk syncs of {{ $labels.instance }} take longer than half a second."
-          remedy: Check the disk, and what else uses it. "quorate doctor" measures it.
+          hint: Check the disk, and what else uses it. "quorate doctor" measures it.
 
       - alert: QuorateWrongClock
         expr: max without (instance) (quorate_problems{code="wrong-clock"}) > 0
@@ -72,7 +72,7 @@ groups:
           severity: warning
         annotations:
           summary: "The clock of node {{ $labels.node }} differs from the group's time by a minute or more."
-          remedy: Synchronize it with NTP. If it is right, correct the clocks of the other hosts.
+          hint: Synchronize it with NTP. If it is right, correct the clocks of the other hosts.
 
   - name: quorate-services
     rules:
@@ -83,16 +83,16 @@ groups:
           severity: critical
         annotations:
           summary: The store rejects writes, or has used 90 % of its quota.
-          remedy: Delete keys, or raise the setting store.bytesMax. "quorate status" shows the sizes.
+          hint: Delete keys, or raise the setting store.bytesMax. "quorate status" shows the sizes.
 
-      - alert: QuorateSettingRefused
-        expr: max without (instance) (quorate_problems{code="setting-refused"}) > 0
+      - alert: QuorateSettingRejected
+        expr: max without (instance) (quorate_problems{code="setting-rejected"}) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: A setting was rejected, so its previous value still holds.
-          remedy: '"quorate status" names the setting and the reason. Correct its value.'
+          hint: '"quorate status" names the setting and the reason. Correct its value.'
 
       - alert: QuorateJobFailing
         expr: max without (instance) (quorate_problems{code="job-failing"}) > 0
@@ -101,7 +101,7 @@ groups:
           severity: warning
         annotations:
           summary: A job has failed, and has not succeeded since.
-          remedy: '"quorate status" names it. See its output with "quorate job logs", and correct or pause the job.'
+          hint: '"quorate status" names it. See its output with "quorate job logs", and correct or pause the job.'
 
       - alert: QuorateJobUnrunnable
         expr: max without (instance) (quorate_problems{code="job-unrunnable"}) > 0
@@ -110,7 +110,7 @@ groups:
           severity: warning
         annotations:
           summary: No present node can run a job.
-          remedy: '"quorate status" names the handler, tag or user that the job needs. Provide it, or change the job.'
+          hint: '"quorate status" names the handler, tag or user that the job needs. Provide it, or change the job.'
 
       - alert: QuorateJobOverdue
         expr: max without (instance) (quorate_problems{code="job-overdue"}) > 0
@@ -118,7 +118,7 @@ groups:
           severity: warning
         annotations:
           summary: A job has not succeeded in the expected time.
-          remedy: '"quorate status" names it. See why with "quorate job history".'
+          hint: '"quorate status" names it. See why with "quorate job history".'
 
       # This also fires if the next run of the job has succeeded.
       - alert: QuorateRunsUnfinished
@@ -127,7 +127,7 @@ groups:
           severity: warning
         annotations:
           summary: "A run has ended as {{ $labels.status }} in the last 15 minutes."
-          remedy: >-
+          hint: >-
             "quorate events" names the run. Check whether its work was done, and repeat it with "quorate job run". If
             it has timed out, the job may need a longer timeout.
 
@@ -141,17 +141,17 @@ groups:
           severity: critical
         annotations:
           summary: "A node or the group does not work: {{ $labels.code }}."
-          remedy: '"quorate status" says what is wrong, and what to do.'
+          hint: '"quorate status" says what is wrong, and what to do.'
 
       - alert: QuorateProblem
         expr: >-
           max without (instance) (quorate_problems{
             critical="false",
-            code!~"wrong-clock|store-full|store-nearly-full|setting-refused|job-failing|job-unrunnable|job-overdue"
+            code!~"wrong-clock|store-full|store-nearly-full|setting-rejected|job-failing|job-unrunnable|job-overdue"
           }) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: "A problem needs attention: {{ $labels.code }}."
-          remedy: '"quorate status" says what is wrong, and what to do.'
+          hint: '"quorate status" says what is wrong, and what to do.'

@@ -122,8 +122,13 @@ export async function notify(
   { signal }: { signal: AbortSignal },
 ) {
   const headers = { 'content-type': 'application/json' }
-  const answer = await fetch(webhook, { method: 'POST', headers, body: JSON.stringify({ expired }), signal })
-  if (!answer.ok) throw new Error(`${webhook} answered ${answer.status}`)
+  const response = await fetch(webhook, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify({ expired }),
+    signal,
+  })
+  if (!response.ok) throw new Error(`${webhook} answered ${response.status}`)
 }
 
 export const service = defineService({

@@ -39,7 +39,8 @@ test("users buy seats with their JWTs, and cannot buy each other's", async () =>
     insecure: false,
     limits: { deadlineMs: 60_000 },
   })
-  const client = (token: string) => connect<typeof service>(group.url(1), { token, answerMs: 60_000 })
+  const client = (token: string) =>
+    connect<typeof service>(group.url(1), { token, responseTimeoutMs: 60_000 })
   await using ann = client(await sign('ann'))
   await using bob = client(await sign('bob'))
   await using forger = client(await sign('ann', Buffer.from('another secret')))

@@ -2,8 +2,8 @@
 // lacks one or has one too many.
 
 /** Codes of `RequestError`, and of the other responses in packages/server/src/http/failures.ts. */
-export const answerMeanings: Readonly<Record<string, string>> = {
-  'answer-compacted': 'The request was applied, but a compaction has dropped what its response needs.',
+export const responseMeanings: Readonly<Record<string, string>> = {
+  'result-compacted': 'The request was applied, but a compaction has dropped what its response needs.',
   'authenticate-failed':
     "The service's function `authenticate` has thrown an error, or returned something other than a user.",
   'bad-request': 'The request is malformed, or does not fit its schema. The message names the field.',
@@ -19,20 +19,23 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'key-reused': 'The `Idempotency-Key` was used for another command or input.',
   'majority-elsewhere':
     'Missing nodes report a majority, so `force` would split the group. Restore the network instead.',
+  'last-copies': 'The playground wipes a disk only while the two other nodes work.',
   'metadata-full': "The group's identities and certificates have reached their limit.",
-  'no-authority': 'TLS is not enabled, so there is no certificate authority.',
+  'no-ca': 'TLS is not enabled, so there is no certificate authority.',
   'no-handlers': 'This node runs no jobs with handlers, because of its `--job-kinds`.',
   'no-page': 'The web page is not built.',
-  'no-quorum': 'The order of `force` would leave the group without a majority. The message suggests another.',
+  'no-quorum':
+    '503: this node has no majority. Ask another node, or read with `?stale=true`. 409: `force` would leave the group without a majority. The message suggests another order.',
+  'no-step': 'The playground has no tour, or a step of it is still running.',
   'no-such-entry': 'The node does not have this log entry, or no longer has it.',
   'no-such-file': 'The web page has no such file. Reload the page.',
   'no-such-method': 'The path does not accept this method.',
   'no-such-node': 'There is no node with this id.',
   'no-such-route': 'There is no such path. `/openapi.json` lists all paths.',
   'no-voter': '`quorate fenced`: the node does not vote, so the report is needless.',
+  'node-down': 'This node of the playground is down. Restart it first.',
   'not-found': 'The key, job, run, identity, join token, setting or table does not exist.',
   'not-ready': '`/readyz`: the node has no majority, or is still catching up.',
-  NoQuorum: 'This node has no majority. Ask another node, or read with `?stale=true`.',
   'query-async': 'A query or watch has returned a promise.',
   'query-failed': 'A query or watch has thrown an error.',
   'reducer-failed': 'A reducer has thrown an error other than a `Rejection`. Its changes were undone.',
@@ -42,13 +45,14 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   'port-closed': 'TLS is enabled, but the node cannot open its port.',
   'wrong-node': 'The request is for another node. Send it to that node.',
   'read-only': 'The node reads this setting from a file. Change it there.',
-  refused: 'The change of the voters or the `force` would do harm, or is needless. The message says why.',
+  rejected: 'The change of the voters or the `force` would do harm, or is needless. The message says why.',
   'run-ended': 'The run has ended or was given up. Stop its handler.',
+  starting: 'The nodes of the playground are starting. Try again.',
   superseded: 'The group was upgraded, forced or restored since this event. Start the stream over.',
   'tls-needed': 'Other hosts must use HTTPS.',
   'token-used': 'Another host has used this join token.',
   'too-large': 'The keys and values of the request exceed `store.requestBytesMax`.',
-  'too-late': 'The command reached the log after its `Quorate-Deadline`.',
+  'command-expired': 'The command reached the log after its `Quorate-Deadline`.',
   'too-many-actions':
     'A fencer or an operator with prefixes has added 1 MB to the audit of this node within a minute.',
   'too-many-backups': 'The operator already reads four backups from this node.',
@@ -63,8 +67,8 @@ export const answerMeanings: Readonly<Record<string, string>> = {
   unauthorized: 'The token is missing, unknown, revoked or expired.',
   undecided: 'The order of `force` has no outcome yet. Look at `quorate status` before you repeat it.',
   'unknown-token': 'The join token is unknown, expired or revoked.',
-  VersionTooNew: 'The group has just switched to another version. Ask again.',
-  VersionTooOld: 'Only the next version of the service has this. Upgrade all nodes first.',
+  'version-too-new': 'The group has just switched to another version. Ask again.',
+  'version-too-old': 'Only the next version of the service has this. Upgrade all nodes first.',
   'wrong-policy': '`quorate fenced`: only a group with the policy `votequorum` needs reports of fencing.',
 }
 
@@ -77,7 +81,7 @@ export const outageMeanings: Readonly<Record<string, string>> = {
   'corosync-down': 'Corosync is down on this host.',
   'cut-off': 'This node does not vote, and reaches too few voters.',
   groups: 'Two groups with the same name have met.',
-  'no-answer': 'The majority does not respond. A node has just died, or the group is overloaded.',
+  'no-response': 'The majority does not respond. A node has just died, or the group is overloaded.',
   'no-quorum': 'A majority of the voters is missing.',
   'no-such-log': '`quorate force`: the node of `--log-of` is not present.',
   'no-voter': '`quorate force`: none of the new voters is present.',
@@ -95,5 +99,5 @@ export const clientMeanings: Readonly<Record<string, string>> = {
   'stale-token': '`Fence` has seen a higher token, so a later holder has the lock. Stop the work.',
   timeout: 'The lock was not free within `waitMs`.',
   unavailable: 'No node could respond within `deadlineMs`, or the client was closed.',
-  'unexpected-answer': 'The response does not come from the service, or the service has a bug.',
+  'unexpected-response': 'The response does not come from the service, or the service has a bug.',
 }

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '../root.ts'
-import { answerMeanings, clientMeanings, outageMeanings } from './error-meanings.ts'
+import { clientMeanings, outageMeanings, responseMeanings } from './error-meanings.ts'
 import { formatTable, pathsBelow } from './markdown.ts'
 
 export function describeErrors(): string {
@@ -19,10 +19,10 @@ The body of an error is \`{ "error": { "code", "message", … } }\`.
 - **503** means that the command was not applied, and never will be. Ask another node.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same
   [\`Idempotency-Key\`](../../packages/server/README.md#exactly-once).
-- Both can also have a code of the [replica](#replicas), such as \`Deadline\`.
+- Both can also have a code of the [replica](#replicas), in lower case with hyphens: \`DeadlineExceeded\` becomes \`deadline-exceeded\`.
 - The rejections of your machine have the status 409.
 
-${formatAnswers()}
+${formatResponses()}
 
 ### Outages
 
@@ -57,13 +57,17 @@ disk](../storage.md#what-to-do-at-each-error) and of [Corosync](../corosync.md#e
 ${formatReplicaErrors()}`
 }
 
-function formatAnswers(): string {
+function formatResponses(): string {
   const pattern = /(?:new (?:RequestError|ServiceBug)\(\s*|status: )(\d{3}),\s*(?:code: )?'([\w-]+)'/g
   const found = [...(readSources('packages/server') + readSources('services')).matchAll(pattern)]
   const listStatuses = (code: string): string =>
     [...new Set(found.filter((match) => match[2] === code).map(([, status]) => status))].sort().join(', ')
   const codes = found.map(([, , code = '']) => code)
-  const rows = explain(codes, answerMeanings).map(([code, text]) => [`\`${code}\``, listStatuses(code), text])
+  const rows = explain(codes, responseMeanings).map(([code, text]) => [
+    `\`${code}\``,
+    listStatuses(code),
+    text,
+  ])
   return formatTable(['code', 'status', 'meaning'], rows)
 }
 

@@ -52,7 +52,7 @@ test('a machine runs on a stage', () => {
 
 test('a client talks to three nodes with all services', async () => {
   const group = await DevGroup.open(service, { log: null, limits: { deadlineMs: 60_000 } })
-  const client = new StoreClient({ urls: [group.url(1)], answerMs: 60_000 })
+  const client = new StoreClient({ urls: [group.url(1)], responseTimeoutMs: 60_000 })
   await client.put('app/size', '10')
   expect((await client.get('app/size')).value).toBe('10')
   await client.close()

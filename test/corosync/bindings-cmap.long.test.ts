@@ -192,10 +192,10 @@ test('on another thread, a call to a hung daemon does not block the event loop, 
   await program.call('open', 'hang')
   await cluster.node(1).daemon.kill('SIGSTOP')
   try {
-    const answer = failureOf(program.call('getOnThread', 'hang', 'iterate.b', 'string'))
+    const response = failureOf(program.call('getOnThread', 'hang', 'iterate.b', 'string'))
     is(await codeOf(program.call('get', 'hang', 'iterate.b', 'string')), 'CS_ERR_TRY_AGAIN')
     await program.call('close', 'hang')
-    is((await answer).code, 'CS_ERR_LIBRARY')
+    is((await response).code, 'CS_ERR_LIBRARY')
   } finally {
     await cluster.node(1).daemon.kill('SIGCONT')
   }

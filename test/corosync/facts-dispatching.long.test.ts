@@ -135,13 +135,13 @@ test('a process that does not dispatch makes the queue of its daemon grow, but d
 test('calls to a paused daemon hang, and are answered when it continues', async () => {
   await joinGroup(two, 'hang')
   let members: Promise<unknown[]> = Promise.resolve([])
-  let answered = false
+  let responded = false
   await whilePaused(async () => {
     members = two.call<unknown[]>('members', 'hang', 'hang').finally(() => {
-      answered = true
+      responded = true
     })
     await sleep(400)
-    is(answered, false)
+    is(responded, false)
   })
   is((await members).length, 1)
 })
@@ -155,8 +155,8 @@ test('a multicast to a paused daemon is still accepted', async () => {
 
 test('mcast returns false if a paused daemon has no room for a request. libqb alone would loop forever', async () => {
   await whilePaused(async () => {
-    const answer = two.call<number>('mcastAtOnce', 'hang', 2000, 10)
-    const accepted = await Promise.race([answer, sleep(hangLimitMs, undefined, { ref: false })])
+    const response = two.call<number>('mcastAtOnce', 'hang', 2000, 10)
+    const accepted = await Promise.race([response, sleep(hangLimitMs, undefined, { ref: false })])
     ok(accepted !== undefined, 'the sender hangs')
     ok(accepted > 0 && accepted < 2000, `${accepted} were accepted`)
   })

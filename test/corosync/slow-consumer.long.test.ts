@@ -93,11 +93,11 @@ test('if the daemon hangs during a check for slow consumers, the replica still a
   await daemon.kill('SIGSTOP')
   try {
     await sleep(quietMs)
-    const answer = await Promise.race([
+    const response = await Promise.race([
       replica.order('status', null),
       sleep(hangLimitMs, 'none', { ref: false }),
     ])
-    is.not(answer, 'none', 'the replica hangs')
+    is.not(response, 'none', 'the replica hangs')
     await replica.order('close', null)
     await waitUntil(() => !replica.alive)
     ok(!replica.alive, 'the process does not end')

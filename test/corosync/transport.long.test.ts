@@ -278,12 +278,12 @@ for (const size of [16, 20_000_000]) {
     const streamed = streamUntilStopped(sender, 1, size)
     await cluster.node(1).daemon.kill('SIGSTOP')
     await sleep(500)
-    const answer = await Promise.race([
+    const response = await Promise.race([
       sender.call<Summary>('summary'),
       sleep(hangLimitMs, undefined, { ref: false }),
     ])
     await cluster.node(1).daemon.kill('SIGCONT')
-    assert.ok(answer, 'the sender hangs')
+    assert.ok(response, 'the sender hangs')
     await sender.call('stop')
     const count = await streamed
     while ((await sender.call<Summary>('summary')).delivered < count) await sleep(20)

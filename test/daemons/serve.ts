@@ -49,21 +49,21 @@ async function end(nodeid: number, signal: NodeJS.Signals): Promise<unknown[]> {
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: answers have different shapes.
-type Answer = { readonly status: number; readonly body: any }
+type HttpResponse = { readonly status: number; readonly body: any }
 
 /**
  * Sends a request from within the node, because its network cannot be reached from outside. Status 503 means that
  * nothing was done, so the request is repeated. The status is 0 if nobody answers.
  */
-async function ask(nodeid: number, method: string, path: string, body?: object): Promise<Answer> {
+async function ask(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
   for (;;) {
-    const answer = await askOnce(nodeid, method, path, body)
-    if (answer.status !== 503) return answer
+    const response = await askOnce(nodeid, method, path, body)
+    if (response.status !== 503) return response
     await sleep(100)
   }
 }
 
-async function askOnce(nodeid: number, method: string, path: string, body?: object): Promise<Answer> {
+async function askOnce(nodeid: number, method: string, path: string, body?: object): Promise<HttpResponse> {
   const options = ['-s', '-X', method, '-H', `authorization: Bearer ${token}`, '-w', '\n%{http_code}']
   const data = body === undefined ? [] : ['--json', JSON.stringify(body)]
   const url = `http://127.0.0.1:8090${path}`
@@ -77,7 +77,7 @@ async function untilReady(...nodeids: number[]): Promise<void> {
 }
 
 /** Calls an operation of the lock service, such as `queries/get`, and returns its result. */
-async function call(nodeid: number, path: string, input: object): Promise<Answer['body']> {
+async function call(nodeid: number, path: string, input: object): Promise<HttpResponse['body']> {
   const { status, body } = await ask(nodeid, 'POST', `/${path.replace('/', '/locks/')}`, input)
   is(status, 200, JSON.stringify(body))
   return body.result
@@ -89,7 +89,7 @@ const session = 'ann:s'
 const wanting = { session, id: 'x', wants: [{ mode: 'exclusive', lock: 'x' }] }
 
 /** Waits at this node until the session `later` has the lock. Each request waits for at most 50 s. */
-async function untilGranted(nodeid: number): Promise<Answer['body']> {
+async function untilGranted(nodeid: number): Promise<HttpResponse['body']> {
   for (;;) {
     const result = await call(nodeid, 'commands/acquire?holdMs=50000', { ...wanting, session: 'ann:later' })
     if (result.status !== 'waiting') return result
@@ -131,9 +131,9 @@ test('if a service is killed, its sessions survive, and clients of other nodes s
 })
 
 test('the limits of all nodes follow a change in the map of one node', async () => {
-  await cluster.node(3).exec('corosync-cmapctl', ['-s', 'quorate.locks.ttlMinMs', 'u32', '9000'])
+  await cluster.node(3).exec('corosync-cmapctl', ['-s', 'quorate.locks.ttlMsMin', 'u32', '9000'])
   const configured = async (): Promise<unknown> =>
-    (await ask(2, 'GET', '/settings/locks.ttlMinMs')).body.value
+    (await ask(2, 'GET', '/settings/locks.ttlMsMin')).body.value
   while ((await configured()) !== 9000) await sleep(50)
 })
 

@@ -81,9 +81,9 @@ test('with --dev, the bundle answers commands, and serves the page with its asse
       ['js', 'text/javascript'],
       ['css', 'text/css'],
     ]) {
-      const answer = await fetch(`${url}/${new RegExp(`assets/[\\w-]+\\.${ending}`).exec(page)}`)
-      is(answer.headers.get('content-type'), `${type}; charset=utf-8`)
-      ok((await answer.text()).length > 1000)
+      const response = await fetch(`${url}/${new RegExp(`assets/[\\w-]+\\.${ending}`).exec(page)}`)
+      is(response.headers.get('content-type'), `${type}; charset=utf-8`)
+      ok((await response.text()).length > 1000)
     }
   } finally {
     await stop(child)

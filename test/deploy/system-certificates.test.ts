@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { NoAnswer, Node } from '@quorate/client/base'
+import { Node, NoResponse } from '@quorate/client/base'
 import { MemoryNetwork, openReplica } from '@quorate/core'
 import { type JobsReplica, jobs, runJobs } from '@quorate/jobs'
 import { suite } from 'uvu'
@@ -32,8 +32,8 @@ test.before(async (context) => {
   const { cert, key } = certify(context.folder, 'own')
   context.own = cert
   context.other = certify(context.folder, 'other').cert
-  context.server = createServer({ cert: readFileSync(cert), key: readFileSync(key) }, (_, answer) =>
-    answer.end(),
+  context.server = createServer({ cert: readFileSync(cert), key: readFileSync(key) }, (_, response) =>
+    response.end(),
   )
   await once(context.server.listen(0, '127.0.0.1'), 'listening')
   context.url = `https://127.0.0.1:${(context.server.address() as AddressInfo).port}`
@@ -95,8 +95,8 @@ test('a client trusts the certificates of the system, unless it has its own', as
   process.env['SSL_CERT_FILE'] = own
   for (const ca of [undefined, readFileSync(other)]) {
     const node = new Node(url, { ca })
-    const answer = await node.attempt({ method: 'GET', path: '/', answerMs: 60_000 })
-    is(answer instanceof NoAnswer, ca !== undefined)
+    const response = await node.attempt({ method: 'GET', path: '/', responseTimeoutMs: 60_000 })
+    is(response instanceof NoResponse, ca !== undefined)
   }
 })
 

@@ -21,35 +21,37 @@ export async function playOurs(root: Root, seed: number, count: number): Promise
   return await play(ours.url, root, seed, count)
 }
 
-const errorOf = ({ answer }: Exchange): string => answer['message'] ?? answer['error'] ?? ''
+const errorOf = ({ response }: Exchange): string => response['message'] ?? response['error'] ?? ''
 
 /** The known kinds of differences. The README of the store lists them. */
 const known: Readonly<Record<string, (theirs: Exchange, ours: Exchange) => boolean>> = {
-  'errors of the gateway also have the field `error`': ({ via, answer }, { answer: { error, ...ours } }) =>
-    via === 'gateway' && error === ours['message'] && isDeepStrictEqual(answer, ours),
+  'errors of the gateway also have the field `error`': (
+    { via, response },
+    { response: { error, ...ours } },
+  ) => via === 'gateway' && error === ours['message'] && isDeepStrictEqual(response, ours),
   'a Put that lacks both its lease and the key whose value it keeps reports the key': (theirs, ours) =>
     theirs.method === 'KV/Put' &&
     /lease not found/.test(errorOf(theirs)) &&
     /key not found/.test(errorOf(ours)),
   'a range with a sort target and a limit, but no order, is sorted before it is cut': (
-    { request, answer },
+    { request, response },
     ours,
   ) =>
     request['sort_target'] &&
     request['limit'] &&
     !request['sort_order'] &&
     isDeepStrictEqual(
-      { ...answer, kvs: answer['kvs']?.length },
-      { ...ours.answer, kvs: ours.answer['kvs']?.length },
+      { ...response, kvs: response['kvs']?.length },
+      { ...ours.response, kvs: ours.response['kvs']?.length },
     ),
   'a negative revision stands for the present in a transaction, too': (theirs, ours) =>
     theirs.request['success']?.[0]?.request_range?.revision === '-1' &&
     /compacted/.test(errorOf(theirs)) &&
-    ours.answer['succeeded'],
-  'revision 0 always counts as compacted': ({ method, request, answer }, ours) =>
+    ours.response['succeeded'],
+  'revision 0 always counts as compacted': ({ method, request, response }, ours) =>
     method === 'KV/Compact' &&
     request['revision'] === '0' &&
-    answer['header'] &&
+    response['header'] &&
     /compacted/.test(errorOf(ours)),
 }
 

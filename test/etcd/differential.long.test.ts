@@ -66,7 +66,7 @@ test('random requests show only the known kinds of differences', async () => {
       playOurs(readEtcdDefinitions(), seed, requestsPerSeed),
     ])
     // etcd can crash if it compacts a revision that has changed one key several times.
-    if (isFailure(theirs.at(-1)?.answer))
+    if (isFailure(theirs.at(-1)?.response))
       console.log(`With seed ${seed}, etcd has died at`, JSON.stringify(theirs.pop()))
     ok(theirs.length > 0)
     compared += theirs.length

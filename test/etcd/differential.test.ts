@@ -8,7 +8,7 @@ import { readRecording, recorded } from './recording.ts'
 
 test('the store answers random requests as etcd did', async () => {
   const theirs = readRecording()
-  ok(theirs.some(({ answer }) => JSON.stringify(answer['events'] ?? '').includes('DELETE')))
+  ok(theirs.some(({ response }) => JSON.stringify(response['events'] ?? '').includes('DELETE')))
   countDifferences(theirs, await playOurs(readEtcdProtocol(), recorded.seed, recorded.count))
 })
 

@@ -21,11 +21,11 @@ export interface Interface {
   close(): void
 }
 
-function readAnswers(emitter: EventEmitter): () => Promise<Message> {
-  const answers = on(emitter, 'answer')
+function readResponses(emitter: EventEmitter): () => Promise<Message> {
+  const responses = on(emitter, 'response')
   return async () => {
-    const timer = setTimeout(() => emitter.emit('answer', { hangs: true }), hangLimitMs)
-    const { value } = await answers.next()
+    const timer = setTimeout(() => emitter.emit('response', { hangs: true }), hangLimitMs)
+    const { value } = await responses.next()
     clearTimeout(timer)
     return value[0]
   }
@@ -68,13 +68,15 @@ export function openGrpc(url: string, root: Root): Interface {
         (bytes) => decode(output, bytes),
       )
       const emitter = new EventEmitter()
-      call.on('data', (answer) => emitter.emit('answer', answer))
-      call.on('error', ({ code, details }: ServiceError) => emitter.emit('answer', { code, error: details }))
+      call.on('data', (response) => emitter.emit('response', response))
+      call.on('error', ({ code, details }: ServiceError) =>
+        emitter.emit('response', { code, error: details }),
+      )
       call.write(first)
       if (!definition.requestStream) call.end()
       return {
         send: (message) => void call.write(message),
-        next: readAnswers(emitter),
+        next: readResponses(emitter),
         close: () => call.cancel(),
       }
     },
@@ -99,17 +101,17 @@ export function openGateway(url: string): Interface {
         const { statusCode: status } = response
         const lines = createInterface(response).on('error', () => {})
         lines.on('line', (line) => {
-          const answer = JSON.parse(line)
-          emitter.emit('answer', status === 200 ? (answer.result ?? answer) : { status, ...answer })
+          const result = JSON.parse(line)
+          emitter.emit('response', status === 200 ? (result.result ?? result) : { status, ...result })
         })
       })
-      sent.on('error', ({ message }) => emitter.emit('answer', { failed: message }))
+      sent.on('error', ({ message }) => emitter.emit('response', { failed: message }))
       sent.end(JSON.stringify(first))
       return {
         send() {
           throw new Error('The gateway takes only one request')
         },
-        next: readAnswers(emitter),
+        next: readResponses(emitter),
         close: () => void (method === 'Watch/Watch' && sent.destroy()),
       }
     },

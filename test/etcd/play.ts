@@ -11,7 +11,7 @@ export interface Exchange {
   readonly via: 'grpc' | 'gateway'
   readonly method: string
   readonly request: Message
-  readonly answer: Message
+  readonly response: Message
 }
 
 /** Highest number of watches on the lasting stream. */
@@ -30,8 +30,8 @@ export async function play(url: string, root: Root, seed: number, count: number)
 }
 
 /** Returns whether an answer shows that the store hangs, or has died. */
-export const isFailure = (answer: Message | undefined): boolean =>
-  /"hangs"|"failed"|"code":14/.test(JSON.stringify(answer))
+export const isFailure = (response: Message | undefined): boolean =>
+  /"hangs"|"failed"|"code":14/.test(JSON.stringify(response))
 
 class Player {
   readonly transcript: Exchange[] = []
@@ -60,8 +60,8 @@ class Player {
     const [method, request] = this.#requests.next()
     // etcd reads old events and previous values later. A compaction would race with that.
     if (method === 'KV/Compact') await this.collectEvents()
-    const answer = await this.#ask(via, method, request)
-    if (method === 'KV/Compact' && answer['header'])
+    const response = await this.#ask(via, method, request)
+    if (method === 'KV/Compact' && response['header'])
       this.#revisions.compacted = Math.max(0, Number(request['revision']))
   }
 
@@ -72,16 +72,16 @@ class Player {
 
   async #ask(via: Exchange['via'], method: string, request: Message): Promise<Message> {
     const call = this.#interfaces[via].open(method, request)
-    const answer = await call.next()
+    const response = await call.next()
     if (method.endsWith('KeepAlive')) call.close()
-    this.#revisions.present = Math.max(this.#revisions.present, Number(answer['header']?.revision ?? 0))
-    this.#note(via, method, request, answer)
-    return answer
+    this.#revisions.present = Math.max(this.#revisions.present, Number(response['header']?.revision ?? 0))
+    this.#note(via, method, request, response)
+    return response
   }
 
-  #note(via: Exchange['via'], method: string, request: Message, answer: Message): void {
-    this.isOver ||= isFailure(answer)
-    this.transcript.push({ via, method, request, answer: normalize(method, answer) })
+  #note(via: Exchange['via'], method: string, request: Message, response: Message): void {
+    this.isOver ||= isFailure(response)
+    this.transcript.push({ via, method, request, response: normalize(method, response) })
   }
 
   /** Also learns the revision, which the answers of locks do not always show. */
@@ -100,9 +100,9 @@ class Player {
     const request = { create_request: { ...this.#requests.watch(), ...chosen, start_revision: `${start}` } }
     if (this.#stream === null) this.#stream = this.#interfaces.grpc.open('Watch/Watch', request)
     else this.#stream.send(request)
-    const answer = await this.#readUntil(({ created }) => created)
-    if (!answer['canceled']) this.#events.set(answer['watch_id'] ?? '0', [])
-    this.#note('grpc', 'Watch/Watch', request, answer)
+    const response = await this.#readUntil(({ created }) => created)
+    if (!response['canceled']) this.#events.set(response['watch_id'] ?? '0', [])
+    this.#note('grpc', 'Watch/Watch', request, response)
   }
 
   async #cancelWatch(): Promise<void> {
@@ -122,26 +122,26 @@ class Player {
     const request = { progress_request: {} }
     const isProgress = ({ watch_id, header, created }: Message): boolean =>
       watch_id === '-1' && !created && Number(header.revision) >= this.#revisions.present
-    const answered = this.#readUntil(isProgress)
-    let answer: Message | undefined
-    while (answer === undefined) {
+    const responded = this.#readUntil(isProgress)
+    let response: Message | undefined
+    while (response === undefined) {
       this.#stream?.send(request)
-      answer = await Promise.race([answered, sleep(50, undefined)])
+      response = await Promise.race([responded, sleep(50, undefined)])
     }
-    this.#note('grpc', 'Watch/Watch', request, { ...answer, events: Object.fromEntries(this.#events) })
+    this.#note('grpc', 'Watch/Watch', request, { ...response, events: Object.fromEntries(this.#events) })
     for (const id of this.#events.keys()) this.#events.set(id, [])
   }
 
   /** Keeps the events that come before the expected answer. How they are divided among messages is left open. */
-  async #readUntil(isExpected: (answer: Message) => boolean): Promise<Message> {
+  async #readUntil(isExpected: (response: Message) => boolean): Promise<Message> {
     for (;;) {
-      const answer = await (this.#stream as Call).next()
-      if (answer['header'] === undefined || isExpected(answer)) return answer
-      const events = this.#events.get(answer['watch_id'] ?? '0')
-      const [first] = answer['events'] ?? []
+      const response = await (this.#stream as Call).next()
+      if (response['header'] === undefined || isExpected(response)) return response
+      const events = this.#events.get(response['watch_id'] ?? '0')
+      const [first] = response['events'] ?? []
       if (first !== undefined && first.kv.mod_revision === events?.at(-1)?.['kv']?.mod_revision)
         events?.push({ isSplit: true })
-      events?.push(...(answer['events'] ?? []))
+      events?.push(...(response['events'] ?? []))
     }
   }
 
@@ -168,9 +168,9 @@ class Player {
 const ids = ['cluster_id', 'member_id', 'raft_term']
 
 /** Leaves out what must differ: ids of members, remaining times, and the order of sets. */
-function normalize(method: string, answer: Message): Message {
+function normalize(method: string, response: Message): Message {
   const plain: Message = JSON.parse(
-    JSON.stringify(answer, (name, value) => (ids.includes(name) ? undefined : value)),
+    JSON.stringify(response, (name, value) => (ids.includes(name) ? undefined : value)),
   )
   if (method === 'Lease/LeaseTimeToLive' && plain['TTL'] > 0)
     plain['TTL'] = plain['grantedTTL'] - plain['TTL'] < 3_000

@@ -60,9 +60,9 @@ test('each step works, from an empty folder to the upgrade of three hosts', asyn
     await old?.exit
     const server = start(place, `exec ${command}`)
     servers.set(place || 1, server)
-    const answers = (): boolean => server.output.includes('listens on')
-    await waitUntil(() => answers() || server.child.exitCode !== null)
-    ok(answers(), `${command}${server.output}${server.errors}`)
+    const responses = (): boolean => server.output.includes('listens on')
+    await waitUntil(() => responses() || server.child.exitCode !== null)
+    ok(responses(), `${command}${server.output}${server.errors}`)
   }
 
   let printed = ''

@@ -8,13 +8,13 @@ const key = 'nemesis/fresh-reads'
 const readPauseMs = 100
 const writePauseMs = 500
 
-/** Versions only grow. So a read must return at least the highest version that any call returned before it started. */
+/** Versions only grow. So a read must return at least the highest revision that any call returned before it started. */
 export class FreshReads {
   /** Number of reads that have returned. */
   count = 0
   readonly #journal: Journal
   readonly #clients: readonly StoreClient[]
-  #version = 0
+  #revision = 0
   #isClosed = false
 
   /** @param urls the operator's socket of each node, which no partition cuts */
@@ -33,22 +33,22 @@ export class FreshReads {
   }
 
   async #read(client: StoreClient, nodeid: number): Promise<number> {
-    const before = this.#version
-    const version = (await client.get(key))?.version ?? 0
+    const before = this.#revision
+    const revision = (await client.get(key))?.revision ?? 0
     this.count += 1
-    if (version < before)
+    if (revision < before)
       this.#journal.addViolation(
-        `Node ${nodeid} read version ${version} of '${key}' after version ${before}.`,
+        `Node ${nodeid} read revision ${revision} of '${key}' after revision ${before}.`,
       )
-    return version
+    return revision
   }
 
-  /** @param call returns a version of the key */
+  /** @param call returns a revision of the key */
   async #repeat(pauseMs: number, call: () => Promise<number>): Promise<void> {
     while (!this.#isClosed) {
       try {
-        const version = await call()
-        this.#version = Math.max(this.#version, version)
+        const revision = await call()
+        this.#revision = Math.max(this.#revision, revision)
       } catch (error) {
         // Faults make calls fail.
         if (!(error instanceof ServiceError) && !this.#isClosed) this.#journal.addTrouble(error as Error)

@@ -2,13 +2,13 @@
 
 import { ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
-import type { JobFigures } from './jobs/workload.ts'
+import type { JobStats } from './jobs/workload.ts'
 import { runAndJudge } from './program.ts'
 
 const test = clusterTest('nemesis of jobs')
 
 test('every job runs as its policy says', async () => {
-  await runAndJudge<JobFigures>(['--service', 'jobs', '--minutes', '0.3'], ({ runs, bystanders }, stderr) =>
+  await runAndJudge<JobStats>(['--service', 'jobs', '--minutes', '0.3'], ({ runs, bystanders }, stderr) =>
     // If no job had succeeded, or no bystander was judged, the nemesis would prove nothing.
     ok((runs['succeeded'] ?? 0) > 0 && bystanders.judged >= 4, stderr),
   )

@@ -33,14 +33,14 @@ export async function exitCode({ child }: NemesisProcess): Promise<number> {
  * Runs the nemesis to its end, and checks that it has found no violation. Calls `check` with the result, unless the
  * host was too busy to judge the run.
  */
-export async function runAndJudge<Figures>(
+export async function runAndJudge<Stats>(
   args: readonly string[],
-  check: (result: RunResult & Figures, stderr: string) => void,
+  check: (result: RunResult & Stats, stderr: string) => void,
 ): Promise<void> {
   const ran = start('--json', ...args)
   const code = await exitCode(ran)
   ok(ran.stdout !== '', `The nemesis has no result:\n${ran.stderr}`)
-  const result = JSON.parse(ran.stdout) as RunResult & Figures
+  const result = JSON.parse(ran.stdout) as RunResult & Stats
   equal(result.violations, [], ran.stderr)
   is(code, result.verdict === 'ok' ? 0 : 1, ran.stderr)
   if (result.notJudged.length > 0) {

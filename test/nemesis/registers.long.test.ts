@@ -7,7 +7,7 @@ import { clusterTest } from '../support/cluster-test.ts'
 import { networksBelow, processesIn } from '../support/processes.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { exitCode, type NemesisProcess, runAndJudge, start } from './program.ts'
-import type { RegisterFigures } from './registers/workload.ts'
+import type { RegisterStats } from './registers/workload.ts'
 
 const test = clusterTest('nemesis')
 
@@ -20,7 +20,7 @@ async function untilSaid(ran: NemesisProcess, pattern: RegExp): Promise<void> {
 
 /** Runs the nemesis for a minute. */
 const run = (...args: string[]): Promise<void> =>
-  runAndJudge<RegisterFigures>(
+  runAndJudge<RegisterStats>(
     ['--minutes', '1', ...args],
     ({ operations, faults, troubles, durable }, stderr) => {
       // A run without faults or commits would prove nothing.

@@ -3,12 +3,12 @@
 import { ok } from 'uvu/assert'
 import { clusterTest } from '../support/cluster-test.ts'
 import { runAndJudge } from './program.ts'
-import type { StoreFigures } from './store/workload.ts'
+import type { StoreStats } from './store/workload.ts'
 
 const test = clusterTest('nemesis of the store')
 
 test('the history is linearizable, and watches report exactly the changes of their keys', async () => {
-  await runAndJudge<StoreFigures>(['--service', 'store', '--minutes', '0.5'], (result, stderr) =>
+  await runAndJudge<StoreStats>(['--service', 'store', '--minutes', '0.5'], (result, stderr) =>
     // Otherwise the run would prove nothing.
     ok(result.revision > 10 && result.events > 10 && result.notices > 0 && result.watches > 10, stderr),
   )

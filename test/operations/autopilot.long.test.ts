@@ -68,7 +68,11 @@ const untilRoles = (expected: string): Promise<Status> =>
   })
 
 const connect = (nodeid: number): StoreClient =>
-  new StoreClient({ urls: [`unix:${socketOn(nodeid)}`], answerMs: hangLimitMs, deadlineMs: hangLimitMs })
+  new StoreClient({
+    urls: [`unix:${socketOn(nodeid)}`],
+    responseTimeoutMs: hangLimitMs,
+    deadlineMs: hangLimitMs,
+  })
 
 test('a group begins on three hosts', async () => {
   cluster = await CorosyncCluster.start({

@@ -43,7 +43,7 @@ async function admitService(isAdmitted: boolean): Promise<void> {
 
 interface Diagnosis {
   readonly ok: boolean
-  readonly findings: readonly { check: string; result: string; message: string; remedy: string | null }[]
+  readonly findings: readonly { check: string; result: string; message: string; hint: string | null }[]
 }
 
 interface Way {
@@ -62,11 +62,10 @@ async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(c
   const { ok, findings }: Diagnosis = JSON.parse(stdout)
   const hasFailed = findings.some(({ result }) => result === 'failed')
   equal([ok, code], [!hasFailed, hasFailed ? 1 : 0])
-  for (const { result, remedy } of findings)
-    if (result === 'failed' || result === 'warning') is.not(remedy, null)
+  for (const { result, hint } of findings) if (result === 'failed' || result === 'warning') is.not(hint, null)
   return (check) => {
     const found = findings.find((each) => each.check === check)
-    return `${found?.result}: ${found?.message}. ${found?.remedy}`
+    return `${found?.result}: ${found?.message}. ${found?.hint}`
   }
 }
 

@@ -58,8 +58,8 @@ const untilLogged = (nodeid: number, pattern: RegExp): Promise<string> =>
   until(pattern, () => logs.get(nodeid)?.join('\n') ?? '')
 
 /** Waits until `quorate status` and the log of a node say the same. Returns the status. */
-async function untilReported(nodeid: number, cause: string, remedy: string): Promise<string> {
-  const pattern = new RegExp(`${cause}.*\\.\\s+.*${remedy}`)
+async function untilReported(nodeid: number, cause: string, hint: string): Promise<string> {
+  const pattern = new RegExp(`${cause}.*\\.\\s+.*${hint}`)
   await untilLogged(nodeid, pattern)
   return untilStatus(nodeid, pattern)
 }
@@ -179,10 +179,10 @@ test('a job that no node can run', async () => {
 })
 
 test('a setting that is refused', async () => {
-  const key = 'quorate.locks.ttlMaxMs'
+  const key = 'quorate.locks.ttlMsMax'
   await cluster.node(2).exec('corosync-cmapctl', ['-s', key, 'str', 'soon'])
-  await untilReported(1, 'Node 2: .*locks.ttlMaxMs.*soon', 'quorate config set')
-  await assertAlerts('SettingRefused')
+  await untilReported(1, 'Node 2: .*locks.ttlMsMax.*soon', 'quorate config set')
+  await assertAlerts('SettingRejected')
   await cluster.node(2).exec('corosync-cmapctl', ['-d', key])
 })
 

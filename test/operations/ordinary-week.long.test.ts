@@ -19,18 +19,18 @@ import { hangLimitMs, waitUntil } from '../support/wait-until.ts'
 const test = clusterTest('an ordinary week')
 const folder = temporaryFolder('week')
 const quorate = [...process.execArgv, 'services/quorate/src/main.ts']
-const patience = { answerMs: hangLimitMs, deadlineMs: hangLimitMs }
+const timeouts = { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
 
 let cluster: CorosyncCluster
 const services = new Map<number, { readonly child: ChildProcess; readonly log: Promise<string> }>()
 
 const socketOf = (nodeid: number): string => join(folder, `${nodeid}.socket`)
 const jobClient = (nodeid: number): JobClient =>
-  new JobClient({ urls: [`unix:${socketOf(nodeid)}`], ...patience })
+  new JobClient({ urls: [`unix:${socketOf(nodeid)}`], ...timeouts })
 
 /** Asks a node, and waits until it answers. */
 async function get<T>(nodeid: number, path: string, method: 'GET' | 'POST' = 'GET'): Promise<T> {
-  const nodes = new Nodes([`unix:${socketOf(nodeid)}`], patience)
+  const nodes = new Nodes([`unix:${socketOf(nodeid)}`], timeouts)
   try {
     return resultOf(await nodes.ask(() => ({ method, path })))
   } finally {
@@ -238,7 +238,7 @@ test('a drained node stays drained through a restart, and sends applications to 
   await untilStatus(3, 'node 3 is back', ({ standing }) =>
     standing.message.endsWith('No new work goes to node 3'),
   )
-  const refusal = await cluster
+  const rejection = await cluster
     .node(3)
     .exec('curl', [
       '-s',
@@ -248,7 +248,7 @@ test('a drained node stays drained through a restart, and sends applications to 
       '{"handlers":["a"]}',
       'http://127.0.0.1:8090/watches/jobs/attempts',
     ])
-  match(refusal.stdout, '"code":"draining"')
+  match(rejection.stdout, '"code":"draining"')
   is((await run('node', 'resume', '3')).stdout, 'Node 3 is resumed\n')
 })
 

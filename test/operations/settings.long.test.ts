@@ -38,7 +38,7 @@ async function until(holds: () => boolean | Promise<boolean>, what: string): Pro
 }
 
 async function ask<T>(nodeid: number, path: string): Promise<T> {
-  const nodes = new Nodes([urlOn(nodeid)], { answerMs: hangLimitMs, deadlineMs: hangLimitMs })
+  const nodes = new Nodes([urlOn(nodeid)], { responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs })
   try {
     return resultOf(await nodes.ask(() => ({ method: 'GET', path })))
   } finally {
@@ -61,7 +61,7 @@ async function holds(name: string, value: number, hosts = nodeids): Promise<void
   }
 }
 
-const [ttl, jobs, away] = ['locks.ttlMinMs', 'jobs.jobsMax', 'voters.replaceAfterMs']
+const [ttl, jobs, away] = ['locks.ttlMsMin', 'jobs.jobsMax', 'voters.replaceAfterMs']
 
 test('a new group begins with the values of corosync.conf', async () => {
   cluster = await CorosyncCluster.start({
@@ -112,7 +112,7 @@ test('it still holds after every host has been restarted in turn, with the old v
     await holds(ttl, 4_003)
     await holds(away, 300_000)
   }
-  match(log.join('\n'), /^3: .*started with locks.ttlMinMs = '3000', but the group keeps 4003/m)
+  match(log.join('\n'), /^3: .*started with locks.ttlMsMin = '3000', but the group keeps 4003/m)
 })
 
 test('it still holds after Corosync has been restarted under a running service', async () => {
@@ -142,7 +142,7 @@ test('a change on a node without a majority is reported and dropped', async () =
   await cluster.partition([[1, 2], [3]])
   await cmapctl(3, '-s', `quorate.${ttl}`, 'u32', '7000')
   await until(
-    () => log.some((line) => /^3: .*ttlMinMs to 7000 is dropped/.test(line)),
+    () => log.some((line) => /^3: .*ttlMsMin to 7000 is dropped/.test(line)),
     'the change is dropped',
   )
   await holds(ttl, 5_000, [3])
@@ -155,10 +155,10 @@ test('a change on a node without a majority is reported and dropped', async () =
 
 test('a refused value is reported, and stops nothing', async () => {
   await cmapctl(1, '-s', `quorate.${ttl}`, 'str', 'soon')
-  await until(async () => (await show(1, ttl)).refusal !== null, 'the value is refused')
+  await until(async () => (await show(1, ttl)).rejection !== null, 'the value is refused')
   await cmapctl(2, '-d', `quorate.${ttl}`)
   await holds(ttl, 2_000)
-  is((await show(1, ttl)).refusal, null)
+  is((await show(1, ttl)).rejection, null)
   equal(crashes, [])
 })
 

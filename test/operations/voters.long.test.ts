@@ -3,7 +3,7 @@
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Status, StoreClient, type VotersAnswer } from '@quorate/client'
+import { type Status, StoreClient, type VotersResponse } from '@quorate/client'
 import type { ConfSection } from '@quorate/cmap-config'
 import {
   CorosyncCluster,
@@ -61,7 +61,7 @@ class Load {
 
   async #run(nodeid: number): Promise<void> {
     const urls = [`unix:${socketOn(nodeid)}`]
-    await using client = new StoreClient({ urls, answerMs: hangLimitMs, deadlineMs: 1 })
+    await using client = new StoreClient({ urls, responseTimeoutMs: hangLimitMs, deadlineMs: 1 })
     const random = new Random(nodeid)
     for (let count = 1; !this.#isStopping; count++) {
       const key = random.pick(keys)
@@ -113,7 +113,7 @@ async function removeHosts(...nodeids: readonly number[]): Promise<void> {
 }
 
 /** Runs `quorate members` on a host, and returns the last line of its output. */
-async function members<Answer>(nodeid: number, ...args: readonly (string | number)[]): Promise<Answer> {
+async function members<Result>(nodeid: number, ...args: readonly (string | number)[]): Promise<Result> {
   const words = [...process.execArgv, program, 'members', ...args.map(String), '--json']
   const { stdout, stderr } = await cluster
     .node(nodeid)
@@ -138,7 +138,7 @@ async function change(
   args: readonly (string | number)[],
   voters: readonly number[],
 ): Promise<void> {
-  const { to, isDone } = await members<VotersAnswer>(at, ...args)
+  const { to, isDone } = await members<VotersResponse>(at, ...args)
   equal([to, isDone], [voters, true])
   await work()
 }

@@ -184,7 +184,7 @@ test(
     await group.pass()
     equal(
       calls.map(({ outcome }) => outcome),
-      ['Deadline', 'Aborted', 'done', 'Aborted', 'Closed'],
+      ['DeadlineExceeded', 'Aborted', 'done', 'Aborted', 'Closed'],
     )
     const wrong = [
       { nodeid: 9 },
@@ -223,7 +223,7 @@ test(
 )
 
 /** Lets nobody commit for a time, as while Corosync waits for a dead host. */
-async function standStill(group: Group, ms: number): Promise<void> {
+async function stall(group: Group, ms: number): Promise<void> {
   group.cluster.network.partition([[1], [2], [3]])
   await group.pass(ms)
   group.cluster.network.heal()
@@ -241,7 +241,7 @@ for (const detectionMs of [8_030, 23_430])
       group.cluster.network.setFailureDetection(3, detectionMs)
       for (let afterMs = 100; afterMs < detectionMs; afterMs += detectionMs / 7) {
         await group.pass(afterMs)
-        await standStill(group, 1.25 * detectionMs)
+        await stall(group, 1.25 * detectionMs)
         equal([group.places, group.replica(1).status.leader], [['a@2'], leader])
       }
     }),

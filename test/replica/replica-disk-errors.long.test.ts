@@ -53,10 +53,10 @@ async function stopsWhen(nodeid: number, said: RegExp): Promise<void> {
   match(String(ended), said)
 }
 
-async function mendAndRestart(nodeid: number): Promise<void> {
+async function repairAndRestart(nodeid: number): Promise<void> {
   await Promise.all(writers.map((writer) => writer.end()))
   await replica(nodeid).kill()
-  await disks.get(nodeid)?.mend()
+  await disks.get(nodeid)?.repair()
   start(nodeid)
 }
 
@@ -86,7 +86,7 @@ for (const [nodeid, what, said] of [
   test(name, async () => {
     await stopsWhen(nodeid, said)
     await write(1).confirms(20)
-    await mendAndRestart(nodeid)
+    await repairAndRestart(nodeid)
     await nothingIsLost()
   })
 }
@@ -98,7 +98,7 @@ test('everything that a replica has acked is on its disk, even if the disk becam
   await stopsWhen(3, /ENOSPC/)
   await replica(1).kill()
   start(2)
-  await mendAndRestart(3)
+  await repairAndRestart(3)
   await allUpToDate([replica(2), replica(3)])
   for (const writer of writers) await writer.assertKept(replica(2))
 })

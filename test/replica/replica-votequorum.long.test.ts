@@ -10,7 +10,7 @@ import { waitUntil } from '../support/wait-until.ts'
 const test = clusterTest('policy votequorum')
 const lastManStandingWindowMs = 5000
 /** Error codes of a replica that refuses to write and to read. */
-const refused = ['Deadline', 'NoQuorum']
+const refused = ['DeadlineExceeded', 'NoQuorum']
 
 let cluster: CorosyncCluster
 let replicas: DiskReplica[]
@@ -92,7 +92,7 @@ test('two_node: once the network is restored, the fenced node catches up, and bo
 test('two_node: a fencing report about a node in the view is refused and has no effect', async () => {
   await replica(1).reportFenced(2)
   await replica(1).remote.waitFor('a refusal', (warnings) =>
-    warnings.some((warning) => warning.notice === 'fencing-refused' && warning.fenced === 2),
+    warnings.some((warning) => warning.notice === 'fencing-rejected' && warning.fenced === 2),
   )
   await cluster.partition([[1], [2]])
   equal(await replica(1).refusalsIn([1]), refused)

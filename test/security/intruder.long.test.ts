@@ -75,7 +75,7 @@ test('an intruder joins three nodes that run only commands of one user', async (
   )
   await waitUntil(() => cluster.nodes.every(({ id }) => existsSync(operatorSocket(id))))
   const urls = cluster.nodes.map(({ id }) => `unix:${operatorSocket(id)}`)
-  client = new JobClient({ urls, answerMs: hangLimitMs })
+  client = new JobClient({ urls, responseTimeoutMs: hangLimitMs })
   intruder = await Remote.start(cluster.node(1), 'intruder')
   await intruder.call('join')
   // A node takes commands once its privileged process has named the users.

@@ -66,7 +66,7 @@ async function startAttacker(script: string): Promise<AsyncDisposable & { readon
 async function diagnose(
   host: Host,
   check: string,
-): Promise<{ result: string; message: string; remedy: string }> {
+): Promise<{ result: string; message: string; hint: string }> {
   const { findings } = JSON.parse((await host.exec('quorate doctor --json')).stdout)
   return findings.find((each: { check: string }) => each.check === check)
 }
@@ -215,9 +215,9 @@ test("on another owner's cluster, the package changes nothing, and the fix that 
   await c.run('corosync-keygen; systemctl restart corosync; apt install --reinstall ./quorate.deb')
   await injectLine(c, '/etc/profile.d/attack.sh')
   is(await becomesRoot(c), true)
-  const { result, remedy } = await diagnose(c, 'sandbox')
+  const { result, hint } = await diagnose(c, 'sandbox')
   is(result, 'warning')
-  await c.run(`${/"(.*)"/.exec(remedy)?.[1]}`)
+  await c.run(`${/"(.*)"/.exec(hint)?.[1]}`)
   is((await diagnose(c, 'sandbox')).result, 'warning')
   await c.run('systemctl restart corosync')
   is((await diagnose(c, 'sandbox')).result, 'ok')

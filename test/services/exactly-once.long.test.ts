@@ -32,7 +32,7 @@ function start(node: ClusterNode) {
   }
 }
 
-const seen = { answers: 0, lost: 0, streams: 0 }
+const seen = { responses: 0, lost: 0, streams: 0 }
 
 /** Passes a request on. Loses a third of the answers, and cuts each stream after some parts, even within an event. */
 async function forward(
@@ -43,17 +43,17 @@ async function forward(
   const { method, url: path, headers } = incoming
   const sent = request({ socketPath, method, path, headers }).end(await buffer(incoming))
   outgoing.on('close', () => sent.destroy())
-  const [answer] = (await once(sent, 'response')) as [IncomingMessage]
+  const [response] = (await once(sent, 'response')) as [IncomingMessage]
   sent.on('error', () => outgoing.destroy())
-  seen.answers += 1
+  seen.responses += 1
   if (Math.random() < 1 / 3) {
     seen.lost += 1
     return void outgoing.destroy()
   }
-  const isStream = answer.headers['content-type'] === 'text/event-stream'
+  const isStream = response.headers['content-type'] === 'text/event-stream'
   if (isStream) seen.streams += 1
-  outgoing.writeHead(answer.statusCode ?? 502, answer.headers)
-  for await (const part of answer) {
+  outgoing.writeHead(response.statusCode ?? 502, response.headers)
+  for await (const part of response) {
     if (isStream && Math.random() < 1 / 10)
       return void outgoing.write(part.subarray(0, Math.random() * part.length), () => outgoing.destroy())
     outgoing.write(part)
@@ -128,7 +128,7 @@ test(`each of ${callCount} calls is applied once and gets its true result, and w
     ])
     const calls = await direct.query.calls()
     console.log(
-      `${seen.lost} of ${seen.answers} answers were lost. The watches needed ${seen.streams} streams`,
+      `${seen.lost} of ${seen.responses} answers were lost. The watches needed ${seen.streams} streams`,
     )
     equal([calls.size, new Set([...calls.values()].map(({ times }) => times))], [callCount, new Set([1])])
     equal(results, calls)

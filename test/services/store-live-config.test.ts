@@ -18,7 +18,7 @@ test('liveConfig follows transactions, keeps the last valid value, and reports t
   const options = { insecure: false, log: null, limits: { deadlineMs: hangLimitMs } }
   const group = await DevGroup.open(storeService, options)
   await using _ = { [Symbol.asyncDispose]: () => group.close() }
-  const connection = { urls: [group.url(1)], answerMs: hangLimitMs, deadlineMs: hangLimitMs }
+  const connection = { urls: [group.url(1)], responseTimeoutMs: hangLimitMs, deadlineMs: hangLimitMs }
   const token = await group.createToken('root', { role: 'operator' })
   await using writer = new StoreClient({ ...connection, token })
   const put = (values: Record<string, string>): Promise<number> =>

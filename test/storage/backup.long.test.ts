@@ -33,7 +33,7 @@ async function serve({ nodes }: CorosyncCluster, name: string) {
     })
     const client = new StoreClient({
       urls: [`unix:${socket}`],
-      answerMs: hangLimitMs,
+      responseTimeoutMs: hangLimitMs,
       deadlineMs: hangLimitMs,
     })
     return { child, client, exit: once(child, 'exit') }

@@ -9,7 +9,7 @@ export interface FailingDisk {
   readonly path: string
   fail(): Promise<void>
   /** Repairs the disk. No file on it may be open. */
-  mend(): Promise<void>
+  repair(): Promise<void>
 }
 
 /** A disk of this size has room for a few segments of a storage, which have 4 MiB each. */
@@ -30,7 +30,7 @@ export async function fillingDisk(node: ClusterNode): Promise<FailingDisk> {
   return {
     path: '/run/small/replica',
     fail: () => run(node, '! dd if=/dev/zero of=/run/small/ballast bs=64k status=none 2>/dev/null'),
-    mend: () => run(node, 'rm /run/small/ballast'),
+    repair: () => run(node, 'rm /run/small/ballast'),
   }
 }
 
@@ -46,7 +46,7 @@ export async function breakingDisk(node: ClusterNode): Promise<FailingDisk> {
   return {
     path: '/run/above/replica',
     fail: () => run(node, 'chattr +i /run/below/device'),
-    mend: () =>
+    repair: () =>
       run(node, 'umount /run/above; chattr -i /run/below/device; mount -o loop /run/below/device /run/above'),
   }
 }

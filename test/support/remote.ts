@@ -16,7 +16,7 @@ interface RemoteError {
   readonly call?: string
 }
 
-type Answer = { id: number; value?: unknown; error?: RemoteError } | { events: unknown[] }
+type Reply = { id: number; value?: unknown; error?: RemoteError } | { events: unknown[] }
 
 const pollMs = 5
 
@@ -34,7 +34,7 @@ export class Remote<Event> {
   private constructor(child: ChildProcess, where: string) {
     this.child = child
     this.#where = where
-    child.on('message', (answer: Answer) => this.#receive(answer))
+    child.on('message', (response: Reply) => this.#receive(response))
     child.stderr?.on('data', (text: Buffer) => {
       this.stderr += text.toString()
     })
@@ -102,15 +102,15 @@ export class Remote<Event> {
     }
   }
 
-  #receive(answer: Answer): void {
-    if ('events' in answer) {
-      this.events.push(...(answer.events as Event[]))
+  #receive(response: Reply): void {
+    if ('events' in response) {
+      this.events.push(...(response.events as Event[]))
       return
     }
-    const call = this.#calls.get(answer.id)
-    this.#calls.delete(answer.id)
-    if (answer.error === undefined) call?.resolve(answer.value)
-    else call?.reject(Object.assign(new Error(answer.error.message), answer.error))
+    const call = this.#calls.get(response.id)
+    this.#calls.delete(response.id)
+    if (response.error === undefined) call?.resolve(response.value)
+    else call?.reject(Object.assign(new Error(response.error.message), response.error))
   }
 
   #failCalls(why: string): void {
@@ -171,15 +171,15 @@ const common: Operations = {
 export function serve(operations: Operations): void {
   const all: Operations = { ...common, ...operations }
   process.on('message', async ({ id, operation, args }: Call) => {
-    let answer: Record<string, unknown>
+    let response: Record<string, unknown>
     try {
       const run = all[operation]
       if (run === undefined) throw new Error(`The program has no operation '${operation}'`)
-      answer = { id, value: await run(...args) }
+      response = { id, value: await run(...args) }
     } catch (error) {
-      answer = { id, error: describe(error) }
+      response = { id, error: describe(error) }
     }
-    setImmediate(() => process.send?.(answer))
+    setImmediate(() => process.send?.(response))
   })
   process.on('disconnect', () => process.exit())
 }

@@ -5,7 +5,7 @@ import type { KeyChange, KeyPage } from '@quorate/client'
 
 /** Fields that a response of the store may have. */
 interface Body {
-  readonly version?: number
+  readonly revision?: number
   readonly value?: string
   readonly result?: KeyPage
   readonly error?: { readonly code: string; readonly message: string }
@@ -92,7 +92,6 @@ export interface Change {
   readonly data: {
     readonly key?: string
     readonly value?: string
-    readonly version?: number
     readonly revision?: number
   }
 }

@@ -31,7 +31,7 @@ const mayBeZero: readonly string[] = [
   ...['graceMs', '--grace'],
   // No further attempts.
   'deadlineMs',
-  'standstillMs',
+  'outageDeadlineMs',
   // These are times since 1970.
   ...['fromMs', 'untilMs'],
 ]
@@ -57,7 +57,7 @@ export class Faults {
     place: string,
     names: readonly string[],
     value: unknown,
-    refusal: string | null,
+    rejection: string | null,
     isExact: boolean,
   ): void {
     this.#cases += 1
@@ -66,9 +66,9 @@ export class Faults {
         .replaceAll(/(?<=[a-z])(?=[A-Z][a-z])|\W+/g, ' ')
         .toLowerCase()
         .trim()} `
-    if (refusal === null && !isExact) this.add(`${place} accepts, but changes or should refuse`, value)
-    if (refusal !== null && !names.some((name) => words(refusal).includes(words(name))))
-      this.add(`${place} fails without naming the field for`, value, refusal)
+    if (rejection === null && !isExact) this.add(`${place} accepts, but changes or should refuse`, value)
+    if (rejection !== null && !names.some((name) => words(rejection).includes(words(name))))
+      this.add(`${place} fails without naming the field for`, value, rejection)
   }
 
   add(fault: string, value: unknown, example = ''): void {
@@ -100,12 +100,12 @@ export function sweepSettings(schema: Settings): void {
   for (const field of Object.keys(schema.shape))
     for (const value of oddNumbers) {
       const { data = {}, error } = schema.safeParse({ [field]: value })
-      const refusal = error?.issues.map(({ path, message }) => `${path} ${message}`).join() ?? null
+      const rejection = error?.issues.map(({ path, message }) => `${path} ${message}`).join() ?? null
       faults.judge(
         field,
         [field],
         value,
-        refusal,
+        rejection,
         !isSenseless(value, field) && Reflect.get(data, field) === value,
       )
     }

@@ -22,6 +22,6 @@ export async function connect(
   const variables = token === undefined ? [] : [`QUORATE_TOKEN=${token}`]
   const command: Command = ['env', ...variables, ...sourceCommand(program, system, ...addresses)]
   const client = new LineProgram(cluster.client, command, scheduling)
-  await client.answer()
+  await client.respond()
   return client
 }

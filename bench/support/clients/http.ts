@@ -3,7 +3,7 @@
 import { Agent, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number
   readonly body: string
 }
@@ -19,7 +19,7 @@ export class HttpClient {
     this.#port = port
   }
 
-  async ask(method: string, path: string, body = '', type = 'application/json'): Promise<Answer> {
+  async ask(method: string, path: string, body = '', type = 'application/json'): Promise<HttpResponse> {
     const [host, port, agent] = [this.#host, this.#port, this.#agent]
     const headers = body === '' ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(body) }
     return new Promise((resolve, reject) => {
@@ -41,7 +41,7 @@ export class HttpClient {
  *
  * @throws {Error} the status is not one of `wanted`
  */
-export function expect({ status, body }: Answer, ...wanted: readonly number[]): string {
+export function expect({ status, body }: HttpResponse, ...wanted: readonly number[]): string {
   if (wanted.includes(status)) return body
   throw new Error(`The answer is ${status}: ${body}`)
 }

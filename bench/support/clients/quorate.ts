@@ -17,8 +17,8 @@ const optionsFor = (address: string) => ({
 
 function store(address: string): StoreClient {
   // The client does not repeat a call, so that benches see every failure.
-  const patience = { answerMs: timeoutMs, deadlineMs: 0 }
-  const client = new Store({ ...optionsFor(address), ...patience })
+  const timeouts = { responseTimeoutMs: timeoutMs, deadlineMs: 0 }
+  const client = new Store({ ...optionsFor(address), ...timeouts })
   return {
     put: (key, value) => client.put(key, value),
     get: async (key) => (await client.get(key))?.value ?? null,

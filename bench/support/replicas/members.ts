@@ -35,7 +35,7 @@ export class Members {
       const command = sourceCommand(program, JSON.stringify(this.#settings(nodeid)))
       this.#members.set(nodeid, new LineProgram(this.#cluster.node(nodeid), command))
     }
-    await Promise.all(nodeids.map((nodeid) => this.#member(nodeid).answer()))
+    await Promise.all(nodeids.map((nodeid) => this.#member(nodeid).respond()))
   }
 
   load(nodeid: number, inFlight: number, milliseconds: number): Promise<Measured> {

@@ -23,13 +23,13 @@ export async function* downloadBackup({
 }: BackupOptions): AsyncGenerator<Uint8Array> {
   const nodes = new Nodes(urls, options)
   try {
-    const answer = await nodes.ask(() => ({ method: 'GET', path: '/backup' }), { signal })
-    if (answer.stream === undefined) throw errorOf(answer)
+    const response = await nodes.ask(() => ({ method: 'GET', path: '/backup' }), { signal })
+    if (response.stream === undefined) throw errorOf(response)
     try {
-      yield* answer.stream
+      yield* response.stream
     } catch (cause) {
       signal?.throwIfAborted()
-      const message = `The backup from ${answer.node.url} was interrupted before its end. Try again. If it fails again, see the log of that node`
+      const message = `The backup from ${response.node.url} was interrupted before its end. Try again. If it fails again, see the log of that node`
       throw new ServiceError('interrupted', message, { cause })
     }
   } finally {

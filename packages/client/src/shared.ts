@@ -1,4 +1,4 @@
 // Public exports of `@quorate/client/shared`: the code that our own services share with their clients.
 
 export { Output } from './jobs/output.ts'
-export { defaultGraceMs, renewalPart, shortSessionWarning } from './locks/lifetimes.ts'
+export { defaultGraceMs, renewalPart, shortSessionWarning } from './locks/session-ttl.ts'

@@ -8,7 +8,7 @@ export interface LocksOperations {
     /** Opens a session. A repeated id returns the existing session. */
     openSession(input: {
       readonly id?: string | undefined
-      readonly program?: string | undefined
+      readonly application?: string | undefined
       readonly ttlMs?: number | undefined
       readonly lockDelayMs?: number | undefined
     }): {
@@ -43,7 +43,7 @@ export interface LocksOperations {
       readonly detectDeadlock?: boolean | undefined
       readonly value?: string | null | undefined
     }): RequestStatus
-    /** Releases what the request holds, or ends its wait. */
+    /** Releases what the request holds, or cancels its wait. */
     release(input: {
       readonly session: string
       readonly id: string
@@ -70,7 +70,7 @@ export interface LocksOperations {
       /** Number of requests that held it. */
       readonly requests: number
     }
-    /** Ends a session of any client. */
+    /** Closes a session of any client. */
     endSession(input: { readonly session: string }): undefined
     /** Pauses or resumes all grants. */
     pause(input: { readonly paused: boolean }): undefined
@@ -137,17 +137,17 @@ export interface StoreOperations {
       readonly ttlMs?: number | undefined
     }): {
       /** Revision of the store at which the change was made. */
-      readonly version: number
+      readonly revision: number
     }
     /** Deletes a key. */
     delete(input: { readonly key: string; readonly condition?: Condition | undefined }): {
-      /** Version that the key had. */
-      readonly version: number
+      /** Revision that the key had. */
+      readonly revision: number
     }
     /** Sets the values of several keys, in one transaction. */
     putAll(input: { readonly keys: readonly KeyContent[] }): {
       /** Revision of the store at which the change was made. */
-      readonly version: number
+      readonly revision: number
     }
     /** Adds keys and leases of an etcd with their revisions and ids, and compacts the whole history. */
     import(input: {
@@ -227,7 +227,7 @@ export interface JobsOperations {
       /** Ids of the new runs: several if the job runs on every node. */
       readonly runs: readonly number[]
     }
-    /** Stops a run, if it has not ended yet. */
+    /** Stops a run, if it has not finished yet. */
     stop(input: { readonly run: number }): undefined
     /** Renews the lease on a run. An application does this before it starts the run, and then regularly. */
     renewAttempt(input: {
@@ -301,7 +301,7 @@ export interface AttemptInfo {
   /** Number of the current or last attempt; 0 before the first. */
   readonly attempt: number
   /**
-   * Node of the current or last attempt. Until the first attempt begins, the node that must run it, or `null`
+   * Node of the current or last attempt. Until the first attempt starts, the node that must run it, or `null`
    * if no particular node must run it.
    */
   readonly node: number | null
@@ -328,8 +328,8 @@ export interface ChangePage {
 }
 
 /**
- * Condition for a change. `present` and `absent` say whether the thing must exist. A number is the version or
- * revision that it must have. If the condition is not met, the service rejects the change.
+ * Condition for a change. `present` and `absent` say whether the thing must exist. A number is the revision that it
+ * must have. If the condition is not met, the service rejects the change.
  */
 export type Condition = 'any' | 'present' | 'absent' | number
 
@@ -399,7 +399,7 @@ export interface Drain {
 }
 
 /** The response of the routes below /drains. */
-export interface DrainAnswer {
+export interface DrainResponse {
   readonly node: number
   /** `null` unless the node is draining. */
   readonly drain: Drain | null
@@ -413,7 +413,7 @@ export interface EffectInfo {
   readonly input: unknown
   /** Labels that a node needs to perform the effect. */
   readonly labels: readonly string[]
-  /** Number of the present or last attempt; 0 before the first. */
+  /** Number of the current or last attempt; 0 before the first. */
   readonly attempt: number
   /** Node that performs it; `null` while it waits. */
   readonly node: number | null
@@ -431,7 +431,7 @@ export type FolderItem =
       /** The exact key in base64. Present if it is not UTF-8: `key` then has replacement characters. */
       readonly keyBase64?: string | undefined
       /** Revision of the store at which the change was made. */
-      readonly version: number
+      readonly revision: number
       /** The first 100 bytes of the value. */
       readonly preview: {
         readonly value: string
@@ -457,7 +457,7 @@ export interface GroupEvent {
   readonly kind: string
   readonly level: 'info' | 'warn'
   readonly message: string
-  /** The values in the message, for programs. They depend on the kind. */
+  /** The values in the message, for applications. They depend on the kind. */
   readonly facts: Readonly<Record<string, unknown>>
 }
 
@@ -645,7 +645,7 @@ export interface JobSpec {
   readonly lock?: string | undefined
   /**
    * Rule for a run that is due while another run of the job has not ended. With `queue`, one run waits. With
-   * `replace`, the other run is ended first. Default: `skip`, or `allow` for a job with `after`.
+   * `replace`, the other run is stopped first. Default: `skip`, or `allow` for a job with `after`.
    */
   readonly overlap?: 'skip' | 'allow' | 'queue' | 'replace' | undefined
   /**
@@ -694,7 +694,7 @@ export interface JobTotals {
 }
 
 /**
- * The changes of one transaction have the same `version`. `current` means that all changes up to this revision of
+ * The changes of one transaction have the same `revision`. `current` means that all changes up to this revision of
  * the store were reported, and no later one. So it never comes in the middle of a transaction.
  */
 export type KeyChange = KeyPut | KeyDeletion | { readonly type: 'current'; readonly revision: number }
@@ -715,7 +715,7 @@ export interface KeyDeletion {
   /** The exact key in base64. Present if it is not UTF-8: `key` then has replacement characters. */
   readonly keyBase64?: string | undefined
   /** Revision of the store at which the change was made. */
-  readonly version: number
+  readonly revision: number
 }
 
 /** A part of a list of keys. */
@@ -730,13 +730,13 @@ export interface KeyPage {
 export interface KeyPut extends KeyContent {
   readonly type: 'put'
   /** Revision of the store at which the change was made. */
-  readonly version: number
+  readonly revision: number
 }
 
 /** A put or a deletion in the history of a key. */
 export interface KeyRevision {
   /** Revision of the store at which the change was made. */
-  readonly version: number
+  readonly revision: number
   /** `null` for a deletion. */
   readonly value: string | null
   /** Present if the value is not UTF-8. `value` is then in base64: see `decodeValue`. */
@@ -752,7 +752,7 @@ export interface KeyRevision {
 /** A key as the store returns it. */
 export interface KeyValue extends KeyContent {
   /** Revision of the store at which the change was made. */
-  readonly version: number
+  readonly revision: number
   /** Cluster time at which the key expires, in milliseconds since 1970; `null` if it does not. */
   readonly expiresAtMs: number | null
   /** Id of the key's lease in hex. Present if a client of etcd's API granted it. */
@@ -794,7 +794,7 @@ export interface LogPage {
 export interface LogRecord {
   /** Index of the log entry. */
   readonly index: number
-  /** Position within the entry, beginning with 0. */
+  /** Position within the entry, starting with 0. */
   readonly place: number
   /** Time of day in the group, in milliseconds since 1970. */
   readonly timeMs: number
@@ -843,7 +843,7 @@ export interface NodeReport {
   readonly name: string | null
   /** URL of the node for clients on other hosts; `null` if they cannot reach it. */
   readonly url: string | null
-  /** Version of the program. */
+  /** Version of the build. */
   readonly version: string | null
   /** A standby has all data, and can be added to the voters. A learner never votes. */
   readonly role: 'voter' | 'standby' | 'learner'
@@ -867,13 +867,13 @@ export interface NodeReport {
   readonly applied: number
   /** Entries up to this index are on the disk of the node; `null` without storage. */
   readonly stored: number | null
-  /** Version of the replicated machine in the program. */
+  /** Version of the replicated machine in the build. */
   readonly machineVersion: number
   /** Commands applied in the last second. */
   readonly commitsPerSecond: number
   /** Recent latency of the commands submitted at this node, including those that failed. */
   readonly latencyMs: { readonly p50: number; readonly p99: number } | null
-  /** Commands submitted at this node that have no answer yet. */
+  /** Commands submitted at this node that have no response yet. */
   readonly openCommands: number
   /** Memory of the process. */
   readonly memoryBytes: number
@@ -903,12 +903,12 @@ export type Prefixes = Readonly<Record<string, readonly string[]>>
 
 /** Something that needs the attention of an operator. */
 export interface Problem {
-  /** Kind of the problem, for programs, such as `job-failing`. */
+  /** Kind of the problem, for applications, such as `job-failing`. */
   readonly code: string
   /** The cause, without a full stop at the end. */
   readonly message: string
   /** The action that fixes the problem, without a full stop at the end. */
-  readonly remedy: string
+  readonly hint: string
   /** The node that has the problem; `null` if it concerns the whole group. */
   readonly node: number | null
   /** The thing concerned, such as a job: its `kind` is then `jobs`. */
@@ -921,7 +921,7 @@ export interface Problem {
 export interface RequestInfo {
   readonly session: string
   /** Program and host that opened the session, as its client has stated them; `null` if it has not. */
-  readonly program: string | null
+  readonly application: string | null
   readonly id: string
   readonly owner: string
   readonly mode: 'exclusive' | 'shared' | 'permits'
@@ -954,7 +954,7 @@ export interface RowList {
 
 /** A run with its attempts. */
 export interface RunDetails extends RunInfo {
-  /** The last attempts that have begun, at most 11, the oldest first. */
+  /** The last attempts that have started, at most 11, the oldest first. */
   readonly attempts: readonly AttemptInfo[]
 }
 
@@ -988,17 +988,17 @@ export interface RunInfo {
   /** Why it waits, was skipped or has failed; may be empty. */
   readonly message: string
   /**
-   * Node of the current or last attempt. Until the first attempt begins, the node that must run it, or `null`
+   * Node of the current or last attempt. Until the first attempt starts, the node that must run it, or `null`
    * if no particular node must run it.
    */
   readonly node: number | null
   /** Number of the current or last attempt; 0 before the first. */
   readonly attempt: number
-  /** When the next attempt begins, if the run waits for it. */
+  /** When the next attempt starts, if the run waits for it. */
   readonly nextAttemptMs: number | null
   /** Fencing token of the current or last attempt; 0 before the first. */
   readonly token: number
-  /** When the current or last attempt began. */
+  /** When the current or last attempt started. */
   readonly startedMs: number | null
   readonly endedMs: number | null
   readonly exitCode: number | null
@@ -1018,7 +1018,8 @@ export interface RunLease {
  * The state of a run, or how it has ended. `waiting`: for its delay, for the end of another run, for a node or lock
  * that it needs, or for its next attempt. `lost`: its node, application or lock was lost, and it must not be
  * attempted again. `stopped`: by a person, or by the next run. `skipped`: not started, for example because another
- * run of the job had not ended, or the job was paused. `missed`: the group or its nodes could not start it in time.
+ * run of the job had not finished, or the job was paused. `missed`: the group or its nodes could not start it in
+ * time.
  */
 export type RunStatus =
   | 'waiting'
@@ -1067,7 +1068,7 @@ export interface SessionInfo {
   readonly session: string
   readonly client: string
   /** Program and host that opened the session, as its client has stated them; `null` if it has not. */
-  readonly program: string | null
+  readonly application: string | null
   readonly ttlMs: number
   /** Cluster time until which the session lasts at least. */
   readonly expiresAtMs: number
@@ -1078,7 +1079,7 @@ export interface SessionInfo {
 
 /** A setting of the group, or of one node. */
 export interface Setting {
-  /** Such as `locks.ttlMaxMs`. A name that ends with `.*` stands for settings whose names the operator chooses. */
+  /** Such as `locks.ttlMsMax`. A name that ends with `.*` stands for settings whose names the operator chooses. */
   readonly name: string
   /** Key in Corosync's map. */
   readonly key: string
@@ -1111,7 +1112,7 @@ export interface Setting {
     readonly atMs: number
   } | null
   /** Why the value in this node's map is not used; `null` if no value is rejected. */
-  readonly refusal: string | null
+  readonly rejection: string | null
 }
 
 /** The value of a setting. */
@@ -1120,7 +1121,7 @@ export type SettingValue = number | boolean | string
 /** The worst problem that a node knows of, in one line. */
 export interface Standing {
   readonly ok: boolean
-  /** Kind of the problem, for programs; `ok` if there is none. */
+  /** Kind of the problem, for applications; `ok` if there is none. */
   readonly code: string
   /** The problem, and what to do about it. */
   readonly message: string
@@ -1164,16 +1165,16 @@ export interface StatePart {
 
 /** The group as one node sees it. */
 export interface Status {
-  /** Id of the node that answers. */
+  /** Id of the node that responds. */
   readonly node: number
   readonly group: string
   /** Parts of the replicated machine, such as `locks` and `store`. */
   readonly services: readonly string[]
-  /** Time of this answer, in milliseconds since 1970. */
+  /** Time of this response, in milliseconds since 1970. */
   readonly timeMs: number
   /**
-   * Cluster time of this answer. It determines when leases end, and differs from `timeMs` after clocks were
-   * set.
+   * Cluster time of this response. It determines when leases expire, and differs from `timeMs` after clocks
+   * were set.
    */
   readonly clusterTimeMs: number
   readonly standing: Standing
@@ -1189,7 +1190,7 @@ export interface Status {
   }
   /** Id of the node that leads; `null` if there is none. */
   readonly leader: number | null
-  /** Default lifetime of a lease, such as a lock session. It follows Corosync's timeouts. */
+  /** Default TTL of a lease, such as a lock session. It follows Corosync's timeouts. */
   readonly leaseMs: number
   /** Corosync's ring; `null` while Corosync is down here. */
   readonly ring: { readonly id: string; readonly nodeids: readonly number[] } | null
@@ -1226,12 +1227,12 @@ export interface TimerInfo {
 }
 
 /** The response of POST /voters. All lists are ascending node ids. */
-export interface VotersAnswer {
+export interface VotersResponse {
   /** The voters before the change. */
   readonly from: readonly number[]
   /** The voters after the change. */
   readonly to: readonly number[]
-  /** Nodes that must catch up before the change can begin. */
+  /** Nodes that must catch up before the change can start. */
   readonly waitingFor: readonly number[]
   /** False after a dry run, and while nodes catch up. */
   readonly isDone: boolean

@@ -185,7 +185,7 @@ test('without a handler, a refused limit is emitted as a process warning', async
   const warned = new Promise<Error & { code?: string }>((resolve) => process.once('warning', resolve))
   await tuneReplica(new Replica(), new MemoryMap({ 'quorate.counter.limits.opne': 5 }))
   const { message, code } = await warned
-  assert.is(code, 'QUORATE_TUNING_REFUSED')
+  assert.is(code, 'QUORATE_TUNING_REJECTED')
   assert.match(message, /quorate\.counter\.limits\.opne is 5: there is no limits\.opne/)
 })
 

@@ -18,7 +18,7 @@ export interface TunableReplica {
 export interface TuneReplicaOptions {
   /** Prefix of the keys. Default: `quorate.GROUP`. Required if the group's name cannot be part of a key. */
   readonly prefix?: string
-  /** Called with new problems. Default: emits a process warning with the code `QUORATE_TUNING_REFUSED`. */
+  /** Called with new problems. Default: emits a process warning with the code `QUORATE_TUNING_REJECTED`. */
   warning?(problems: readonly ConfigProblem[]): void
 }
 
@@ -56,24 +56,24 @@ export async function tuneReplica(
 ): Promise<ReplicaTuning> {
   if (!isKey(`${prefix}.limits.x`)) {
     const problem = `"${prefix}" cannot be part of a key (the group is "${replica.status.group}")`
-    const remedy = "Choose another prefix: { prefix: 'quorate.NAME' }."
-    throw new RangeError(`tuneReplica: ${problem}. A key has ${keyRule}. ${remedy}`)
+    const hint = "Choose another prefix: { prefix: 'quorate.NAME' }."
+    throw new RangeError(`tuneReplica: ${problem}. A key has ${keyRule}. ${hint}`)
   }
   const config = await liveConfig({ map, prefix, schema: settings, invalid: warning })
   const tuner = new Tuner(replica, config.prefix)
-  let refused: readonly ConfigProblem[] = []
+  let rejected: readonly ConfigProblem[] = []
   const follow = (): void => {
     if (replica.status.ended !== null) return void config.close()
-    const refusedNow = tuner.apply(config.value)
-    reportNew(refused, refusedNow, warning)
-    refused = refusedNow
+    const rejectedNow = tuner.apply(config.value)
+    reportNew(rejected, rejectedNow, warning)
+    rejected = rejectedNow
   }
   config.on('change', follow)
   follow()
   const close = (): Promise<void> => config.close()
   return {
     get problems() {
-      return [...config.problems, ...refused]
+      return [...config.problems, ...rejected]
     },
     close,
     [Symbol.asyncDispose]: close,
@@ -82,7 +82,7 @@ export async function tuneReplica(
 
 function warn(problems: readonly ConfigProblem[]): void {
   const message = `Some settings of a replica are not used: ${describeProblems(problems)}`
-  process.emitWarning(message, { code: 'QUORATE_TUNING_REFUSED' })
+  process.emitWarning(message, { code: 'QUORATE_TUNING_REJECTED' })
 }
 
 /**
@@ -120,15 +120,15 @@ class Tuner {
    * because a setting can depend on another.
    */
   #tuneEach(settings: readonly Setting[]): ConfigProblem[] {
-    const refused: Setting[] = []
+    const rejected: Setting[] = []
     const problems: ConfigProblem[] = []
     for (const setting of settings) {
       const reason = this.#tune([setting])
       if (reason === null) continue
-      refused.push(setting)
+      rejected.push(setting)
       problems.push({ key: this.#prefix + setting[0], value: setting[1], reason })
     }
-    return refused.length === 0 || refused.length === settings.length ? problems : this.#tuneEach(refused)
+    return rejected.length === 0 || rejected.length === settings.length ? problems : this.#tuneEach(rejected)
   }
 
   /** Returns the reason why the replica refuses the settings, or `null` if it has accepted them. */

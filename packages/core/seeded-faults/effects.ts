@@ -6,15 +6,15 @@ export const faultsInEffects = {
   'effect-without-lease': {
     rule: 'R14.3',
     fault: 'A replica that is cut off continues to perform an effect that another one has taken over.',
-    file: 'replica/effects/performer.ts',
-    text: 'return performer.leaseEndMs - clockMarginMs(performer) - this.#options.clusterTimeMs()',
+    file: 'replica/effects/worker.ts',
+    text: 'return worker.leaseEndMs - clockMarginMs(worker) - this.#options.clusterTimeMs()',
     becomes: 'return Number.MAX_SAFE_INTEGER',
   },
   'lease-without-clock-margin': {
     rule: 'R14.4',
     fault: 'When the clock of one member leaps, two replicas perform an effect at the same time.',
-    file: 'replica/effects/performer.ts',
-    text: 'leapMsMax + lifetimeMs(performer) / 10',
+    file: 'replica/effects/worker.ts',
+    text: 'leapMsMax + leaseTtlMs(worker) / 10',
     becomes: '0',
   },
   'attempt-ends-before-its-work': {
@@ -26,7 +26,7 @@ export const faultsInEffects = {
   'unfit-result-reported-for-ever': {
     rule: 'R14.6',
     fault: 'An effect whose result is too large for a message never ends.',
-    file: 'replica/effects/performer.ts',
+    file: 'replica/effects/worker.ts',
     text: "['BadOption', 'Unserializable'].includes(error.code)",
     becomes: 'false',
   },

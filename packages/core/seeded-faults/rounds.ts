@@ -260,8 +260,8 @@ export const faultsInRounds = {
     rule: 'R5.33',
     fault: 'A replica takes part although its program cannot run the agreed version.',
     file: 'protocol/round/coordinator.ts',
-    text: 'if (unable.length === 0) return answers',
-    becomes: 'return answers',
+    text: 'if (unable.length === 0) return responses',
+    becomes: 'return responses',
   },
   'other-names-counted': {
     rule: 'R5.42',

@@ -54,7 +54,7 @@ export const faultsInVoters = {
     rule: 'R5.37',
     fault: 'A coordinator that has missed a change counts the voters that it knows.',
     file: 'protocol/round/coordinator.ts',
-    text: 'votersOf(state, group, answers)',
+    text: 'votersOf(state, group, responses)',
     becomes: 'state.voters',
   },
   'missed-change-estranges': {

@@ -11,7 +11,7 @@ export function namesOf<T>(names: { readonly [Name in keyof T]-?: true }): reado
 }
 
 /** Throws `BadOption` if one of the checks below has returned a `problem`. The message is `subject`, then `problem`. */
-export function refuseProblem(subject: string, problem: string | null): void {
+export function failOnProblem(subject: string, problem: string | null): void {
   if (problem !== null) badOption(`${subject}${problem}`)
 }
 

@@ -16,9 +16,9 @@ export type QuorateErrorCode =
   /** This replica has no quorum, or is still catching up. So it cannot answer linearizable reads. */
   | 'NoQuorum'
   /** `changeVoters` or `force` would do harm, or cannot succeed in the group's present state. The message says why. */
-  | 'Refused'
+  | 'Rejected'
   /** The call's deadline passed. */
-  | 'Deadline'
+  | 'DeadlineExceeded'
   /** The call's signal fired. */
   | 'Aborted'
   /** The replica was closed. */
@@ -36,7 +36,7 @@ export type QuorateErrorCode =
   /** The records of `replica.metadata` have reached their limit. */
   | 'MetadataFull'
   /** The command reached the log after its `notAfterMs`. The outcome concerns all copies with its idempotency key. */
-  | 'TooLate'
+  | 'CommandExpired'
   /** A value cannot be encoded or compared. The message names the place within the value. */
   | 'Unserializable'
   /** Encoded data is damaged, or was written by another program. */

@@ -1,7 +1,7 @@
 // Exports for simulators: the synchronous event loop that runs in production, and models of Corosync and a disk. Any
 // release may change these exports.
 
-export { refuseProblem, unknownName } from './check-options.ts'
+export { failOnProblem, unknownName } from './check-options.ts'
 export { describeEvent } from './contracts/transport-log.ts'
 export {
   type Client,
@@ -11,7 +11,6 @@ export {
 } from './in-process/daemon.ts'
 export { DiskImage } from './in-process/memory-storage.ts'
 export { formRing, type Packet, Ring } from './in-process/ring.ts'
-export type { CommandOutcome } from './machine/answers.ts'
 export { withCaller } from './machine/caller.ts'
 export { encodeCommand, encodeVariants, type InputVariant } from './machine/commands.ts'
 export { searchCron } from './machine/cron/cron.ts'
@@ -20,6 +19,7 @@ export { defineMachine, type Machine } from './machine/define-machine.ts'
 export type { MachineFailure } from './machine/machine-failure.ts'
 export { MachineView, type ParsedCommand } from './machine/machine-view.ts'
 export { ReplicatedState } from './machine/replicated-state.ts'
+export type { CommandOutcome } from './machine/responses.ts'
 export { isMachine, listVersions, lowestVersion } from './machine/versions.ts'
 export { type Ballot, compareBallots, describeBallot, noBallot } from './model/ballot.ts'
 export type { Chain, EntryBody, Index } from './model/entry.ts'

@@ -5,7 +5,7 @@ import { CorosyncError } from './errors.ts'
 import { libc } from './libc.ts'
 import { type Argument, Library, loadKoffi, type NativeFunction } from './library.ts'
 import { tryAgain } from './retry.ts'
-import { within } from './time-limits.ts'
+import { within } from './timeouts.ts'
 import { unixPeer } from './unix-sockets.ts'
 
 /** How long to retry connecting while the daemon starts and answers CS_ERR_TRY_AGAIN. */
@@ -58,7 +58,7 @@ export function readDescriptor(library: Library, prefix: string, handle: bigint)
 }
 
 /** How long the daemon may take to answer before its socket is shut down. */
-const answerTimeoutMs = 1000
+const responseTimeoutMs = 1000
 /** Time for the library to notice that its socket was shut down. */
 const cutOffTimeoutMs = 3000
 
@@ -76,7 +76,7 @@ export async function finalizeWithin(
   // `finalize` frees the handle even if it returns an error.
   const free = (): Promise<void> => new Promise((resolve) => finalize.async(handle, () => resolve()))
   const freed = cutOffAtExit(idle.then(free))
-  await within(answerTimeoutMs, freed, async () => {
+  await within(responseTimeoutMs, freed, async () => {
     shutdown(fd)
     await within(cutOffTimeoutMs, freed, () => undefined)
   })

@@ -127,11 +127,11 @@ export class Library {
       this.#library ??= load(this.table.soname)
       return this.#library
     } catch (error) {
-      const remedy = `apt-get install ${this.table.debianPackage} (Debian, Ubuntu); Quorate needs Linux to use Corosync`
+      const hint = `apt-get install ${this.table.debianPackage} (Debian, Ubuntu); Quorate needs Linux to use Corosync`
       throw new CorosyncError(
         'LIBRARY_MISSING',
         call,
-        `${this.table.soname} cannot be loaded: ${remedy}.`,
+        `${this.table.soname} cannot be loaded: ${hint}.`,
         error,
       )
     }

@@ -1,5 +1,5 @@
 import { CorosyncError } from './errors.ts'
-import { within } from './time-limits.ts'
+import { within } from './timeouts.ts'
 
 /**
  * The pause between attempts doubles from `firstPauseMs` up to `pauseMsMax`. Each pause is shortened at random, by at

@@ -21,7 +21,7 @@ export class CpgChannel implements Channel {
   #pending: (TransportEvent | DirectEvent)[] | undefined = []
   #self: Member | undefined
   /** Whether `send` has returned false since the last `drain`. */
-  #refused = false
+  #rejected = false
   #closed = false
 
   private constructor(
@@ -45,7 +45,7 @@ export class CpgChannel implements Channel {
       down: (error) => this.#emit({ type: 'down', error }),
       up: () => {
         // The new membership has an empty queue, so the user can send again.
-        if (this.#refused) this.#emit({ type: 'drain' })
+        if (this.#rejected) this.#emit({ type: 'drain' })
       },
     })
   }
@@ -71,7 +71,7 @@ export class CpgChannel implements Channel {
     if (this.#memberships.closed) throw new CorosyncError('CLOSED', 'send', 'The channel was closed.')
     this.#checkLength(bytes)
     const accepted = this.#memberships.current?.send(bytes) ?? false
-    if (!accepted) this.#refused = true
+    if (!accepted) this.#rejected = true
     return accepted
   }
 
@@ -116,7 +116,7 @@ export class CpgChannel implements Channel {
       this.#pending.push(event)
       return
     }
-    if (event.type === 'drain') this.#refused = false
+    if (event.type === 'drain') this.#rejected = false
     if (event.type === 'direct' || event.type === 'connections') callHandler(this.#direct, event)
     else callHandler(this.#listener, event)
   }

@@ -65,7 +65,7 @@ export class Membership {
   #untimed = 0
   #turnEndMs: number | undefined
   /** Size of the largest message that was refused since the last `drain`. */
-  #refusedBytes: number | undefined
+  #rejectedBytes: number | undefined
   #warned = false
 
   private constructor(
@@ -124,7 +124,7 @@ export class Membership {
   send(bytes: Uint8Array): boolean {
     if (this.#phase !== 'member') return false
     const accepted = this.#queue.send(bytes)
-    if (!accepted) this.#refusedBytes = Math.max(this.#refusedBytes ?? 0, bytes.length)
+    if (!accepted) this.#rejectedBytes = Math.max(this.#rejectedBytes ?? 0, bytes.length)
     if (this.#queue.needsFlush) this.#flushSoon()
     return accepted
   }
@@ -241,8 +241,8 @@ export class Membership {
     this.#queue.flush()
     if (this.#queue.needsFlush) this.#retry.start()
     else this.#retry.stop()
-    if (this.#refusedBytes === undefined || !this.#queue.hasRoomFor(this.#refusedBytes)) return
-    this.#refusedBytes = undefined
+    if (this.#rejectedBytes === undefined || !this.#queue.hasRoomFor(this.#rejectedBytes)) return
+    this.#rejectedBytes = undefined
     this.#emit({ type: 'drain' })
   }
 

@@ -54,12 +54,12 @@ export class SendQueue {
   #long: LongMessage | undefined
   #lastNumber = 0
   /** Whether the daemon refused the last CPG message. */
-  #refused = false
+  #rejected = false
 
   constructor(multicast: Multicast, limits: SendQueueLimits) {
     this.#multicast = (buffers) => {
-      this.#refused = !multicast(buffers)
-      return !this.#refused
+      this.#rejected = !multicast(buffers)
+      return !this.#rejected
     }
     this.#limits = limits
     this.#packMemory = Buffer.allocUnsafeSlow(limits.packBytesMax)
@@ -97,7 +97,7 @@ export class SendQueue {
     this.#waiting.push(new Uint8Array(bytes))
     this.#bytes += bytes.length
     const enough = this.#bytes >= this.#limits.packBytesMax
-    if (!small || (enough && !this.#refused)) this.flush()
+    if (!small || (enough && !this.#rejected)) this.flush()
     return true
   }
 

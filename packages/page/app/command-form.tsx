@@ -14,12 +14,12 @@ import {
 import { EditorForm, Problem } from './components.tsx'
 import { useDraft } from './drafts.tsx'
 import { brief, full, number } from './format.ts'
-import { type Answer, refusalOf, status, useAnswer, useCommand } from './group.ts'
+import { denialOf, type Fetched, status, useCommand, useResponse } from './group.ts'
 import { findJsonProblem, ValueField } from './value-field.tsx'
 
 export interface ExposedCommand {
   readonly name: string
-  readonly role: Parameters<typeof refusalOf>[0]
+  readonly role: Parameters<typeof denialOf>[0]
   /** `undefined` if the command takes no input. */
   readonly schema: JsonSchema | undefined
 }
@@ -33,9 +33,9 @@ interface OpenApi {
   readonly paths: Readonly<Record<string, { readonly post?: Operation }>>
 }
 
-export function useCommands(): Answer<readonly ExposedCommand[]> {
+export function useCommands(): Fetched<readonly ExposedCommand[]> {
   // During an upgrade, another node may have other commands.
-  const { data, error } = useAnswer<OpenApi>('openapi.json', status.value?.node)
+  const { data, error } = useResponse<OpenApi>('openapi.json', status.value?.node)
   const commands = Object.entries(data?.paths ?? {}).flatMap(([path, { post }]) => {
     const [, name] = /^\/commands\/([\w/-]+)$/.exec(path) ?? []
     if (name === undefined || post === undefined) return []
@@ -53,21 +53,21 @@ export function CommandForm({
   /** The form continues to show what was submitted last. */
   const [submitted, setSubmitted] = useState<Texts>(new Map())
   const { texts = submitted } = draft.edits
-  const [answer, setAnswer] = useState<{ readonly result?: unknown }>()
+  const [response, setResponse] = useState<{ readonly result?: unknown }>()
   const { run, error, isRunning } = useCommand()
   const fields = schema === undefined ? [] : listFields(schema)
   const read = ({ path }: InputField): string => texts.get(nameField(path)) ?? ''
   const isValid = fields.every((field) => field.kind !== 'json' || findJsonProblem(read(field)) === null)
-  const refusal = refusalOf(role)
+  const denial = denialOf(role)
   const submit = (): void => {
     const input = schema && buildInput(schema, texts)
     const body = input !== undefined && {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(input),
     }
-    setAnswer(undefined)
+    setResponse(undefined)
     void run(`commands/${name}`, { method: 'POST', ...body }, (given: object) => {
-      setAnswer(given)
+      setResponse(given)
       setSubmitted(texts)
       draft.markSaved()
       return `Applied ${name}.`
@@ -89,18 +89,18 @@ export function CommandForm({
       ))}
       <Problem error={error} />
       <footer>
-        <button type="submit" class="primary" disabled={isRunning || !isValid || refusal !== null}>
+        <button type="submit" class="primary" disabled={isRunning || !isValid || denial !== null}>
           Submit
         </button>
-        {refusal !== null && <span class="hint">{refusal}</span>}
+        {denial !== null && <span class="hint">{denial}</span>}
       </footer>
-      {answer !== undefined && (
+      {response !== undefined && (
         <section aria-label="Result">
           <h3>Result</h3>
-          {answer.result === undefined ? (
+          {response.result === undefined ? (
             <p class="hint">The command was applied, and has no result.</p>
           ) : (
-            <pre>{full(answer.result)}</pre>
+            <pre>{full(response.result)}</pre>
           )}
         </section>
       )}

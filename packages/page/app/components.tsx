@@ -6,7 +6,7 @@ import type { ButtonHTMLAttributes, ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
 import { dayAndTime, duration, exactTime, full, number } from './format.ts'
-import { now, refusalOf, useAnswer, useCommand } from './group.ts'
+import { denialOf, now, useCommand, useResponse } from './group.ts'
 import { untag } from './plain-values.ts'
 import type { RequestOptions } from './requests.ts'
 
@@ -108,13 +108,13 @@ export function RoleButton({
   children,
   ...button
 }: ButtonHTMLAttributes & { readonly needs: 'client' | 'operator' }): JSX.Element {
-  const refusal = refusalOf(needs)
+  const denial = denialOf(needs)
   return (
     <button
       type="button"
       {...button}
-      disabled={refusal !== null || button.disabled === true}
-      title={refusal ?? ''}
+      disabled={denial !== null || button.disabled === true}
+      title={denial ?? ''}
     >
       {children}
     </button>
@@ -306,14 +306,14 @@ export function Changes({
   /** The list is fetched again whenever this value changes. */
   readonly revision: unknown
 }): JSX.Element {
-  const refusal = refusalOf('operator')
+  const denial = denialOf('operator')
   const query = new URLSearchParams({
     path: JSON.stringify(path),
     limit: '20',
     ...(before && { before: `${before}` }),
   })
-  const { data, error } = useAnswer<ChangePage>(refusal === null ? `log/changes?${query}` : null, revision)
-  if (refusal !== null) return <p class="hint">{refusal}</p>
+  const { data, error } = useResponse<ChangePage>(denial === null ? `log/changes?${query}` : null, revision)
+  if (denial !== null) return <p class="hint">{denial}</p>
   if (data === undefined) return <Problem error={error} />
   return (
     <>

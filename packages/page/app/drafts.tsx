@@ -41,15 +41,15 @@ type Changes<Edits> = { readonly [Name in keyof Edits]?: Edits[Name] | undefined
 
 export interface FormDraft<Edits> {
   readonly edits: Changes<Edits>
-  /** Version on which the edits are based. */
+  /** Revision on which the edits are based. */
   readonly from: number
-  /** True if somebody else has saved a newer version since. */
+  /** True if somebody else has saved a newer revision since. */
   readonly conflicts: boolean
   edit(changes: Changes<Edits>): void
-  /** Bases the edits on the current version, which resolves a conflict. */
+  /** Bases the edits on the current revision, which resolves a conflict. */
   rebase(): void
-  /** Drops `edits`, which were saved as `version`. Keeps what the user has typed since. */
-  markSaved(version?: number): void
+  /** Drops `edits`, which were saved as `revision`. Keeps what the user has typed since. */
+  markSaved(revision?: number): void
   discard(): void
 }
 
@@ -60,31 +60,31 @@ const unchanged = {}
  *
  * @param address leads to the form, and identifies the draft
  * @param title names the draft while the form is not shown
- * @param version current version of the thing that the form changes
+ * @param revision current revision of the thing that the form changes
  */
-export function useDraft<Edits>(address: string, title: string, version = 0): FormDraft<Edits> {
+export function useDraft<Edits>(address: string, title: string, revision = 0): FormDraft<Edits> {
   useLayoutEffect(() => {
     openForm.value = address
     return () => {
       if (openForm.peek() === address) openForm.value = null
     }
   }, [address])
-  const { edits = unchanged, from = version } = drafts.value.get(address) ?? {}
+  const { edits = unchanged, from = revision } = drafts.value.get(address) ?? {}
   const write = (changes: object, base?: number): void => {
     const current = drafts.peek().get(address)
     const fields = Object.entries({ ...current?.edits, ...changes }).filter(
       ([, value]) => value !== undefined,
     )
-    const next = { title, edits: Object.fromEntries(fields), from: base ?? current?.from ?? version }
+    const next = { title, edits: Object.fromEntries(fields), from: base ?? current?.from ?? revision }
     if (fields.length === 0) discard(address)
     else drafts.value = new Map(drafts.peek()).set(address, next)
   }
   return {
     edits,
     from,
-    conflicts: from !== version,
+    conflicts: from !== revision,
     edit: (changes) => write(changes),
-    rebase: () => write({}, version),
+    rebase: () => write({}, revision),
     markSaved(saved) {
       const fields = Object.entries(drafts.peek().get(address)?.edits ?? {})
       const sent = fields.filter(([name, value]) => value === Reflect.get(edits, name))

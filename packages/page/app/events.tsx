@@ -32,7 +32,7 @@ export function Events(): JSX.Element {
       isFirst.current = false
       setEvents((old) => [...added.toReversed(), ...(startsOver ? [] : (old ?? []))].slice(0, keptMax))
     },
-    refused: setError,
+    rejected: setError,
   })
   const shown = (events ?? []).filter(
     ({ kind, level, message }) =>

@@ -57,7 +57,7 @@ export function followGroup(): void {
   effect(() => {
     if (!isFollowing.value) return undefined
     heardAtMs = performance.now()
-    return nodes.follow('status/events', { open: identify, event: receive, refused }, statusSilenceMs)
+    return nodes.follow('status/events', { open: identify, event: receive, rejected }, statusSilenceMs)
   })
   function receive(_: string, report: Status, url: string): void {
     heardAtMs = performance.now()
@@ -86,8 +86,8 @@ function otherUrls({ node: own, nodes: reports }: Status): string[] {
 
 function identify(): void {
   void nodes.ask<Identity>('identity').then(
-    (answer) => {
-      identity.value = answer
+    (response) => {
+      identity.value = response
     },
     // Without an identity, the page offers all actions, and the nodes reject those that are not allowed.
     () => {
@@ -96,7 +96,7 @@ function identify(): void {
   )
 }
 
-function refused(error: ServiceError): void {
+function rejected(error: ServiceError): void {
   if (error.code === 'unauthorized')
     tokenWanted.value = nodes.token.peek() === null ? 'The nodes require an access token.' : error.message
   else notice.value = error.message
@@ -147,13 +147,13 @@ type Role = Identity['role']
 const roles: readonly Role[] = ['reader', 'client', 'operator']
 
 /** Returns a message if the user's role does not include `role`, and otherwise `null`. */
-export function refusalOf(role: Role): string | null {
+export function denialOf(role: Role): string | null {
   const own = identity.value?.role
   if (own === undefined || roles.indexOf(own) >= roles.indexOf(role)) return null
   return `This needs the role ${role}, but your token has the role ${own}.`
 }
 
-export interface Answer<T> {
+export interface Fetched<T> {
   readonly data?: T | undefined
   readonly error?: ServiceError | undefined
 }
@@ -171,12 +171,12 @@ interface LastRequest {
  * @param path `null` sends no request
  * @param ask sends the request. Passing another function does not repeat the request
  */
-export function useAnswer<T>(
+export function useResponse<T>(
   path: string | null,
   revision: unknown = 0,
   ask: (path: string, signal: AbortSignal) => Promise<T> = read,
-): Answer<T> {
-  const [answer, setAnswer] = useState<Answer<T> & { readonly path?: string }>({})
+): Fetched<T> {
+  const [response, setResponse] = useState<Fetched<T> & { readonly path?: string }>({})
   const last = useRef<LastRequest>({ path, revision, isPending: true })
   const { isPending } = last.current
   // A new revision waits until the previous request has its response. Otherwise, frequent changes would abort each
@@ -187,10 +187,10 @@ export function useAnswer<T>(
   useEffect(() => {
     if (path === null) return undefined
     const end = new AbortController()
-    const settle = (next: Answer<T>): void => {
+    const settle = (next: Fetched<T>): void => {
       if (end.signal.aborted) return
       request.isPending = false
-      setAnswer((before) => ({ ...(before.path === path && before), ...next, path }))
+      setResponse((before) => ({ ...(before.path === path && before), ...next, path }))
     }
     const send = (): void =>
       void ask(path, end.signal).then(
@@ -207,15 +207,15 @@ export function useAnswer<T>(
       end.abort()
     }
   }, [request])
-  return answer.path === path ? answer : {}
+  return response.path === path ? response : {}
 }
 
-/** Like `useAnswer`, but returns the last response until the next one arrives, even if `path` has changed. */
-export function useLastAnswer<T>(...request: Parameters<typeof useAnswer<T>>): Answer<T> {
-  const answer = useAnswer<T>(...request)
-  const [last, setLast] = useState(answer.data)
-  if (answer.data !== undefined && answer.data !== last) setLast(answer.data)
-  return { ...answer, data: answer.data ?? last }
+/** Like `useResponse`, but returns the last response until the next one arrives, even if `path` has changed. */
+export function useLastResponse<T>(...request: Parameters<typeof useResponse<T>>): Fetched<T> {
+  const response = useResponse<T>(...request)
+  const [last, setLast] = useState(response.data)
+  if (response.data !== undefined && response.data !== last) setLast(response.data)
+  return { ...response, data: response.data ?? last }
 }
 
 /** Sends a GET request or a query. If the node has no majority, returns the last state that it knew. */
@@ -235,7 +235,7 @@ export interface Command {
    * Sends a request that changes something. If it succeeds, returns true and shows the notice `done`, which can depend
    * on the response.
    */
-  run<T>(path: string, options: RequestOptions, done: string | ((answer: T) => string)): Promise<boolean>
+  run<T>(path: string, options: RequestOptions, done: string | ((response: T) => string)): Promise<boolean>
 }
 
 /** Number of commands of this page that have succeeded. */
@@ -251,14 +251,14 @@ export function useCommand(): Command {
     async run<T>(
       path: string,
       options: RequestOptions,
-      done: string | ((answer: T) => string),
+      done: string | ((response: T) => string),
     ): Promise<boolean> {
       setState({ isRunning: true, error: undefined })
       try {
-        const answer = await nodes.ask<T>(path, options)
+        const response = await nodes.ask<T>(path, options)
         setState({ isRunning: false, error: undefined })
         commandsDone.value += 1
-        notice.value = typeof done === 'string' ? done : done(answer)
+        notice.value = typeof done === 'string' ? done : done(response)
         return true
       } catch (error) {
         setState({ isRunning: false, error: error as ServiceError })
@@ -278,7 +278,7 @@ export function useEvents(path: string | null, follower: Follower): void {
     return nodes.follow(path, {
       open: () => latest.current.open?.(),
       event: (...event) => latest.current.event(...event),
-      refused: (error) => latest.current.refused?.(error),
+      rejected: (error) => latest.current.rejected?.(error),
     })
   }, [path, isActive])
 }

@@ -14,8 +14,8 @@ import {
   nodes,
   now,
   prefixesOf,
-  useAnswer,
   useCommand,
+  useResponse,
 } from './group.ts'
 import { edited, type Schedule, scheduleOf, type Texts, textOf, type WorkKind, workOf } from './job-draft.ts'
 import { shownTimes, Times } from './job-tools.tsx'
@@ -82,7 +82,7 @@ export function NewJob({
   /** Name of the job to copy; may be empty. */
   readonly template: string
 }): JSX.Element {
-  const { data } = useAnswer<JobDetails>(template === '' ? null : jobs.query('get', { job: template }))
+  const { data } = useResponse<JobDetails>(template === '' ? null : jobs.query('get', { job: template }))
   const form = useDraft<Edits>(linkTo('new-job', template), 'new job')
   const { name = template || (prefixesOf('jobs')[0] ?? '') } = form.edits
   const { run, error, isRunning } = useCommand()
@@ -175,7 +175,7 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
     textOf: (place) => texts[place] ?? textOf(base, place),
     edit: (added) => form.edit({ texts: { ...texts, ...added } }),
   }
-  const refusal = work !== 'handler' && isUserUnknown.value
+  const denial = work !== 'handler' && isUserUnknown.value
   const { spec, mistake } = resultOf(() => {
     const next = edited(base, texts, schedule, work)
     nextTimes(next, Date.now(), 1) // throws if the schedule is not valid
@@ -183,7 +183,7 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
   })
   /** The edits that were sent last. The response is about them, so it is not shown after further edits. */
   const [sent, setSent] = useState<typeof edits>()
-  const canSave = !isSending && !refusal && !conflicts && spec !== undefined
+  const canSave = !isSending && !denial && !conflicts && spec !== undefined
   const save = (): void => {
     if (!canSave) return
     setSent(edits)
@@ -202,7 +202,7 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
             onChange={(next) => form.edit({ work: next })}
           />
         )}
-        {refusal && <UnknownUser />}
+        {denial && <UnknownUser />}
         <WorkFields draft={draft} />
       </fieldset>
       <fieldset>
@@ -425,7 +425,7 @@ function HandlerFields({ draft }: { readonly draft: Draft }): JSX.Element {
 
 /** Returns the names of all users, tags or handlers that the nodes offer. */
 function useLabels(kind: 'user' | 'tag' | 'handler'): readonly string[] {
-  const { data } = useAnswer<Plan>(jobs.query('schedule', { limit: 1 }))
+  const { data } = useResponse<Plan>(jobs.query('schedule', { limit: 1 }))
   const labels = data?.nodes.flatMap((node) => node.labels) ?? []
   return [
     ...new Set(

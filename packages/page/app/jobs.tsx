@@ -7,7 +7,7 @@ import { linkBeside, linkTo, linkToSubject, route, show } from './address.ts'
 import { Confirm, Empty, Moment, Problem, RoleButton, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { dayAndTime, full, number, timeTaken } from './format.ts'
-import { isRestricted, mayUse, now, useAnswer, useCommand, useNews } from './group.ts'
+import { isRestricted, mayUse, now, useCommand, useNews, useResponse } from './group.ts'
 import { EditJob, NewJob } from './job-form.tsx'
 import { JobTools, Times, viewOf } from './job-tools.tsx'
 import { rulesOf, whenOf, whereOf, words } from './job-words.ts'
@@ -135,7 +135,7 @@ function Totals({
   filter,
   onChoose,
 }: ViewProps & { readonly filter: Filter; onChoose(filter: Filter): void }): JSX.Element {
-  const { data, error } = useAnswer<JobTotals>(jobs.query('totals', undefined), news)
+  const { data, error } = useResponse<JobTotals>(jobs.query('totals', undefined), news)
   if (data === undefined || (data.jobs === 0 && filter === '')) return <Problem error={error} />
   return (
     <div class="totals">
@@ -167,7 +167,7 @@ function JobView({
   readonly run: string
   readonly news: number
 }): JSX.Element {
-  const { data: job, error } = useAnswer<JobDetails>(jobs.query('get', { job: name }), news)
+  const { data: job, error } = useResponse<JobDetails>(jobs.query('get', { job: name }), news)
   const isMissing = error?.code === 'not-found'
   if (job === undefined || isMissing)
     return isMissing ? <p class="empty">There is no job “{name}”.</p> : <Problem error={error} />
@@ -258,7 +258,7 @@ function Facts({ job }: { readonly job: JobDetails }): JSX.Element {
   const { name, spec, by, changedMs, isPaused, next, nodes, runs } = job
   const rules = rulesOf(spec)
   const { after = '*' } = spec
-  const { error } = useAnswer(
+  const { error } = useResponse(
     after === '*' || !mayUse('jobs', after) ? null : jobs.query('get', { job: after }),
     job,
   )

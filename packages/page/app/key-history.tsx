@@ -6,7 +6,7 @@ import { useState } from 'preact/hooks'
 import { formatHex, isBinary, toBytes } from './binary.ts'
 import { Difference, Moment, Problem, SureButton } from './components.tsx'
 import { bytes } from './format.ts'
-import { useAnswer, useCommand } from './group.ts'
+import { useCommand, useResponse } from './group.ts'
 import { store } from './operations.ts'
 import { readPages } from './paged-rows.tsx'
 
@@ -23,11 +23,11 @@ export function History({
   onReverted(): void
 }): JSX.Element {
   const [shown, setShown] = useState(shownAtFirst)
-  const { run, error: refusal, isRunning } = useCommand()
+  const { run, error: rejection, isRunning } = useCommand()
   const target = (page: object): string =>
     store.query('history', { ...page, key: name, limit: shownAtFirst + 1 })
   // The last change that is shown needs the one before it.
-  const { data, error } = useAnswer(target({}), `${revision} ${shown}`, (_, signal) =>
+  const { data, error } = useResponse(target({}), `${revision} ${shown}`, (_, signal) =>
     readPages<KeyRevision>(target, shown + 1, signal),
   )
   if (data === undefined) return <Problem error={error} />
@@ -35,7 +35,7 @@ export function History({
 
   const restore = async ({ value, encoding }: Content): Promise<void> => {
     const [last] = changes as readonly [KeyRevision]
-    const headers = last.value === null ? { 'if-none-match': '*' } : { 'if-match': `"${last.version}"` }
+    const headers = last.value === null ? { 'if-none-match': '*' } : { 'if-match': `"${last.revision}"` }
     const request =
       value === null
         ? ({ method: 'DELETE' } as const)
@@ -46,20 +46,20 @@ export function History({
   }
   return (
     <>
-      <Problem error={refusal} />
+      <Problem error={rejection} />
       <ol class="changes">
         {changes.slice(0, shown).map((change, place) => {
           const before = change.created ? absent : changes[place + 1]
           const isInEffect = before?.value === changes[0]?.value && before?.encoding === changes[0]?.encoding
           return (
-            <li key={change.version}>
+            <li key={change.revision}>
               <p>
-                Version {change.version}: <strong>{describe(change)}</strong>
+                Revision {change.revision}: <strong>{describe(change)}</strong>
                 {change.by !== null && ` by ${change.by}`}{' '}
                 {before !== undefined && !isInEffect && (
                   <SureButton
                     action="Revert"
-                    subject={`to the state before version ${change.version}`}
+                    subject={`to the state before revision ${change.revision}`}
                     disabled={isRunning}
                     onSure={() => restore(before)}
                   />

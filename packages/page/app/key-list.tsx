@@ -8,7 +8,7 @@ import { formatHex, isBinary, toBytes } from './binary.ts'
 import { Empty, Problem, RoleButton, Search } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { number } from './format.ts'
-import { isRestricted, prefixesOf, useLastAnswer, useNews, usePulse } from './group.ts'
+import { isRestricted, prefixesOf, useLastResponse, useNews, usePulse } from './group.ts'
 import { type Folders, foldersOf, type KeyRow, listRows } from './key-tree.ts'
 import { store } from './operations.ts'
 import { readPages } from './paged-rows.tsx'
@@ -27,7 +27,7 @@ export function useKeyTree() {
   const visible = ['', ...[...open].filter((folder) => text === '' && foldersOf(folder).every(isOpen))]
   // A watch would send every change of the store with its value. A search reads all names, so it is not polled.
   const [pulse, commands] = [usePulse(), useNews(null)]
-  const { data, error } = useLastAnswer<Folders>(
+  const { data, error } = useLastResponse<Folders>(
     JSON.stringify([text, visible, [...limits]]),
     text === '' ? pulse : commands,
     async (_, signal) => {

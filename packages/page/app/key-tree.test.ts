@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import { equal } from 'uvu/assert'
 import { type Folders, foldersOf, listRows } from './key-tree.ts'
 
-const key = (key: string): FolderItem => ({ type: 'key', key, version: 1, preview: { value: '' } })
+const key = (key: string): FolderItem => ({ type: 'key', key, revision: 1, preview: { value: '' } })
 const folder = (key: string): FolderItem => ({ type: 'folder', key, count: 1 })
 
 const folders: Folders = new Map([

@@ -8,7 +8,7 @@ import { formatHexDump, isBinary, toBytes } from './binary.ts'
 import { Conflict, EditorForm, Moment, Problem, RoleButton, Split, SureButton } from './components.tsx'
 import { useDraft } from './drafts.tsx'
 import { bytes } from './format.ts'
-import { leaseNews, mayUse, now, prefixesOf, refusalOf, timeOfDay, useAnswer, useCommand } from './group.ts'
+import { denialOf, leaseNews, mayUse, now, prefixesOf, timeOfDay, useCommand, useResponse } from './group.ts'
 import { History } from './key-history.tsx'
 import { KeyList, useKeyTree } from './key-list.tsx'
 import { ValueField } from './value-field.tsx'
@@ -21,7 +21,7 @@ export function Keys(): JSX.Element {
     route.value[0] === 'new-key' ? (
       <NewKey key={name} folder={name} />
     ) : name === '' ? null : (
-      <KeyView key={name} name={name} version={row?.type === 'key' ? row.version : undefined} />
+      <KeyView key={name} name={name} revision={row?.type === 'key' ? row.revision : undefined} />
     )
   return <Split back="#/keys" list={<KeyList tree={tree} />} details={details} />
 }
@@ -30,13 +30,16 @@ const pathOf = (key: string): string => `keys/${encodeURIComponent(key)}`
 
 function KeyView({
   name,
-  version,
+  revision,
 }: {
   readonly name: string
-  readonly version: number | undefined
+  readonly revision: number | undefined
 }): JSX.Element {
   const [saves, setSaves] = useState(0)
-  const { data: entry, error } = useAnswer<KeyValue>(pathOf(name), `${version} ${saves} ${leaseNews.value}`)
+  const { data: entry, error } = useResponse<KeyValue>(
+    pathOf(name),
+    `${revision} ${saves} ${leaseNews.value}`,
+  )
   const isMissing = error?.code === 'not-found'
   const onSaved = (): void => setSaves((count) => count + 1)
   const Value = entry && isBinary(entry) ? BinaryValue : Editor
@@ -48,7 +51,7 @@ function KeyView({
       {isMissing ? <p>There is no such key at present.</p> : <Problem error={error} />}
       {entry && !isMissing && <Value key={name} entry={entry} onSaved={onSaved} />}
       <h3>History</h3>
-      <History name={name} revision={`${entry?.version} ${isMissing} ${saves}`} onReverted={onSaved} />
+      <History name={name} revision={`${entry?.revision} ${isMissing} ${saves}`} onReverted={onSaved} />
     </>
   )
 }
@@ -57,11 +60,11 @@ const dumpedBytesMax = 16_384
 
 /** Shows a value in hex. A text field would destroy it. */
 function BinaryValue({ entry, onSaved }: { readonly entry: KeyValue; onSaved(): void }): JSX.Element {
-  const { key, version } = entry
+  const { key, revision } = entry
   const value = toBytes(entry)
   const { run, error, isRunning } = useCommand()
   const remove = async (): Promise<void> => {
-    const headers = { 'if-match': `"${version}"` }
+    const headers = { 'if-match': `"${revision}"` }
     if (await run(pathOf(key), { method: 'DELETE', headers }, `Deleted ${key}.`)) onSaved()
   }
   return (
@@ -72,7 +75,7 @@ function BinaryValue({ entry, onSaved }: { readonly entry: KeyValue; onSaved(): 
         <code>quorate kv put</code>.
       </p>
       <p class="hint">
-        Version {version}, {bytes(value.length)}
+        Revision {revision}, {bytes(value.length)}
         {value.length > dumpedBytesMax && `, of which the first ${bytes(dumpedBytesMax)} are shown`}
       </p>
       <Problem error={error} />
@@ -92,22 +95,22 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
   const draft = useDraft<{ text: string; seconds: string }>(
     linkToSubject('keys', key),
     `key ${key}`,
-    entry.version,
+    entry.revision,
   )
   const { text = entry.value, seconds } = draft.edits
   const { run, error, isRunning } = useCommand()
   const isEdited = text !== entry.value
   const conflicts = isEdited && draft.conflicts
-  const headers = { 'if-match': `"${isEdited ? draft.from : entry.version}"` }
+  const headers = { 'if-match': `"${isEdited ? draft.from : entry.revision}"` }
   const expiresMs = entry.expiresAtMs && timeOfDay(entry.expiresAtMs)
   const secondsLeft = expiresMs === null ? '' : `${Math.max(1, Math.ceil((expiresMs - now.value) / 1000))}`
   const lease = seconds === undefined ? '?keepLease=true' : leaseOf(seconds)
   const canSave = !isRunning && !conflicts && (isEdited || seconds !== undefined)
 
   const save = async (): Promise<void> => {
-    const done = ({ version }: Pick<KeyValue, 'version'>): string => {
-      setSaved({ fetched, entry: { ...entry, value: text, version } })
-      draft.markSaved(version)
+    const done = ({ revision }: Pick<KeyValue, 'revision'>): string => {
+      setSaved({ fetched, entry: { ...entry, value: text, revision } })
+      draft.markSaved(revision)
       return `Saved ${key}.`
     }
     await run(pathOf(key) + lease, { method: 'PUT', headers, body: text }, done)
@@ -129,11 +132,11 @@ function Editor({ entry: fetched, onSaved }: { readonly entry: KeyValue; onSaved
         label="Value"
         isJson={looksLikeJson(key, text)}
         value={text}
-        readOnly={refusalOf('client') !== null}
+        readOnly={denialOf('client') !== null}
         onInput={(typed) => draft.edit({ text: typed === entry.value && !isRunning ? undefined : typed })}
       />
       <p class="hint">
-        Version {entry.version}, {bytes(new Blob([text]).size)}
+        Revision {entry.revision}, {bytes(new Blob([text]).size)}
         {expiresMs !== null && (
           <>
             , expires <Moment ms={expiresMs} />
@@ -253,7 +256,7 @@ function NewKey({ folder }: { readonly folder: string }): JSX.Element {
         value={value}
         onInput={(value) => draft.edit({ value })}
       />
-      {error?.code === 'version-mismatch' ? (
+      {error?.code === 'revision-mismatch' ? (
         <p class="problem" role="alert">
           The key {sent} exists already. <a href={linkToSubject('keys', sent)}>Edit {sent}</a>
         </p>

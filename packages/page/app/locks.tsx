@@ -17,7 +17,7 @@ import {
 } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { number } from './format.ts'
-import { isRestricted, leaseNews, maySee, refusalOf, timeOfDay, useAnswer, useNews } from './group.ts'
+import { denialOf, isRestricted, leaseNews, maySee, timeOfDay, useNews, useResponse } from './group.ts'
 import { locks } from './operations.ts'
 import { PagedRows } from './paged-rows.tsx'
 
@@ -119,11 +119,11 @@ function holderText({ holders, permits, used, sharers, delayedUntilMs }: LockInf
 }
 
 /** A client can state anything as its program and value. So the details also show the session, which the nodes name. */
-const nameHolder = ({ program, value, session }: RequestInfo): string =>
-  [program, value].filter(Boolean).join(': ') || session
+const nameHolder = ({ application, value, session }: RequestInfo): string =>
+  [application, value].filter(Boolean).join(': ') || session
 
 function LockDetails({ name, news }: { readonly name: string; readonly news: number }): JSX.Element {
-  const { data: lock, error } = useAnswer<LockInfo>(locks.query('get', { lock: name }), news)
+  const { data: lock, error } = useResponse<LockInfo>(locks.query('get', { lock: name }), news)
   const [isAsking, setIsAsking] = useState(false)
   if (lock === undefined) return <Problem error={error} />
   return (
@@ -181,9 +181,11 @@ function Requests({
         {requests.map((request) => (
           <li key={`${request.session} ${request.id}`}>
             {maySee(request.session) ? (
-              <a href={linkToSubject('sessions', request.session)}>{request.program ?? request.session}</a>
+              <a href={linkToSubject('sessions', request.session)}>
+                {request.application ?? request.session}
+              </a>
             ) : (
-              <span>{request.program ?? request.session}</span>
+              <span>{request.application ?? request.session}</span>
             )}
             {request.mode === 'permits' && (
               <span class="tag">{request.count === 1 ? '1 permit' : `${request.count} permits`}</span>
@@ -194,7 +196,7 @@ function Requests({
             </span>
             {request.value !== null && <span class="says">{request.value}</span>}
             <small>
-              {request.program !== null && `session ${request.session}, `}request {request.id}
+              {request.application !== null && `session ${request.session}, `}request {request.id}
               {request.owner !== '' && `, task ${request.owner}`}
               {request.token !== null && `, token ${request.token}`}
             </small>
@@ -220,8 +222,8 @@ function Values({ values }: Pick<LockInfo, 'values'>): JSX.Element | null {
 function Release({ lock, onClose }: { readonly lock: LockInfo; onClose(): void }): JSX.Element {
   const { lock: name, holders, waiters } = lock
   const [first] = holders
-  const next = waiters[0] && (waiters[0].program ?? waiters[0].session)
-  const lose = holders.length === 1 ? `${first?.program ?? first?.session} loses` : 'All holders lose'
+  const next = waiters[0] && (waiters[0].application ?? waiters[0].session)
+  const lose = holders.length === 1 ? `${first?.application ?? first?.session} loses` : 'All holders lose'
   return (
     <Confirm
       title={`Release “${name}”?`}
@@ -240,19 +242,19 @@ function Release({ lock, onClose }: { readonly lock: LockInfo; onClose(): void }
 }
 
 function SessionList({ prefix, news }: ListProps): JSX.Element {
-  const refusal = refusalOf('operator')
-  if (refusal !== null) return <p class="empty">{refusal}</p>
+  const denial = denialOf('operator')
+  if (denial !== null) return <p class="empty">{denial}</p>
   return (
     <PagedRows
       label="Sessions"
       list="sessions"
       target={(page) => locks.query('sessions', { prefix, ...page })}
       news={news}
-      columns={['Session', 'Program', 'Locks', 'Expires']}
+      columns={['Session', 'Application', 'Locks', 'Expires']}
       empty={
         prefix === '' ? (
           <Empty title="There are no sessions" command="quorate lock run backup -- sleep 60">
-            A application opens a session before it takes a lock. To see one, run:
+            An application opens a session before it takes a lock. To see one, run:
           </Empty>
         ) : (
           `No session starts with “${prefix}”.`
@@ -262,10 +264,10 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
       selected={subject.value}
       onSelect={({ session }, byKey) => show(linkToSubject('sessions', session), byKey)}
     >
-      {({ session, program, requests, expiresAtMs }) => (
+      {({ session, application, requests, expiresAtMs }) => (
         <span class="sessions-row">
           <span class="name">{session}</span>
-          <span class="name">{program}</span>
+          <span class="name">{application}</span>
           <span>{number(requests)}</span>
           <Moment ms={timeOfDay(expiresAtMs)} />
         </span>
@@ -275,7 +277,7 @@ function SessionList({ prefix, news }: ListProps): JSX.Element {
 }
 
 function SessionView({ name, news }: { readonly name: string; readonly news: number }): JSX.Element {
-  const { data, error } = useAnswer<SessionDetails>(locks.query('session', { session: name }), news)
+  const { data, error } = useResponse<SessionDetails>(locks.query('session', { session: name }), news)
   const [isAsking, setIsAsking] = useState(false)
   return (
     <>
@@ -295,7 +297,7 @@ function SessionView({ name, news }: { readonly name: string; readonly news: num
       <Problem error={error} />
       {data && (
         <>
-          {data.program !== null && <p>Opened by {data.program}.</p>}
+          {data.application !== null && <p>Opened by {data.application}.</p>}
           <p>
             Expires <Moment ms={timeOfDay(data.expiresAtMs)} /> unless its client ({data.client}) renews it.
           </p>

@@ -9,14 +9,14 @@ import { Empty, Problem, Search, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { formatEntryLine } from './entry-line.ts'
 import { clock, exactTime, full, number } from './format.ts'
-import { nodes, refusalOf, status, useAnswer, useEvents } from './group.ts'
+import { denialOf, nodes, status, useEvents, useResponse } from './group.ts'
 import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
 import { forgetStates, StateAt } from './state-tree.tsx'
 
 export function Log(): JSX.Element {
-  const refusal = refusalOf('operator')
-  if (refusal !== null) return <p class="empty">{refusal}</p>
+  const denial = denialOf('operator')
+  if (denial !== null) return <p class="empty">{denial}</p>
   const index = Number(route.value[1] ?? '')
   return <Split back="#/log" list={<Records />} details={index > 0 ? <Entry index={index} /> : null} />
 }
@@ -185,7 +185,7 @@ interface News {
 function useRecords(filter: Filter, isPaused: boolean): Records {
   const [reloads, setReloads] = useState(0)
   const [missed, setMissed] = useState(0)
-  const { data, error } = useAnswer<LogPage>(queryOf(filter), reloads)
+  const { data, error } = useResponse<LogPage>(queryOf(filter), reloads)
   const [records, setRecords] = useState<readonly LogRecord[]>()
   /**
    * Parameter `before` of the next request for older records. `null` while a request is in flight, and if there
@@ -262,7 +262,7 @@ function joined(news: readonly LogRecord[], before: readonly LogRecord[]): reado
 
 /** An entry of the log, and the state after it. */
 function Entry({ index }: { readonly index: number }): JSX.Element {
-  const { data } = useAnswer<LogPage>(`log?${new URLSearchParams({ before: `${index + 1}`, limit: '1' })}`)
+  const { data } = useResponse<LogPage>(`log?${new URLSearchParams({ before: `${index + 1}`, limit: '1' })}`)
   const records = data?.records.filter((record) => record.index === index).reverse() ?? []
   return (
     <>

@@ -6,7 +6,7 @@ import { linkTo, route, show } from './address.ts'
 import { At, Changes, Empty, Moment, Problem, Search, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { brief, full, number } from './format.ts'
-import { now, useAnswer, useLastAnswer } from './group.ts'
+import { now, useLastResponse, useResponse } from './group.ts'
 import { Select } from './job-tools.tsx'
 import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
@@ -45,7 +45,7 @@ function SearchedList<Item extends { readonly key: string }>(props: ListProps<It
   const { service, names, news, list, searchLabel } = props
   const [search, setSearch] = useKept(`search ${linkTo(...names)}`, '')
   const query = new URLSearchParams({ service, ...props.query, search, limit: '200' })
-  const { data, error } = useLastAnswer<MachineList<Item>>(`machine/${list}?${query}`, news)
+  const { data, error } = useLastResponse<MachineList<Item>>(`machine/${list}?${query}`, news)
   const items = data?.items ?? []
   const columns = props.columns(items)
   const selected = route.value[names.length] ?? null
@@ -180,7 +180,7 @@ function Value({ service, root, news, path }: ViewProps & { readonly path: reado
     ...(field !== undefined && { field }),
     ...(key !== undefined && { key }),
   })
-  const { data, error } = useAnswer<{ readonly value: unknown }>(`machine/value?${query}`, news)
+  const { data, error } = useResponse<{ readonly value: unknown }>(`machine/value?${query}`, news)
   const text = error?.code === 'not-found' ? null : full(untag(data?.value))
   return (
     <>

@@ -9,7 +9,7 @@ import { linkTo, route } from './address.ts'
 import { CommandForm, type ExposedCommand, useCommands } from './command-form.tsx'
 import { Empty, Problem } from './components.tsx'
 import { number } from './format.ts'
-import { isRestricted, refusalOf, status, useAnswer, usePulse } from './group.ts'
+import { denialOf, isRestricted, status, usePulse, useResponse } from './group.ts'
 import { EffectList, FieldValue, TableView, TimerList } from './machine-lists.tsx'
 
 /** These services have their own tabs. */
@@ -31,12 +31,12 @@ interface Place {
 
 export function Machine(): JSX.Element | null {
   const news = usePulse()
-  const refusal = isRestricted.value
+  const denial = isRestricted.value
     ? 'Your token may use only names with certain prefixes.'
-    : refusalOf('operator')
-  const shapes = useAnswer<MachineShapes>(refusal === null ? 'machine' : null, news)
+    : denialOf('operator')
+  const shapes = useResponse<MachineShapes>(denial === null ? 'machine' : null, news)
   const commands = useCommands()
-  if (commands.data === undefined || (refusal === null && shapes.data === undefined))
+  if (commands.data === undefined || (denial === null && shapes.data === undefined))
     return <Problem error={shapes.error ?? commands.error} />
   const { services = [], isCombined = false } = shapes.data ?? {}
   const places = [
@@ -46,7 +46,7 @@ export function Machine(): JSX.Element | null {
     ...commands.data.map(placeCommand),
   ]
   const shown = places.find(({ names }) => names.every((name, at) => route.value[at] === name)) ?? places[0]
-  if (shown === undefined) return <Empty title="You cannot see the state of this service">{refusal}</Empty>
+  if (shown === undefined) return <Empty title="You cannot see the state of this service">{denial}</Empty>
   return (
     <div class="machine">
       <nav class="panel" aria-label="Parts of the service">
@@ -67,7 +67,7 @@ export function Machine(): JSX.Element | null {
               ))}
           </section>
         ))}
-        {refusal !== null && <p class="hint">The state is hidden. {refusal}</p>}
+        {denial !== null && <p class="hint">The state is hidden. {denial}</p>}
       </nav>
       <div key={linkTo(...shown.names)}>{shown.view}</div>
     </div>

@@ -5,7 +5,7 @@ import type { ComponentChild, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { Problem } from './components.tsx'
 import { number } from './format.ts'
-import { read, useLastAnswer } from './group.ts'
+import { read, useLastResponse } from './group.ts'
 import { Rows, type RowsProps } from './rows.tsx'
 
 interface PagedRowsProps<Item> extends Omit<RowsProps<Item>, 'items' | 'onEnd' | 'head'> {
@@ -40,7 +40,7 @@ export async function readPages<Item>(
 /** Loads more items when the user scrolls to the end. */
 export function PagedRows<Item>({ list, target, news, columns, ...rows }: PagedRowsProps<Item>): JSX.Element {
   const [limit, setLimit] = useState(pageSize)
-  const { data, error } = useLastAnswer(target({ limit }), news, (_, signal) =>
+  const { data, error } = useLastResponse(target({ limit }), news, (_, signal) =>
     readPages<Item>(target, limit, signal),
   )
   if (data === undefined) return <Problem error={error} />

@@ -35,7 +35,7 @@ export function Problems({ status: { problems } }: { readonly status: Status }):
       <ul>
         {listed.map((problem, place) => (
           <li key={place} class={problem.isCritical ? 'critical' : undefined} title={problem.code}>
-            <b>{problem.message}.</b> <span>{rewordHints(problem.remedy)}.</span>
+            <b>{problem.message}.</b> <span>{rewordHints(problem.hint)}.</span>
             <Links subjects={findProblemSubjects(problem)} />
           </li>
         ))}

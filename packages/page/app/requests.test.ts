@@ -8,17 +8,17 @@ import { test } from 'uvu'
 import { equal, instance, is, match } from 'uvu/assert'
 import { Requests } from './requests.ts'
 
-type Answer = (response: ServerResponse) => unknown
+type Responder = (response: ServerResponse) => unknown
 
 const json =
-  (status: number, body: unknown): Answer =>
+  (status: number, body: unknown): Responder =>
   (response) =>
     response.writeHead(status).end(JSON.stringify(body))
-const refuse = (status: number, code: string): Answer =>
+const refuse = (status: number, code: string): Responder =>
   json(status, { error: { code, message: `${code}!` } })
-const dead: Answer = (response) => response.destroy()
+const dead: Responder = (response) => response.destroy()
 const stream =
-  (data: string): Answer =>
+  (data: string): Responder =>
   (response) =>
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`data: "${data}"\n\n`)
 
@@ -28,16 +28,16 @@ test.after.each(() => {
 })
 
 /** Starts two nodes, which give these answers in turn and then repeat the last. The page uses the first node. */
-async function stage(answers: { a: Answer[]; b: Answer[] }) {
+async function stage(responses: { a: Responder[]; b: Responder[] }) {
   const asked: string[] = []
   const keys: unknown[] = []
   const start = async (name: 'a' | 'b'): Promise<string> => {
-    const left = answers[name]
+    const left = responses[name]
     const server = createServer(({ method, url, headers }, response) => {
       if ('idempotency-key' in headers) keys.push(headers['idempotency-key'])
       asked.push(`${method} ${name}${url}`)
-      const answer = left.length > 1 ? left.shift() : left[0]
-      answer?.(response)
+      const respond = left.length > 1 ? left.shift() : left[0]
+      respond?.(response)
     })
     servers.push(server)
     await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -49,8 +49,8 @@ async function stage(answers: { a: Answer[]; b: Answer[] }) {
   return { requests, asked, keys, a, b }
 }
 
-const failureOf = (answer: Promise<unknown>): Promise<ServiceError> =>
-  answer.then(
+const failureOf = (response: Promise<unknown>): Promise<ServiceError> =>
+  response.then(
     () => Promise.reject(new Error('not refused')),
     (error) => error,
   )
@@ -76,7 +76,7 @@ function followUntil(
 }
 
 test('if a node is dead or has no majority, a read and all later requests go to another node', async () => {
-  for (const failing of [dead, refuse(503, 'NoQuorum')]) {
+  for (const failing of [dead, refuse(503, 'no-quorum')]) {
     const { requests, asked, b } = await stage({ a: [failing], b: [json(200, { value: 1 })] })
     equal(await requests.ask('keys/x'), { value: 1 })
     await requests.ask('keys/y')
@@ -88,7 +88,7 @@ test('if a node is dead or has no majority, a read and all later requests go to 
 const time = json(200, { nowMs: 0 })
 
 test('a command without an answer is sent to the next node, with the same idempotency key', async () => {
-  for (const failing of [dead, refuse(503, 'NoQuorum'), refuse(504, 'Deadline')]) {
+  for (const failing of [dead, refuse(503, 'no-quorum'), refuse(504, 'deadline-exceeded')]) {
     const { requests, keys } = await stage({ a: [time, failing], b: [json(200, { version: 2 })] })
     equal(await requests.ask('keys/x', { method: 'PUT' }), { version: 2 })
     equal([keys.length, new Set(keys).size], [2, 1])
@@ -103,9 +103,9 @@ test('a command is in doubt only if no node can tell its outcome', async () => {
 })
 
 test('if no node can serve a request, the page stays with its node, and says whether any node answered', async () => {
-  const { requests, a } = await stage({ a: [refuse(503, 'NoQuorum')], b: [dead] })
+  const { requests, a } = await stage({ a: [refuse(503, 'no-quorum')], b: [dead] })
   const { message, cause } = await failureOf(requests.ask('locks'))
-  equal([message, requests.url.value], ['NoQuorum!', a])
+  equal([message, requests.url.value], ['no-quorum!', a])
   instance(cause, ServiceError)
   const allDead = await stage({ a: [dead], b: [dead] })
   is((await failureOf(allDead.requests.ask('locks'))).message, 'No node responds.')
@@ -125,7 +125,8 @@ test('a stream can move to a node that the page has learned of after its start',
 })
 
 test('a stream without events only restarts', async () => {
-  const empty: Answer = (response) => response.writeHead(200, { 'content-type': 'text/event-stream' }).end()
+  const empty: Responder = (response) =>
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).end()
   const { requests } = await stage({ a: [empty], b: [stream('from b')] })
   equal(await followUntil('from b', requests), ['open', 'open', 'from b'])
 })
@@ -138,8 +139,8 @@ test('if the nodes have too many streams, the stream is opened later', async () 
 
 test('a stream that is refused for lack of a valid token is not restarted', async () => {
   const { requests, asked } = await stage({ a: [refuse(401, 'unauthorized')], b: [dead] })
-  const error = await new Promise<ServiceError>((refused) =>
-    requests.follow('log/events', { event: () => undefined, refused }),
+  const error = await new Promise<ServiceError>((rejected) =>
+    requests.follow('log/events', { event: () => undefined, rejected }),
   )
   equal([error.code, asked.length], ['unauthorized', 1])
 })

@@ -19,11 +19,11 @@ export interface Follower {
   /** @param url the node that has sent the event */
   event(name: string, data: never, url: string): void
   /** Called if the nodes reject the stream for good. The stream is then not restarted. */
-  refused?(error: ServiceError): void
+  rejected?(error: ServiceError): void
 }
 
 /** Timeout for the start of a response, and then for each further part of it. */
-const answerMs = 5_000
+const responseTimeoutMs = 5_000
 
 /** Pause before a request or stream is repeated after a temporary error. */
 export const retryMs = 2_000
@@ -89,14 +89,14 @@ export class Requests {
     const isCommand = request.method !== 'GET' && !target.startsWith('queries/')
     const urls = only === undefined ? this.#urls() : [only]
     const asked = isCommand
-      ? askOnce(this.#openNodes({ deadlineMs: answerMs }, urls), request, { signal })
+      ? askOnce(this.#openNodes({ deadlineMs: responseTimeoutMs }, urls), request, { signal })
       : this.#openNodes({}, urls).ask(() => request, { signal })
-    const answer = await asked.catch((error) => {
+    const response = await asked.catch((error) => {
       throw error instanceof ServiceError ? reword(error, isCommand, only) : error
     })
     // Meanwhile, another request may have moved the page to another node.
-    if (only === undefined && this.url.peek() === first) this.use(answer.node.url)
-    return target.includes('#') ? resultOf<{ readonly result: T }>(answer).result : resultOf(answer)
+    if (only === undefined && this.url.peek() === first) this.use(response.node.url)
+    return target.includes('#') ? resultOf<{ readonly result: T }>(response).result : resultOf(response)
   }
 
   /**
@@ -124,7 +124,7 @@ export class Requests {
       } catch (error) {
         if (stream.aborted) continue
         if (!(error instanceof ServiceError)) throw error
-        if (!isTemporary(error)) return follower.refused?.(error)
+        if (!isTemporary(error)) return follower.rejected?.(error)
         await pause(retryMs, stream)
       }
     }
@@ -146,7 +146,7 @@ export class Requests {
   ): Nodes {
     return new Nodes(urls, {
       token: this.token.peek() ?? undefined,
-      answerMs,
+      responseTimeoutMs,
       deadlineMs: 0,
       ...options,
     })
@@ -165,7 +165,7 @@ function reword(error: ServiceError, isCommand: boolean, only: string | undefine
   const { code, outcome, cause } = error
   if (code !== 'unavailable' && outcome !== 'unknown') return error
   const silence = only === undefined ? 'No node responds.' : `The node does not respond at ${only}.`
-  const refusal = cause instanceof ServiceError ? cause.message : silence
+  const rejection = cause instanceof ServiceError ? cause.message : silence
   const doubt = 'The change may have been made, but no node has confirmed it. Check before you try again.'
-  return new ServiceError(code, isCommand && outcome === 'unknown' ? doubt : refusal, { outcome, cause })
+  return new ServiceError(code, isCommand && outcome === 'unknown' ? doubt : rejection, { outcome, cause })
 }

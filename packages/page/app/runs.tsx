@@ -7,7 +7,7 @@ import { Attempts } from './attempts.tsx'
 import { At, Empty, Moment, Problem, RoleButton, SureButton } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { number, timeTaken } from './format.ts'
-import { now, useAnswer, useCommand } from './group.ts'
+import { now, useCommand, useResponse } from './group.ts'
 import { JobTools, Select } from './job-tools.tsx'
 import { events, words } from './job-words.ts'
 import { jobs } from './operations.ts'
@@ -103,7 +103,7 @@ export function StartButton({
 }
 
 export function RunView({ id, news }: { readonly id: number; readonly news: number }): JSX.Element {
-  const { data: run, error } = useAnswer<RunDetails>(jobs.query('getRun', { run: id }), news)
+  const { data: run, error } = useResponse<RunDetails>(jobs.query('getRun', { run: id }), news)
   const command = useCommand()
   if (error?.code === 'not-found') return <p class="empty">This run is no longer kept.</p>
   if (run === undefined) return <Problem error={error} />

@@ -4,10 +4,10 @@ import type { JobTotals, MachineShape, MachineShapes } from '@quorate/client'
 import type { JSX } from 'preact'
 import { Problem } from './components.tsx'
 import { number } from './format.ts'
-import { isRestricted, prefixesOf, status, useAnswer, usePulse } from './group.ts'
+import { isRestricted, prefixesOf, status, usePulse, useResponse } from './group.ts'
 import { jobs, stale } from './operations.ts'
 
-interface Figure {
+interface Stat {
   readonly label: string
   readonly count: number
   /** Whether a count above 0 needs attention. */
@@ -30,8 +30,8 @@ export function ServiceTiles(): JSX.Element | null {
   const hasJobs = services.includes('jobs') && prefixesOf('jobs').length > 0
   // Like the rest of the overview, the tiles show what the node in use knows, even without a majority.
   // An identity with prefixes gets no sizes of tables, because these count the names of others, too.
-  const shapes = useAnswer<MachineShapes>(isRestricted.value ? null : 'machine?stale=true', news)
-  const totals = useAnswer<JobTotals>(hasJobs ? stale(jobs.query('totals', undefined)) : null, news)
+  const shapes = useResponse<MachineShapes>(isRestricted.value ? null : 'machine?stale=true', news)
+  const totals = useResponse<JobTotals>(hasJobs ? stale(jobs.query('totals', undefined)) : null, news)
   const shown = services.filter((service) => (service === 'jobs' ? hasJobs : !isRestricted.value))
   if (shown.length === 0) return null
   return (
@@ -40,7 +40,7 @@ export function ServiceTiles(): JSX.Element | null {
         const { title = service, tab = 'state' } = builtIn.get(service) ?? {}
         const { data, error } = service === 'jobs' ? totals : shapes
         const shape = shapes.data?.services.find((each) => each.service === service)
-        const figures = service === 'jobs' ? countJobs(totals.data) : countRows(shape)
+        const stats = service === 'jobs' ? countJobs(totals.data) : countRows(shape)
         return (
           <section key={service} class="panel tile" aria-label={`The service ${service}`}>
             <h2>
@@ -49,7 +49,7 @@ export function ServiceTiles(): JSX.Element | null {
             </h2>
             {data === undefined && <Problem error={error} />}
             <dl>
-              {figures.map(({ label, count, isBad }) => (
+              {stats.map(({ label, count, isBad }) => (
                 <div key={label} class={isBad && count > 0 ? 'bad' : ''}>
                   <dt>{label}</dt>
                   <dd>{number(count)}</dd>
@@ -63,7 +63,7 @@ export function ServiceTiles(): JSX.Element | null {
   )
 }
 
-function countJobs(totals: JobTotals | undefined): Figure[] {
+function countJobs(totals: JobTotals | undefined): Stat[] {
   if (totals === undefined) return []
   return [
     { label: 'jobs', count: totals.jobs },
@@ -73,14 +73,12 @@ function countJobs(totals: JobTotals | undefined): Figure[] {
   ]
 }
 
-const figuresMax = 6
+const statsMax = 6
 
-function countRows(shape: MachineShape | undefined): Figure[] {
+function countRows(shape: MachineShape | undefined): Stat[] {
   if (shape === undefined) return []
   const sizes = new Map(shape.fields.flatMap(({ name, rows }) => (rows === null ? [] : [[name, rows]])))
   const tables = builtIn.get(shape.service)?.tables
   const labels = tables === undefined ? [...sizes.keys()].map((name) => [name, name]) : Object.entries(tables)
-  return labels
-    .slice(0, figuresMax)
-    .map(([name = '', label = '']) => ({ label, count: sizes.get(name) ?? 0 }))
+  return labels.slice(0, statsMax).map(([name = '', label = '']) => ({ label, count: sizes.get(name) ?? 0 }))
 }

@@ -7,7 +7,7 @@ import { linkTo, route, show } from './address.ts'
 import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from './components.tsx'
 import { useDraft, useKept } from './drafts.tsx'
 import { bytes, duration, number } from './format.ts'
-import { nodes, now, useCommand, useLastAnswer } from './group.ts'
+import { nodes, now, useCommand, useLastResponse } from './group.ts'
 
 /** Settings have no stream of events. The tab asks again after this time, in milliseconds. */
 const refreshMs = 2_000
@@ -26,11 +26,11 @@ export function Settings(): JSX.Element {
     show('#/settings', true)
   }, [linked])
   const revision = `${nodes.url.value} ${saves} ${Math.floor(now.value / refreshMs)}`
-  const { data, error } = useLastAnswer<Setting[]>('settings', revision)
+  const { data, error } = useLastResponse<Setting[]>('settings', revision)
   const shown = (data ?? []).filter(
-    ({ name, description, source, refusal }) =>
+    ({ name, description, source, rejection }) =>
       `${name} ${description}`.toLowerCase().includes(search.trim().toLowerCase()) &&
-      (!isChangedOnly || source !== 'default' || refusal !== null),
+      (!isChangedOnly || source !== 'default' || rejection !== null),
   )
   return (
     <div class="settings">
@@ -99,8 +99,8 @@ function Scope({
             >
               {isPattern(setting) ? 'Add' : 'Change'}
             </RoleButton>
-            {setting.refusal !== null && (
-              <p class="problem">This node rejects a value in its map. {setting.refusal}</p>
+            {setting.rejection !== null && (
+              <p class="problem">This node rejects a value in its map. {setting.rejection}</p>
             )}
           </li>
         ))}
@@ -194,7 +194,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
         </p>
         <Problem error={error} />
         <footer>
-          {(setting.source !== 'default' || setting.refusal !== null) && (
+          {(setting.source !== 'default' || setting.rejection !== null) && (
             <button type="button" disabled={isRunning} onClick={() => send({ method: 'DELETE' })}>
               {setting.default === null ? 'Delete' : 'Use the default'}
             </button>

@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { linkTo, show } from './address.ts'
 import { Changes, Problem } from './components.tsx'
 import { brief, full, number } from './format.ts'
-import { nodes, status, useAnswer } from './group.ts'
+import { nodes, status, useResponse } from './group.ts'
 import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
 
@@ -198,7 +198,7 @@ function describeRow({ kind, size, preview, isOpen }: StateRow): string {
 /** One part of the state, and the entries that changed it. */
 function Part({ index, path }: Place): JSX.Element {
   const query = new URLSearchParams({ path: JSON.stringify(path) })
-  const { data, error } = useAnswer<StatePart>(`log/${index}/state?${query}`)
+  const { data, error } = useResponse<StatePart>(`log/${index}/state?${query}`)
   return (
     <section class="part">
       <h3>{path.at(-1)}</h3>

@@ -27,7 +27,7 @@ const toPaths = (subjects: readonly Subject[]): string =>
   subjects.map(({ names }) => names.join('/')).join(' ')
 
 test('each problem has a link, unless the page has no place for it', () => {
-  const reporting = sources.filter((text) => text.includes('remedy'))
+  const reporting = sources.filter((text) => text.includes('hint'))
   const codes = [
     ...findAll(reporting, /(?:code: |own\(|describeJob\()\s*'([a-z-]+)'/g),
     ...findAll(reporting, /checkQuota\(\s*'(\w+)'/g).flatMap((kind) => [
@@ -36,7 +36,7 @@ test('each problem has a link, unless the page has no place for it', () => {
     ]),
   ]
   const ofNode =
-    /^(catching-up|certificate-.*|corosync-down|direct-blocked|disk-.*|diverged|lagging|leave-failed|no-answer|no-quorum|silent|slow-.*|tls-failed|wrong-clock)$/
+    /^(catching-up|certificate-.*|corosync-down|direct-blocked|disk-.*|diverged|lagging|leave-failed|no-response|no-quorum|silent|slow-.*|tls-failed|wrong-clock)$/
   const unlinked = codes.filter((code) => {
     const kind = /^(job|setting)s?-/.exec(code)?.[1]
     const problem = {

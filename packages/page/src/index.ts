@@ -11,7 +11,7 @@ export interface PageFile {
 export type PageFiles = ReadonlyMap<string, PageFile>
 
 /**
- * Loads the files of the page. They are a module, so that a bundler includes them in a application.
+ * Loads the files of the page. They are a module, so that a bundler includes them in an application.
  *
  * @returns `null` if the package runs from its sources, and the page is not built
  */

@@ -4,7 +4,7 @@ import { defineMachine, Rejection } from '@quorate/core'
 import { z } from 'zod'
 import { allow } from './access/rules.ts'
 import { eventText } from './http/event-streams.ts'
-import { answerRejections } from './http/failures.ts'
+import { handleRejections } from './http/failures.ts'
 import { idempotencyHeaders } from './http/idempotency.ts'
 import { events, failures, hold, type Routes, stale, strict } from './http/schemas.ts'
 import { DevGroup, type DevOptions } from './node/dev-group.ts'
@@ -34,7 +34,7 @@ type CounterNode = ServiceNode<typeof counter>
 const value = z.object({ value: z.number() })
 
 export async function counterRoutes(app: Routes, node: CounterNode): Promise<void> {
-  answerRejections(app, { 'too-high': 507 })
+  handleRejections(app, { 'too-high': 507 })
   app.post(
     '/value',
     {
@@ -60,7 +60,7 @@ export async function counterRoutes(app: Routes, node: CounterNode): Promise<voi
     },
     async (request, reply) => {
       await node.polls.hold(request, reply, request.query.holdMs, (signal) => untilCounted(node, signal))
-      return node.look(request.query.stale, (state) => ({ value: state.value }))
+      return node.readMaybeStale(request.query.stale, (state) => ({ value: state.value }))
     },
   )
   app.get(

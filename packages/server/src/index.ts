@@ -1,5 +1,5 @@
 export type { Identity } from '@quorate/client'
-// These two modules add fields to the types of Fastify, which the published declarations would otherwise lack.
+// The modules with an empty export add fields to the types of Fastify, which the published declarations would otherwise lack.
 export type {} from './access/audit.ts'
 export { describeRequest, writeAudit } from './access/audit.ts'
 export type {} from './access/authenticate.ts'
@@ -7,6 +7,7 @@ export type { Identities, TokenOptions } from './access/identities.ts'
 export { checkUnrestricted, type PrefixRule, Scope } from './access/prefixes.ts'
 export { allow, checkRole, type Role } from './access/rules.ts'
 export type { Authenticate, User } from './access/users.ts'
+export type {} from './bounds/bound-clients.ts'
 export { limitGarbage } from './bounds/garbage.ts'
 export { main } from './command-line/index.ts'
 export type { Call, Collector, WatchCall } from './derived/call.ts'
@@ -23,7 +24,7 @@ export { Topics } from './derived/topics.ts'
 export type { AccessOptions, ServiceRoutes } from './http/app.ts'
 export { condition, conditionOf, tagOf } from './http/conditions.ts'
 export { type EventFeed, type EventStreams, eventText, type StreamOptions } from './http/event-streams.ts'
-export { answerRejections, RequestError } from './http/failures.ts'
+export { handleRejections, RequestError } from './http/failures.ts'
 export { idempotencyHeaders } from './http/idempotency.ts'
 export { type HttpLimits, hasShare, Quota, searchMs } from './http/limits.ts'
 export { listen } from './http/listen.ts'
@@ -43,7 +44,7 @@ export { type NodeOptions, type OpenNode, openNode, type Service } from './node/
 export { ServiceNode, type SharedConfig } from './node/service-node.ts'
 export { logQuorum } from './operator/operator-messages.ts'
 export { openOperatorSocket } from './operator/operator-socket.ts'
-export { interruption, type ServiceProgram, serve, serveCommand } from './program/program.ts'
+export { interruption, type ServiceCli, serve, serveCommand } from './program/program.ts'
 export {
   type Calls,
   type RpcCall,
@@ -55,7 +56,7 @@ export {
 } from './rpc/calls.ts'
 export { checkQuota, type FindProblems, type FoundProblem, type ProblemOptions } from './status/problems.ts'
 export type { NewEvent } from './status/timeline.ts'
-export { findAuthority } from './tls/authority.ts'
+export { findCa } from './tls/ca.ts'
 export { Tls, type TlsPaths } from './tls/files.ts'
 export { defaultVotersMax } from './voters/plan.ts'
 export { changeVoters } from './voters/routes.ts'

@@ -47,7 +47,7 @@ const pauseMs = 10
  */
 export async function lockDirectory(
   folder: string,
-  refusal: (found: string) => Error,
+  rejection: (found: string) => Error,
 ): Promise<DirectoryLock> {
   const opened = openFolder(folder)
   const name: SocketName = `${process.hrtime.bigint()}.${process.pid}`
@@ -59,7 +59,7 @@ export async function lockDirectory(
       // If the other socket is older, we give up. If it is newer, its process gives up when it finds ours. If that
       // process stays, it already has the lock: it began after us, but searched before our socket existed.
       if (timeOf(other) < timeOf(name) || attempt === attemptsMax)
-        throw refusal(inUse(Number(other.split('.')[1])))
+        throw rejection(inUse(Number(other.split('.')[1])))
       await sleep(pauseMs)
     }
   } catch (error) {

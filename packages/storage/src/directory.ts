@@ -54,7 +54,7 @@ export async function checkDirectory(path: string): Promise<void> {
       `holds '${foreign}', which is not part of a storage`,
       'give a directory that is empty or does not exist',
     )
-  refuseLinks(path, unusable)
+  rejectLinks(path, unusable)
   if (existsSync(storageFolder(path))) checkFormat(path)
 }
 
@@ -62,18 +62,18 @@ export async function checkDirectory(path: string): Promise<void> {
  * Refuses a directory that contains a symbolic link, through which its owner could lead root to other files. The
  * directory itself may be a link.
  */
-export function refuseLinks(
+export function rejectLinks(
   path: string,
-  refusal: (path: string, found: string, remedy: string) => QuorateError,
+  rejection: (path: string, found: string, hint: string) => QuorateError,
 ): void {
   const entries = ['', ...names].flatMap((folder) =>
     listFolder(join(path, folder)).map((entry) => ({ entry, name: join(folder, entry.name) })),
   )
   const link = entries.find(({ entry }) => entry.isSymbolicLink())
   if (link === undefined) return
-  const remedy =
+  const hint =
     'find out who made the link, and replace it with the real file. To use another disk, link the whole directory'
-  throw refusal(path, `holds the symbolic link '${link.name}'`, remedy)
+  throw rejection(path, `holds the symbolic link '${link.name}'`, hint)
 }
 
 /** Returns nothing for a folder that is missing or closed to this user. Later steps report this if it matters. */

@@ -7,11 +7,11 @@ export class Damage extends Error {}
 
 /** Returns the error for a failed write. All later writes fail with the same error. */
 export function writeFailed(path: string, cause: Error): QuorateError {
-  const [problem, remedy] = explain(cause)
+  const [problem, hint] = explain(cause)
   const kept = cause instanceof DirectoryGone ? '' : 'All confirmed writes are on disk; '
   return new QuorateError(
     'StorageFailed',
-    `The storage in ${path} could not write: ${problem}. ${kept}${remedy}, then open the replica again`,
+    `The storage in ${path} could not write: ${problem}. ${kept}${hint}, then open the replica again`,
     { cause },
   )
 }
@@ -20,8 +20,8 @@ export function writeFailed(path: string, cause: Error): QuorateError {
 export function openFailed(path: string, cause: Error): QuorateError {
   if (cause instanceof QuorateError) return cause
   if (cause instanceof Damage) return damaged(path, cause)
-  const [problem, remedy] = explain(cause)
-  const message = `The storage in ${path} cannot be opened: ${problem}; ${remedy}`
+  const [problem, hint] = explain(cause)
+  const message = `The storage in ${path} cannot be opened: ${problem}; ${hint}`
   return new QuorateError('StorageFailed', message, { cause })
 }
 
@@ -36,14 +36,14 @@ export function damaged(path: string, cause: Damage): QuorateError {
 }
 
 /** Returns the error for a directory that a replica cannot use. */
-export function unusable(path: string, found: string, remedy: string, cause?: unknown): QuorateError {
-  const message = `openStorage: ${path} ${found}. Nothing in it was changed; ${remedy}`
+export function unusable(path: string, found: string, hint: string, cause?: unknown): QuorateError {
+  const message = `openStorage: ${path} ${found}. Nothing in it was changed; ${hint}`
   return new QuorateError('BadOption', message, { cause })
 }
 
 /** Returns the error for a directory from which nothing can be read. */
-export function unreadable(path: string, found: string, remedy: string): QuorateError {
-  return new QuorateError('BadOption', `Cannot read the storage: ${path} ${found}; ${remedy}`)
+export function unreadable(path: string, found: string, hint: string): QuorateError {
+  return new QuorateError('BadOption', `Cannot read the storage: ${path} ${found}; ${hint}`)
 }
 
 export class DirectoryGone extends Error {}
@@ -53,7 +53,7 @@ export class TooLarge extends Error {}
 const makeRoom = 'make room on its file system (the log grows by 4 MiB at a time)'
 const lookAtDisk = "look at the kernel's log and at the disk"
 
-function explain(cause: Error & { readonly code?: unknown }): readonly [problem: string, remedy: string] {
+function explain(cause: Error & { readonly code?: unknown }): readonly [problem: string, hint: string] {
   const { code, message } = cause
   if (code === 'ENOSPC') return ['its file system is full (ENOSPC)', makeRoom]
   if (code === 'EDQUOT') return ['its quota is used up (EDQUOT)', makeRoom]

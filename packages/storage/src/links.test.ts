@@ -49,9 +49,9 @@ for (const name of ['lock', 'lock/3.4', 'storage', 'storage/format.json', 'stora
     const elsewhere = await prepare(path)
     rmSync(join(path, name), { recursive: true, force: true })
     symlinkSync(elsewhere, join(path, name))
-    const refusal = new RegExp(`^BadOption: .* holds the symbolic link '${name}'`)
-    match(await outcome(readStorage(path)), refusal)
-    match(await outcome(openStorage({ path })), refusal)
+    const rejection = new RegExp(`^BadOption: .* holds the symbolic link '${name}'`)
+    match(await outcome(readStorage(path)), rejection)
+    match(await outcome(openStorage({ path })), rejection)
     equal(readdirSync(elsewhere), ['1.2'])
   })
 

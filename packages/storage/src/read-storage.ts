@@ -2,7 +2,7 @@
 
 import { accessSync, constants, statSync } from 'node:fs'
 import type { Stored } from '@quorate/core/ports'
-import { lockFolder, refuseLinks } from './directory.ts'
+import { lockFolder, rejectLinks } from './directory.ts'
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts'
 import { openFailed, unreadable } from './errors.ts'
 import { checkFormat, storageFolder } from './format.ts'
@@ -47,7 +47,7 @@ function checkThere(path: string): void {
     const found = statSync(path, { throwIfNoEntry: false })
     if (found === undefined) throw unreadable(path, 'does not exist', todo)
     if (!found.isDirectory()) throw unreadable(path, 'is not a directory', todo)
-    refuseLinks(path, unreadable)
+    rejectLinks(path, unreadable)
     if (!statSync(storageFolder(path), { throwIfNoEntry: false }))
       throw unreadable(path, 'holds no storage', todo)
   } catch (error) {

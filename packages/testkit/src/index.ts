@@ -32,13 +32,14 @@ export {
 export type { QuorumOptions } from './cluster/corosync-files.ts'
 export type { Daemon } from './cluster/daemon.ts'
 export type { Impairment } from './cluster/impairment.ts'
-export type { ProgramOptions } from './cluster/namespace.ts'
+export type { ProcessOptions } from './cluster/namespace.ts'
 export type { ClusterNode, ExecOptions, ExecOutput, RingStatus } from './cluster/node.ts'
 export type { Output } from './cluster/wait.ts'
 export { MachineStage, type MachineStageOptions, type StagedCommands } from './machine/machine-stage.ts'
 export type { Bystander, BystanderCounts, Bystanders } from './nemesis/bystanders.ts'
 export { instantMs, type Journal, type Verdict } from './nemesis/journal.ts'
 export { Nemesis, type NemesisPlan } from './nemesis/nemesis.ts'
+export type { ControlledProcess } from './nemesis/reconciler.ts'
 export {
   type Findings,
   type RunOptions,
@@ -47,17 +48,16 @@ export {
   runNemesis,
   type Workload,
 } from './nemesis/run.ts'
-export type { ControlledProcess } from './nemesis/steered.ts'
 export type {
   ClientOptions,
   PreviousClientOptions,
   Rejected,
-  SimulatedAnswer,
   SimulatedClient,
   SimulatedEvent,
   SimulatedInput,
   SimulatedModel,
   SimulatedReplica,
+  SimulatedResponse,
 } from './simulate/replicas/clients.ts'
 export {
   type FailureDetails,

@@ -4,7 +4,6 @@
 export { violationInOrder } from './checker/known-order.ts'
 export { type Wait, waitFor } from './cluster/wait.ts'
 export { type Fault, KillBudget, killsReplica } from './nemesis/faults.ts'
-export { overallTimeoutMs } from './nemesis/patience.ts'
 export type {
   ClientInput,
   Outcome,
@@ -17,4 +16,5 @@ export type {
 export { ReplicaProcess, ReplicaSlot } from './nemesis/replica-process.ts'
 export { listCounts } from './nemesis/run.ts'
 export { report, serveReplica } from './nemesis/serve-replica.ts'
+export { overallTimeoutMs } from './nemesis/wait-budget.ts'
 export { mixSeeds } from './simulate/world/random.ts'

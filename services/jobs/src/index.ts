@@ -1,6 +1,6 @@
 // Public exports, for applications that run the service. Its client is in `@quorate/client`.
 
-export type { Begun } from './machine/attempts.ts'
+export type { StartedAttempt } from './machine/attempts.ts'
 export type { PauseInput, PutInput, RemoveInput, RunInput } from './machine/jobs.ts'
 export { type JobsReplica, jobs, type ReportInput, type StopInput } from './machine/machine.ts'
 export { label } from './machine/nodes.ts'

@@ -26,7 +26,7 @@ export default function play(seeds: { readonly seed: number; readonly seeds: num
   return simulate(locks, {
     ...seeds,
     ...scale,
-    begin() {
+    beforeRun() {
       clients = new Clients()
       witness = new Witness(clients)
     },
@@ -46,7 +46,7 @@ const waitingMax = 24
 const atOnceMax = 12
 /** Sessions must expire soon, because a run lasts only about a second. */
 const ttlMs = 150
-const quick = { ...defaultConfig, ttlMinMs: ttlMs }
+const quick = { ...defaultConfig, ttlMsMin: ttlMs }
 /** Clients release or resend only this many of the latest requests. */
 const latestMax = 12
 

@@ -46,7 +46,7 @@ interface Run {
 }
 
 export class Connection {
-  readonly #answers: Socket
+  readonly #responses: Socket
   readonly #requests: Writable
   readonly #onUsers: (users: readonly string[]) => void
   readonly #runs = new Map<string, Run>()
@@ -54,13 +54,13 @@ export class Connection {
   #lastId = 0
   #timer: NodeJS.Timeout | undefined
 
-  constructor(answers: Socket, requests: Writable, onUsers: (users: readonly string[]) => void) {
-    this.#answers = answers
+  constructor(responses: Socket, requests: Writable, onUsers: (users: readonly string[]) => void) {
+    this.#responses = responses
     this.#requests = requests
     this.#onUsers = onUsers
-    answers.unref()
-    answers.on('data', (data: Buffer) => this.#read(data))
-    answers.on('close', () => {
+    responses.unref()
+    responses.on('data', (data: Buffer) => this.#read(data))
+    responses.on('close', () => {
       for (const run of this.#runs.values())
         run.fail(new CommandLost('The process that starts commands has exited'))
     })
@@ -109,7 +109,7 @@ export class Connection {
   #add(id: string, run: Run): void {
     this.#runs.set(id, run)
     // This process must not end before its commands.
-    this.#answers.ref()
+    this.#responses.ref()
     this.#timer ??= setInterval(() => {
       const renewals = [...this.#runs].map(([id, run]) => encode('renew', id, run.deadlineNs()))
       this.#requests.write(Buffer.concat(renewals))
@@ -119,7 +119,7 @@ export class Connection {
   #delete(id: string): void {
     this.#runs.delete(id)
     if (this.#runs.size > 0) return
-    this.#answers.unref()
+    this.#responses.unref()
     clearInterval(this.#timer)
     this.#timer = undefined
   }

@@ -163,6 +163,6 @@ export const leaveCluster = (socket: string, signal?: AbortSignal): Promise<void
 async function ask(path: string, lines: readonly string[], signal?: AbortSignal): Promise<void> {
   const socket = connect({ path, allowHalfOpen: true, ...(signal && { signal }) })
   socket.end(lines.map((line) => `${line}\n`).join(''))
-  const answer = (await text(socket)).trim()
-  if (answer !== 'ok') throw new Error(answer || 'The editor of the node list has exited without a response')
+  const result = (await text(socket)).trim()
+  if (result !== 'ok') throw new Error(result || 'The editor of the node list has exited without a response')
 }

@@ -94,15 +94,15 @@ rootTest('a request that the service would never send ends its connection and it
   const cutOff = Buffer.from('00000002ffff', 'hex')
   for (const request of [start, tooLong, cutOff, encode(), encode('kill', 1, 1), encode('renew', 1, 'inf')]) {
     const socket = connect(privileged.socket)
-    let answers = ''
+    let responses = ''
     socket.on('data', (data) => {
-      answers += data
+      responses += data
     })
     socket.write(start)
-    await until(() => /<\d+>/.test(answers))
+    await until(() => /<\d+>/.test(responses))
     socket.write(request)
     await once(socket, 'close')
-    is(hasEnded(Number(/<(\d+)>/.exec(answers)?.[1])), true)
+    is(hasEnded(Number(/<(\d+)>/.exec(responses)?.[1])), true)
   }
 })
 

@@ -25,10 +25,10 @@ async function checkServices(storages: string): Promise<void> {
     ['text', 'bytes', 'a/deleted'].map((key) => store.get(key)),
   )
   equal([text?.value, bytes?.value, deleted], ['grüße', 'AP8=', null])
-  ok((await store.put('text', 'later')) > (text?.version as number))
+  ok((await store.put('text', 'later')) > (text?.revision as number))
   const paused = await jobs.get('a/paused')
   equal([paused?.spec.cron, paused?.isPaused, paused?.by], ['0 2 * * *', true, 'ann'])
-  const { values } = await locks.look('b/held')
+  const { values } = await locks.get('b/held')
   const session = await locks.openSession()
   ok((await session.acquire('later')).token > Number(values['token']))
 }

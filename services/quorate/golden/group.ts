@@ -7,7 +7,7 @@ import type { Stored } from '@quorate/core/ports'
 import { stateAtEnd } from '@quorate/core/tools'
 import { type OpenNode, openNode } from '@quorate/server'
 import { openStorage, readStorage } from '@quorate/storage'
-import { patience } from '../src/program.test-support.ts'
+import { timeouts } from '../src/program.test-support.ts'
 import { type Services, service } from '../src/serve.ts'
 
 export const group = 'golden'
@@ -20,12 +20,12 @@ export async function openGroup(folder: string) {
   const network = new MemoryNetwork({ nodes: [...voters, 4] })
   const open = async (nodeid: number): Promise<OpenNode<Services>> => {
     const storage = await openStorage({ path: join(folder, `${nodeid}`) })
-    const limits = { deadlineMs: patience.deadlineMs }
+    const limits = { deadlineMs: timeouts.deadlineMs }
     return openNode(service, { group, voters, transport: network.node(nodeid), storage, limits, log: null })
   }
   const nodes = await Promise.all([open(1), open(2), open(3)])
   await Promise.all(nodes.map(({ replica }) => replica.ready()))
-  const options = { urls: [await nodes[0].listen(0)], token, ...patience }
+  const options = { urls: [await nodes[0].listen(0)], token, ...timeouts }
   const [store, locks, jobs] = [new StoreClient(options), new LockClient(options), new JobClient(options)]
   const close = async (): Promise<void> => {
     for (const client of [store, locks, jobs]) await client.close()

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Stored } from '@quorate/core/ports'
 import { stateAtEnd } from '@quorate/core/tools'
-import { createProgram, main, UsageError } from '@quorate/server/command-line'
+import { createCli, main, UsageError } from '@quorate/server/command-line'
 import { backUp, openBackup, readStorage } from '@quorate/storage'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { service } from '../src/serve.ts'
@@ -69,9 +69,9 @@ async function record(target: string): Promise<void> {
   console.log(target)
 }
 
-const program = createProgram(
+const cli = createCli(
   'npm run golden --',
   'Records the storages, a backup and the messages of a group of this version. Later versions must open them.',
 ).action(() => record(fileURLToPath(new URL(version, import.meta.url))))
 
-await main(program)
+await main(cli)

@@ -18,7 +18,7 @@ import {
 } from '../../../test/support/alerts.ts'
 import { createNodeMaps } from '../../../test/support/node-maps.ts'
 import { waitUntil } from '../../../test/support/wait-until.ts'
-import { finish, type Nodes, openNodes, patience, token, urlsOf } from './program.test-support.ts'
+import { finish, type Nodes, openNodes, timeouts, token, urlsOf } from './program.test-support.ts'
 import { service } from './serve.ts'
 
 interface Rule {
@@ -37,7 +37,7 @@ if (promtoolProblem !== undefined) console.log(`"alert rules" is skipped. ${prom
 const test = promtoolProblem === undefined ? tests : tests.skip
 
 /** All answers of /metrics that the nodes have given in these tests, unchanged. */
-const answers: string[] = []
+const responses: string[] = []
 const fired = new Set<string>()
 
 /** Waits until the nodes that run show exactly these problems, each as its sorted codes. Returns their metrics. */
@@ -56,7 +56,7 @@ async function scrape(nodes: Nodes, expected: readonly (string | null)[]): Promi
     return `${scrapes.map(listCodes)}` === `${expected}`
   })
   equal(scrapes.map(listCodes), expected)
-  answers.push(...scrapes.filter((text) => text !== null))
+  responses.push(...scrapes.filter((text) => text !== null))
   return scrapes
 }
 
@@ -78,7 +78,7 @@ function testIncident(
 ): void {
   test(`${title}: ${alerts.join(', ')}`, async () => {
     await using nodes = await openNodes()
-    await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...patience })
+    await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...timeouts })
     const before = await scrapeAll(nodes)
     await cause(nodes, jobs)
     const during = await (typeof codes === 'string' ? scrapeAll(nodes, codes) : scrape(nodes, codes))
@@ -159,7 +159,7 @@ testIncident(
   ['QuorateJobFailing', 'QuorateRunsUnfinished'],
 )
 
-test('a setting that is refused: QuorateSettingRefused', async () => {
+test('a setting that is refused: QuorateSettingRejected', async () => {
   const createMap = createNodeMaps()
   await using nodes = await DevGroup.open(service, {
     log: null,
@@ -167,8 +167,8 @@ test('a setting that is refused: QuorateSettingRefused', async () => {
     prefix: 'quorate.',
   })
   const before = hold(await scrapeAll(nodes), 5)
-  createMap(2).change({ 'quorate.locks.ttlMaxMs': 'soon' })
-  await expectAlerts([before, hold(await scrapeAll(nodes, 'setting-refused'))], ['QuorateSettingRefused'])
+  createMap(2).change({ 'quorate.locks.ttlMsMax': 'soon' })
+  await expectAlerts([before, hold(await scrapeAll(nodes, 'setting-rejected'))], ['QuorateSettingRejected'])
 })
 
 testIncident('a wrong clock', (nodes) => overrideStatus(nodes, 2, { hasWrongClock: true }), 'wrong-clock', [
@@ -186,7 +186,7 @@ testIncident(
   "a problem of a user's service",
   (nodes) => {
     for (const { service } of nodes.nodes)
-      service.addProblems(() => [{ code: 'sold-out', message: '', remedy: '' }])
+      service.addProblems(() => [{ code: 'sold-out', message: '', hint: '' }])
   },
   'sold-out',
   ['QuorateProblem'],
@@ -251,13 +251,13 @@ test('each rule has fired, and has a severity, a summary, a remedy, and a place 
   const page = readFileSync(new URL('../../../docs/deploy.md', import.meta.url), 'utf8')
   for (const { alert, labels, annotations } of rules) {
     ok(['warning', 'critical'].includes(labels.severity), alert)
-    equal(Object.keys(annotations), ['summary', 'remedy'], alert)
+    equal(Object.keys(annotations), ['summary', 'hint'], alert)
     ok(page.includes(`\`${alert}\``), `docs/deploy.md lacks ${alert}`)
   }
 })
 
 test('a node has exported each metric and each label value that a rule names', () => {
-  const exported = [...readScrapes(answers).keys()]
+  const exported = [...readScrapes(responses).keys()]
   const isExported = (name: string, label: string): boolean =>
     exported.some((series) => series.startsWith(`${name}{`) && series.includes(label))
   const unknown = rules.flatMap(({ expr }) =>
@@ -273,14 +273,14 @@ test('a node has exported each metric and each label value that a rule names', (
 
 test("all metrics begin with quorate_, and follow Prometheus' conventions", async () => {
   await using nodes = await openNodes()
-  await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...patience })
+  await using jobs = new JobClient({ urls: urlsOf(nodes), token, ...timeouts })
   await jobs.put('shop/report', { command: 'true' })
   await nodes.node(1).service.barrier()
   const ofJobs = (await nodes.node(1).app.inject('/metrics/jobs')).body
   for (const text of [
     ofJobs,
-    answers.at(-1) as string,
-    answers.find((each) => each.includes('code="silent"')),
+    responses.at(-1) as string,
+    responses.find((each) => each.includes('code="silent"')),
   ]) {
     equal(await runPromtool(['check', 'metrics'], text), { isOk: true, output: '' })
     equal(text?.match(/^(?!#|quorate_).+/gm), null)

@@ -43,7 +43,7 @@ test('a page uses keys, locks and jobs, although its first node is dead', async 
     },
     [group.url(3), group.url(2)],
   )
-  equal(seen, ['a/../b', '\ufeffä', 'version-mismatch', true, true, null])
+  equal(seen, ['a/../b', '\ufeffä', 'revision-mismatch', true, true, null])
 })
 
 suite.run()

@@ -9,10 +9,10 @@ import { type ClientOptions, JobClient, LockClient, StoreClient } from '@quorate
 import {
   type AnyCommand,
   Argument,
+  CliError,
   type Command,
-  createProgram,
+  createCli,
   type Option,
-  ProgramError,
 } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { findCommand, listSettings } from '@quorate/server/commands'
@@ -54,27 +54,27 @@ _quorate() {
 if [[ $funcstack[1] == _quorate ]]; then _quorate; else compdef _quorate quorate; fi`,
 }
 
-export function completionCommands(program: Command, io: Io): void {
-  program
+export function completionCommands(cli: Command, io: Io): void {
+  cli
     .command('completion')
     .description('print a completion script for a shell')
     .addArgument(new Argument('<shell>').choices(['bash', 'fish', 'zsh'] as const))
     .action((shell) => io.out(scripts[shell]))
-  program
+  cli
     .command('complete', { hidden: true })
     .argument('<words...>')
     .action(async (words) => {
-      const found = await candidates(program, words)
+      const found = await candidates(cli, words)
       const fitting = found.filter((each) => each.startsWith(words.at(-1) ?? ''))
-      if (fitting.length === 0) throw new ProgramError(1)
+      if (fitting.length === 0) throw new CliError(1)
       for (const each of fitting) await io.out(each)
     })
 }
 
 /** Returns candidates for the last word. Some may not start with the letters that were typed. */
-async function candidates(program: AnyCommand, words: readonly string[]): Promise<readonly string[]> {
+async function candidates(cli: AnyCommand, words: readonly string[]): Promise<readonly string[]> {
   const [before, last = ''] = [words.slice(0, -1), words.at(-1)]
-  let command = program
+  let command = cli
   let given = 0
   let isHelp = false
   /** The option whose value comes next. */
@@ -108,7 +108,7 @@ async function candidates(program: AnyCommand, words: readonly string[]): Promis
 
 /** Returns the client options among the typed words. */
 function typedOptions(words: readonly string[]): ClientOptions {
-  const command = createProgram('complete', '').helpOption(false).allowUnknownOption().allowExcessArguments()
+  const command = createCli('complete', '').helpOption(false).allowUnknownOption().allowExcessArguments()
   addConnectionOptions(command)
   return readNodeOptions(command.parse(words.map(expand), { from: 'user' }))
 }
@@ -129,7 +129,7 @@ const keysMax = 5_000
 async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: string): Promise<string[]> {
   const names: string[] = []
   // The shell waits for this response after each press of Tab.
-  const hasty = { ...options, answerMs: 500, deadlineMs: 0 }
+  const hasty = { ...options, responseTimeoutMs: 500, deadlineMs: 0 }
   if (parent?.name() === 'lock') {
     await using client = new LockClient(hasty)
     for await (const { lock } of client.list(prefix)) names.push(lock)

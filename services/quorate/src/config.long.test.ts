@@ -34,7 +34,7 @@ test('the shell shows, changes and completes the settings of all services', asyn
   is((await config(2, 'get', 'jobsMax')).code, 3)
   is((await config(2, 'ls', 'lcks')).code, 3)
   const { out } = await finish('complete', '--', 'config', 'set', '--url', nodes.url(1), 'locks.ttl')
-  equal(out, ['locks.ttlMaxMs', 'locks.ttlMinMs'])
+  equal(out, ['locks.ttlMsMax', 'locks.ttlMsMin'])
 })
 
 test.run()
@@ -44,21 +44,21 @@ const { suite, test: inBrowser } = pageSuite('settings on the web page')
 inBrowser(
   'an operator changes a setting, sees why a value is refused, and restores the default',
   async (context) => {
-    const ttlMaxMs = (): number => context.group.node(1).replica.state.locks.config.ttlMaxMs
+    const ttlMsMax = (): number => context.group.node(1).replica.state.locks.config.ttlMsMax
     const page = await context.show('settings')
-    await page.getByRole('button', { name: 'Change locks.ttlMaxMs' }).click()
+    await page.getByRole('button', { name: 'Change locks.ttlMsMax' }).click()
     await page.getByLabel('Value').fill('1000')
     await page.getByRole('button', { name: 'Save' }).click()
-    await page.getByText('ttlMinMs must be at most ttlMaxMs').waitFor()
+    await page.getByText('ttlMsMin must be at most ttlMsMax').waitFor()
     await page.getByLabel('Value').fill('600000')
     await page.getByRole('button', { name: 'Save' }).click()
     await page.getByText(/on node 1, .*default: 5 min/).waitFor()
-    is(ttlMaxMs(), 600_000)
+    is(ttlMsMax(), 600_000)
     await page.getByLabel('Changed only').check()
-    await page.getByRole('button', { name: 'Change locks.ttlMaxMs' }).click()
+    await page.getByRole('button', { name: 'Change locks.ttlMsMax' }).click()
     await page.getByRole('button', { name: 'Use the default' }).click()
     await page.getByText('All settings have their defaults.').waitFor()
-    is(ttlMaxMs(), 300_000)
+    is(ttlMsMax(), 300_000)
   },
 )
 

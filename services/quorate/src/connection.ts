@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { type LockClientOptions, type Permissions, ServiceError } from '@quorate/client'
 import { longWaitMs } from '@quorate/client/base'
-import { type AnyCommand, ProgramError, plain } from '@quorate/server/command-line'
+import { type AnyCommand, CliError, plain } from '@quorate/server/command-line'
 import {
   addNodeOptions,
   defaultSocket,
@@ -26,7 +26,7 @@ export const addConnectionOptions = (command: AnyCommand): void =>
   addNodeOptions(command, findOwnNode('quorate', defaultPort))
 
 /** A person waits, so a command gives up soon if no node responds. But it survives the death of another host. */
-const patience = { deadlineMs: 1_000, standstillMs: 60_000 }
+const timeouts = { deadlineMs: 1_000, outageDeadlineMs: 60_000 }
 
 /** How long a client may take to close its sessions after a signal, in milliseconds. */
 const closeMs = 2_000
@@ -94,7 +94,7 @@ export function withoutRepeats(print: (line: string) => void): (line: string) =>
  *
  * @param needs the permissions of a command that runs for long. If it starts on the operator's socket, it then continues
  * through the other nodes while this host's node is down
- * @throws {ProgramError} the service rejects a request, or no node responds
+ * @throws {CliError} the service rejects a request, or no node responds
  * @throws the reason of `io.signal`, if it fires before `use` ends
  */
 export async function withClient<Client extends Closable>(
@@ -107,7 +107,7 @@ export async function withClient<Client extends Closable>(
   const connection = readNodeOptions(command)
   await using failover = await Failover.start(connection, needs, io)
   const messages = { warn: io.problem, onWait: withoutRepeats(io.problem) }
-  const client = new create({ ...connection, ...patience, ...messages, fallbacks: failover?.fallbacks })
+  const client = new create({ ...connection, ...timeouts, ...messages, fallbacks: failover?.fallbacks })
   await using _ = closing(client, io)
   try {
     await unlessAborted(io.signal, () => use(client))
@@ -118,7 +118,7 @@ export async function withClient<Client extends Closable>(
 
 /** Gives the error of a service its exit code, and a hint about what to do. Returns other errors unchanged. */
 export const forShell = (error: unknown): unknown =>
-  error instanceof ServiceError ? new ProgramError(exitCodeOf(error), explain(error)) : error
+  error instanceof ServiceError ? new CliError(exitCodeOf(error), explain(error)) : error
 
 /** Returns the first `max` items of a list. */
 export async function collect<T>(
@@ -134,7 +134,6 @@ const exitCodes: Readonly<Record<string, number>> = {
   'bad-request': 2,
   'not-found': 3,
   'no-lock': 3,
-  'version-mismatch': 4,
   'revision-mismatch': 4,
 }
 
@@ -147,10 +146,10 @@ const howToStartNodes =
 export function explain(error: ServiceError): string {
   const { code, message, details } = error
   // The service's own message suggests HTTP headers, which do not help in a shell.
-  if (code === 'version-mismatch')
-    return details['version'] === null
+  if (code === 'revision-mismatch')
+    return details['revision'] === null
       ? 'The key does not exist'
-      : `The key has version ${details['version']}`
+      : `The key has revision ${details['revision']}`
   if (code === 'unauthorized') return explainUnauthorized(message)
   // The message can start with the location of the wrong value. Shorten `body/retries` to `retries`. For a key in the
   // URL, the location is literally `params/*`: omit it.
@@ -159,7 +158,5 @@ export function explain(error: ServiceError): string {
   const isOwnNode =
     error.outcome !== 'unknown' && message.includes(`${findOwnNode('quorate', defaultPort)}: connect`)
   const problem = isOwnNode ? findServiceProblem() : null
-  return problem === null
-    ? explainUnavailable(error, howToStartNodes)
-    : `${problem.message}. ${problem.remedy}`
+  return problem === null ? explainUnavailable(error, howToStartNodes) : `${problem.message}. ${problem.hint}`
 }

@@ -12,8 +12,8 @@ Kinds: ring, round, quorum, transfer, voters, node-list, drain, migration, setti
 warning. A node keeps the last 100 events of each kind since its start. Its log has all of them:
 journalctl --unit=quorate`
 
-export function eventsCommand(program: Command, io: Io): void {
-  const command = program
+export function eventsCommand(cli: Command, io: Io): void {
+  const command = cli
     .command('events')
     .description('show what has happened: changes of the ring, transfers, failed runs and more')
     .argument('[kind...]', 'show only these kinds', addKind)

@@ -48,8 +48,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate config': ['quorate config ls', 'quorate config set store.bytesMax 2GiB'],
   'quorate config ls': ['quorate config ls locks.', 'quorate config ls --changed --json'],
   'quorate config get': ['quorate config get jobs.jobsMax', 'quorate config get jobs.jobsMax --json'],
-  'quorate config set': ['quorate config set locks.ttlMaxMs 10m', 'quorate config set jobs.tags.disk ssd'],
-  'quorate config unset': ['quorate config unset locks.ttlMaxMs'],
+  'quorate config set': ['quorate config set locks.ttlMsMax 10m', 'quorate config set jobs.tags.disk ssd'],
+  'quorate config unset': ['quorate config unset locks.ttlMsMax'],
   'quorate token': ['quorate token create shop --role client --keys shop/', 'quorate token ls'],
   'quorate token create': [
     'quorate token create shop --role client --keys shop/ --locks shop/ --jobs shop/ --expires 90d',
@@ -83,7 +83,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'quorate kv put': [
     'quorate kv put app/size 10',
     'quorate kv put app/config < config.json',
-    'quorate kv put app/size 20 --if-version 7',
+    'quorate kv put app/size 20 --if-revision 7',
     'quorate kv put hosts/a up --ttl 30s',
   ],
   'quorate kv delete': ['quorate kv delete app/size', 'quorate kv delete --prefix app/ --dry-run'],

@@ -3,14 +3,14 @@
 // The token stays in this process, and is sent only over TLS.
 
 import type { Delegation, Permissions } from '@quorate/client'
-import { type Answer, failureOf, NoAnswer, Node, pause } from '@quorate/client/base'
+import { failureOf, Node, type NodeResponse, NoResponse, pause } from '@quorate/client/base'
 import { plain } from '@quorate/server/command-line'
 import type { NodeOptions } from '@quorate/server/command-line/nodes'
 import { generateToken, hashToken } from '@quorate/server/commands'
 import type { Io } from './io.ts'
 
 /** How long to wait for one node, and how long to pause after all have failed, in milliseconds. */
-const answerMs = 2_000
+const responseTimeoutMs = 2_000
 
 /** Each renewal also learns of new nodes. */
 const renewalsPerTtl = 10
@@ -74,7 +74,7 @@ export class Failover implements AsyncDisposable {
     const body = this.#delegation === null ? { role, prefixes: prefixes ?? undefined } : {}
     const response = await this.#send('PUT', body, this.#stop.signal)
     // The command itself reports an outage.
-    if (response === null) return answerMs
+    if (response === null) return responseTimeoutMs
     const failure = failureOf(response)
     if (failure === null) return this.#use(response.body as Delegation)
     // A token that was revoked must stay invalid, so it is replaced.
@@ -109,13 +109,13 @@ export class Failover implements AsyncDisposable {
     method: 'PUT' | 'DELETE',
     body: object | undefined,
     signal: AbortSignal,
-  ): Promise<Answer | null> {
+  ): Promise<NodeResponse | null> {
     const path = `/delegations/${hashToken(this.#token)}`
     // Only the socket can create a token.
     for (const node of [this.#socket, ...(this.#delegation === null ? [] : this.#others)]) {
       if (signal.aborted) break
-      const response = await node.attempt({ method, path, body, answerMs, signal, stays: true })
-      if (response instanceof NoAnswer) continue
+      const response = await node.attempt({ method, path, body, responseTimeoutMs, signal, stays: true })
+      if (response instanceof NoResponse) continue
       if (response.status < 300 || (node === this.#socket && ![503, 504].includes(response.status)))
         return response
     }

@@ -17,8 +17,8 @@ off or reset. IF THAT HOST STILL RUNS, CONFIRMED CHANGES CAN BE LOST. Pacemaker'
 const exclusionMsMax = 60_000
 const retryMs = 500
 
-export function fencedCommand(program: Command, io: Io): void {
-  const command = program
+export function fencedCommand(cli: Command, io: Io): void {
+  const command = cli
     .command('fenced')
     .description('report that a node was switched off, so that the other of two nodes continues')
     .argument('<node>', 'node id or host name')

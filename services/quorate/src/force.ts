@@ -1,13 +1,13 @@
 // `quorate force`: lets a group continue without nodes that are lost for good. It uses the operator socket of a node.
 
 import { pathToFileURL } from 'node:url'
-import { failureOf, NoAnswer, Node } from '@quorate/client/base'
+import { failureOf, Node, NoResponse } from '@quorate/client/base'
 import type { ForceOrder } from '@quorate/core'
 import {
+  CliError,
   type Command,
   nodeids,
   Option,
-  ProgramError,
   readEnvironment,
   UsageError,
   wholeNumber,
@@ -26,8 +26,8 @@ The node first asks the missing nodes over TLS, and stops if one has a majority.
 
 While the group has a majority, use "quorate members" instead: it changes the voters, and loses nothing.`
 
-export function forceCommand(program: Command, io: Io): void {
-  program
+export function forceCommand(cli: Command, io: Io): void {
+  cli
     .command('force')
     .description('continue without a majority that is lost for good')
     .option('--missing <nodes>', 'all nodes that are lost, such as 2,3', nodeids)
@@ -49,8 +49,8 @@ export function forceCommand(program: Command, io: Io): void {
       if (missing === undefined && voters === undefined && logOf === undefined)
         throw new UsageError('Name the lost nodes with --missing, and the voters that remain with --voters.')
       using _ = announceWait(io, () => 'the remaining nodes to carry out the order')
-      const answer = await send(operator, { missing, voters, logOf, split }, io.signal)
-      await io.out(asJson ? JSON.stringify(answer) : describe(answer))
+      const response = await send(operator, { missing, voters, logOf, split }, io.signal)
+      await io.out(asJson ? JSON.stringify(response) : describe(response))
     })
 }
 
@@ -69,7 +69,7 @@ function describe({ primary, members, voters }: Forced): string {
 }
 
 /** Time to wait for the response. The node may first wait 10 s for the group to continue. */
-const answerMs = 20_000
+const responseTimeoutMs = 20_000
 
 async function send(
   path: string,
@@ -77,14 +77,22 @@ async function send(
   signal: AbortSignal,
 ): Promise<Forced> {
   const node = new Node(`unix:${pathToFileURL(path).pathname}`)
-  const answer = await node.attempt({ method: 'POST', path: '/force', body: order, answerMs, signal })
+  const response = await node.attempt({
+    method: 'POST',
+    path: '/force',
+    body: order,
+    responseTimeoutMs,
+    signal,
+  })
   node.close()
   signal.throwIfAborted()
-  if (answer instanceof NoAnswer)
-    throw new Error(`No node responds at ${path}: ${answer.message}. Run this as root on a host of the group`)
-  const failure = failureOf(answer)
-  if (failure !== null) throw new ProgramError(1, explain(failure, path))
-  return answer.body as Forced
+  if (response instanceof NoResponse)
+    throw new Error(
+      `No node responds at ${path}: ${response.message}. Run this as root on a host of the group`,
+    )
+  const failure = failureOf(response)
+  if (failure !== null) throw new CliError(1, explain(failure, path))
+  return response.body as Forced
 }
 
 interface Failure {

@@ -30,8 +30,8 @@ test('a dry run shows the change, and changes nothing', async ({ nodes }) => {
 })
 
 test('remove, replace and add change the voters, and can be repeated', async ({ nodes }) => {
-  const answer = JSON.parse(await succeeds('remove', '2', '3', '--json'))
-  equal(answer, { from: [1, 2, 3], to: [1], waitingFor: [], isDone: true })
+  const response = JSON.parse(await succeeds('remove', '2', '3', '--json'))
+  equal(response, { from: [1, 2, 3], to: [1], waitingFor: [], isDone: true })
   await until(async () => /\n3 +\S+ +standby/.test((await finish('members')).out.join()))
   match(await succeeds('replace', '1', '2'), /now 2 \(before: 1\)/)
   match(await succeeds('replace', '1', '2'), /^Nothing to change/)

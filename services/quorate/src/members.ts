@@ -1,6 +1,6 @@
 // `quorate members`: lists the nodes of the group, and changes which of them vote.
 
-import type { NodeReport, Status, VotersAnswer } from '@quorate/client'
+import type { NodeReport, Status, VotersResponse } from '@quorate/client'
 import { pause } from '@quorate/client/base'
 import { type Command, plain, table, UsageError } from '@quorate/server/command-line'
 import { showStatus, stateText } from '@quorate/server/commands'
@@ -19,8 +19,8 @@ after an interruption. To add and remove hosts, see "quorate cluster".`
 /** Pause between two looks at nodes that catch up, in milliseconds. */
 const lookMs = 500
 
-export function membersCommands(program: Command, io: Io): void {
-  const group = program
+export function membersCommands(cli: Command, io: Io): void {
+  const group = cli
     .command('members')
     .description('list the nodes of the group, and change its voters')
     .addHelpText('after', notes)
@@ -80,24 +80,24 @@ async function change(client: GroupClient, order: Order, io: Io): Promise<void> 
     dryRun,
   }
   let printed = ''
-  const print = async (answer: VotersAnswer, text: string): Promise<void> => {
-    const line = json ? JSON.stringify(answer) : plain(text)
+  const print = async (response: VotersResponse, text: string): Promise<void> => {
+    const line = json ? JSON.stringify(response) : plain(text)
     if (line !== printed) await io.out(line)
     printed = line
   }
   await checkReplaced(client, request)
-  let answer = await client.changeVoters(request)
-  while (!answer.isDone && !dryRun) {
+  let response = await client.changeVoters(request)
+  while (!response.isDone && !dryRun) {
     const { nodes } = await client.status()
-    const waiting = nodes.filter(({ node }) => answer.waitingFor.includes(node))
-    if (waiting.length > 0) await print(answer, waiting.map(progressText).join('. '))
+    const waiting = nodes.filter(({ node }) => response.waitingFor.includes(node))
+    if (waiting.length > 0) await print(response, waiting.map(progressText).join('. '))
     await pause(lookMs, io.signal)
     io.signal.throwIfAborted()
     // The node's log has an audit of each request, so a long transfer is followed in the status.
     const isBusy = waiting.some(({ state }) => state === 'catching-up')
-    if (!isBusy) answer = await client.changeVoters(request)
+    if (!isBusy) response = await client.changeVoters(request)
   }
-  await print(answer, resultText(answer))
+  await print(response, resultText(response))
 }
 
 async function findAll(client: GroupClient, given: readonly string[]): Promise<number[]> {
@@ -124,7 +124,7 @@ const list = (nodeids: readonly number[]): string => nodeids.join(', ')
 const progressText = ({ node, problems: [problem] }: NodeReport): string =>
   `Waiting for node ${node}${problem?.isCritical ? `: ${problem.message}` : ''}`
 
-function resultText({ from, to, waitingFor, isDone }: VotersAnswer): string {
+function resultText({ from, to, waitingFor, isDone }: VotersResponse): string {
   if (list(from) === list(to)) return `Nothing to change: the voters are ${list(to)}`
   if (isDone) return `The voters are now ${list(to)} (before: ${list(from)}). ${describeTolerance(to)}`
   const wait = waitingFor.length === 0 ? '' : `, after node ${waitingFor.join(' and ')} has caught up`

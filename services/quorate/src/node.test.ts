@@ -8,7 +8,7 @@ import { lockHolder } from '@quorate/locks'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { openJobNodes } from './job/nodes.test-support.ts'
-import { finish, type Nodes, patience, start, token, until, urlsOf } from './program.test-support.ts'
+import { finish, type Nodes, start, timeouts, token, until, urlsOf } from './program.test-support.ts'
 
 interface Context {
   nodes: Nodes
@@ -20,7 +20,7 @@ const test = suite<Context>('quorate node')
 
 test.before(async (context) => {
   context.nodes = await openJobNodes()
-  context.client = new JobClient({ urls: urlsOf(context.nodes), token, ...patience })
+  context.client = new JobClient({ urls: urlsOf(context.nodes), token, ...timeouts })
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-node-'))
 })
 test.after.each(async ({ nodes }) => {

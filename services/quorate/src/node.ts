@@ -1,9 +1,9 @@
 // `quorate node`: takes a node out of work for maintenance, and back in.
 
 import { hostname } from 'node:os'
-import { type Drain, type DrainAnswer, ServiceError } from '@quorate/client'
+import { type Drain, type DrainResponse, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, ProgramError, plain, UsageError } from '@quorate/server/command-line'
+import { CliError, type Command, plain, UsageError } from '@quorate/server/command-line'
 import { duration } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
@@ -24,8 +24,8 @@ const lookMs = 500
 /** Maximum number of runs that one line names. */
 const namedMax = 5
 
-export function nodeCommands(program: Command, io: Io): void {
-  const group = program.command('node').description('drain a node for maintenance, and resume it')
+export function nodeCommands(cli: Command, io: Io): void {
+  const group = cli.command('node').description('drain a node for maintenance, and resume it')
 
   group
     .command('drain')
@@ -59,10 +59,10 @@ export function nodeCommands(program: Command, io: Io): void {
     .option('--json', 'print the response as JSON')
     .action((given, { json }, self) =>
       withClient(GroupClient, self, io, async (client) => {
-        const answer = await client.drain('DELETE', await findNode(client, given))
+        const response = await client.drain('DELETE', await findNode(client, given))
         const outcome =
-          answer.drain === null ? 'is resumed' : 'is stopping, and takes work after its next start'
-        await io.out(json ? JSON.stringify(answer) : `Node ${answer.node} ${outcome}`)
+          response.drain === null ? 'is resumed' : 'is stopping, and takes work after its next start'
+        await io.out(json ? JSON.stringify(response) : `Node ${response.node} ${outcome}`)
       }),
     )
 
@@ -88,37 +88,37 @@ export async function findNode(client: GroupClient, given: string | undefined): 
   )
 }
 
-/** Prints what the node still does, until it is drained. @throws {ProgramError} the time is over, or it was resumed */
+/** Prints what the node still does, until it is drained. @throws {CliError} the time is over, or it was resumed */
 async function followDrain(
   client: GroupClient,
-  first: DrainAnswer,
+  first: DrainResponse,
   { json, endMs }: { readonly json: boolean; readonly endMs: number },
   io: Io,
 ): Promise<void> {
   const { node } = first
   let printed = ''
-  for (let answer = first; ; ) {
-    const { drain } = answer
-    if (drain?.until !== 'resume') throw new ProgramError(1, `Node ${node} was resumed before it was drained`)
+  for (let response = first; ; ) {
+    const { drain } = response
+    if (drain?.until !== 'resume') throw new CliError(1, `Node ${node} was resumed before it was drained`)
     const work = describeWork(drain)
     const text =
       work === ''
         ? `Node ${node} is drained. To undo this: quorate node resume ${node}`
         : `Node ${node} is draining. Waiting for ${work}`
-    const line = json ? JSON.stringify(answer) : plain(text)
+    const line = json ? JSON.stringify(response) : plain(text)
     if (line !== printed) await io.out(line)
     printed = line
     if (work === '') return
     if (performance.now() >= endMs)
-      throw new ProgramError(
+      throw new CliError(
         1,
         `Node ${node} is still at work, and continues to drain. Wait, or stop its runs with "quorate job stop"`,
       )
     await pause(Math.min(lookMs, endMs - performance.now()), io.signal)
     io.signal.throwIfAborted()
     // The drain is recorded, so an outage of the group only prolongs the wait.
-    answer = await client.drain('GET', `${node}`).catch((error) => {
-      if (error instanceof ServiceError && error.code === 'unavailable') return answer
+    response = await client.drain('GET', `${node}`).catch((error) => {
+      if (error instanceof ServiceError && error.code === 'unavailable') return response
       throw error
     })
   }

@@ -88,7 +88,7 @@ test('each form keeps its edits when the user leaves it, until they are discarde
     [group.url(1), 'new-key', 'Name'],
     [group.url(1), 'jobs/draft/edit', 'Name of the function'],
     [group.url(1), 'new-job', 'Name'],
-    [group.url(1), 'settings', 'Value', 'Change locks.ttlMaxMs'],
+    [group.url(1), 'settings', 'Value', 'Change locks.ttlMsMax'],
     [other.url(1), 'command/allocate', 'owner'],
   ] as const) {
     const page = await show('')

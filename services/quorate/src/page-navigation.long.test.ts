@@ -5,7 +5,7 @@ import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { putKey } from './kv/keys.test-support.ts'
 import { pageSuite } from './page.test-support.ts'
-import { patience } from './program.test-support.ts'
+import { timeouts } from './program.test-support.ts'
 
 const { suite, test } = pageSuite('navigation on the web page')
 
@@ -67,7 +67,7 @@ test('a store with 20,000 keys shows all its folders, and a search finds any key
   group,
   show,
 }) => {
-  await using client = new StoreClient({ urls: [group.url(1)], ...patience })
+  await using client = new StoreClient({ urls: [group.url(1)], ...timeouts })
   for (const folder of ['events', 'pods'])
     await client.putAll(
       Array.from({ length: 10_000 }, (_, place) => ({ key: `/registry/${folder}/${place}`, value: '' })),

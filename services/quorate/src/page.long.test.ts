@@ -8,7 +8,7 @@ import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { putKey } from './kv/keys.test-support.ts'
 import { type PageContext, pageSuite } from './page.test-support.ts'
-import { patience } from './program.test-support.ts'
+import { timeouts } from './program.test-support.ts'
 import { service } from './serve.ts'
 
 const { suite, test } = pageSuite('the web page')
@@ -39,7 +39,7 @@ const put = (
 ): Promise<unknown> => putKey(group.node(2).replica.part('store'), key, value, ttlMs)
 
 async function get({ group }: PageContext, key: string): Promise<string | Uint8Array | null> {
-  await using client = new StoreClient({ urls: [group.url(1)], ...patience })
+  await using client = new StoreClient({ urls: [group.url(1)], ...timeouts })
   const found = await client.get(key)
   return found && decodeValue(found)
 }
@@ -139,7 +139,7 @@ test('a holder is named by its program and host, and the tile of the locks count
   group,
   show,
 }) => {
-  await using client = new LockClient({ urls: [group.url(1)], ...patience })
+  await using client = new LockClient({ urls: [group.url(1)], ...timeouts })
   await using session = await client.openSession({ ttlMs: 300_000 })
   await session.acquire('named')
   const page = await show('overview')
@@ -403,9 +403,9 @@ test('older entries that arrive after the filter has changed are left out', asyn
   const late = await asked
   await page.getByPlaceholder('Filter').fill('needle')
   await waitUntil(async () => (await rows.count()) === 1)
-  const answered = page.waitForResponse(/limit=200.*before=/)
+  const responded = page.waitForResponse(/limit=200.*before=/)
   await late.continue()
-  await (await answered).finished()
+  await (await responded).finished()
   await page.evaluate('new Promise((resolve) => setTimeout(resolve, 100))')
   is(await rows.count(), 1)
 })

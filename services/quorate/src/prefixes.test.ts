@@ -106,10 +106,10 @@ test('one identity cannot take all handlers of a node', async () => {
     send(person, 'POST', '/watches/jobs/attempts', {
       handlers: Array.from({ length: count }, (_, at) => `app/${name}${at}`),
     })
-  const answers = [await offer('twin', 'a', 50), await offer('twin', 'b', 1), await offer('root', 'b', 51)]
-  await Promise.all(answers.map(({ body }) => body?.cancel()))
+  const responses = [await offer('twin', 'a', 50), await offer('twin', 'b', 1), await offer('root', 'b', 51)]
+  await Promise.all(responses.map(({ body }) => body?.cancel()))
   equal(
-    answers.map(({ status }) => status),
+    responses.map(({ status }) => status),
     [200, 503, 200],
   )
 })

@@ -8,7 +8,7 @@ import { run } from './program.ts'
 import { type Services, service } from './serve.ts'
 
 /** Options of a client that gives up only if a request hangs, and not because the host is slow. */
-export const patience = { answerMs: 60_000, deadlineMs: 60_000 }
+export const timeouts = { responseTimeoutMs: 60_000, deadlineMs: 60_000 }
 
 export type Nodes = DevGroup<Services>
 

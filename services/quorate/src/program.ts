@@ -1,7 +1,7 @@
 // The CLI `quorate`. Its commands are in their own files and folders.
 
 import { constants } from 'node:os'
-import { type AnyCommand, createProgram, runProgram } from '@quorate/server/command-line'
+import { type AnyCommand, createCli, runCli } from '@quorate/server/command-line'
 import { accessCommands, addConventions, statusCommand } from '@quorate/server/commands'
 import { shellOf } from './access.ts'
 import { completionCommands } from './completion.ts'
@@ -26,53 +26,53 @@ Exit codes:
   1        failure
   2        wrong arguments
   3        the key, job or identity does not exist, or nobody holds the lock
-  4        the key does not meet --if-version or --if-absent, or the job exists already
+  4        the key does not meet --if-revision or --if-absent, or the job exists already
   128 + N  signal N killed the process`
 
 /** Returns the tree of commands. `serve`, `doctor`, `cluster` and `job` are complete only if `args` names them. */
 export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {
-  const program = createProgram(
-    'quorate',
-    'Jobs, locks, elections and settings on a Corosync cluster.',
-  ).addHelpText('after', notes)
+  const cli = createCli('quorate', 'Jobs, locks, elections and settings on a Corosync cluster.').addHelpText(
+    'after',
+    notes,
+  )
   // Load these commands only if they are needed. Loading them takes longer than running most other commands.
-  if (args.includes('serve')) program.addCommand((await import('./serve.ts')).serve)
-  else program.command('serve').description('run a node of the service')
-  statusCommand(program, shellOf(io))
-  eventsCommand(program, io)
-  if (args.includes('doctor')) (await import('./doctor/command.ts')).doctorCommand(program, io)
+  if (args.includes('serve')) cli.addCommand((await import('./serve.ts')).serve)
+  else cli.command('serve').description('run a node of the service')
+  statusCommand(cli, shellOf(io))
+  eventsCommand(cli, io)
+  if (args.includes('doctor')) (await import('./doctor/command.ts')).doctorCommand(cli, io)
   else
-    program
+    cli
       .command('doctor')
       .description('check Corosync, the service, the clock, /dev/shm and the disk of this host')
-  if (args.includes('cluster')) (await import('./cluster/commands.ts')).clusterCommands(program, io)
-  else program.command('cluster').description('create a cluster, and add and remove its hosts')
-  membersCommands(program, io)
-  nodeCommands(program, io)
-  lockCommands(program, io)
-  kvCommands(program, io)
-  if (args.includes('job')) (await import('./job/commands.ts')).jobCommands(program, io)
-  else program.command('job').description('schedule commands, and see how they ran')
-  accessCommands(program, shellOf(io))
-  completionCommands(program, io)
-  fencedCommand(program, io)
-  forceCommand(program, io)
-  backupCommand(program, io)
-  program.commandsGroup('Commands for the storage of a stopped node:')
-  storageCommands(program, io)
-  program.commandsGroup('Commands:')
-  addConventions(program, version)
-  addExamples(program)
-  return program
+  if (args.includes('cluster')) (await import('./cluster/commands.ts')).clusterCommands(cli, io)
+  else cli.command('cluster').description('create a cluster, and add and remove its hosts')
+  membersCommands(cli, io)
+  nodeCommands(cli, io)
+  lockCommands(cli, io)
+  kvCommands(cli, io)
+  if (args.includes('job')) (await import('./job/commands.ts')).jobCommands(cli, io)
+  else cli.command('job').description('schedule commands, and see how they ran')
+  accessCommands(cli, shellOf(io))
+  completionCommands(cli, io)
+  fencedCommand(cli, io)
+  forceCommand(cli, io)
+  backupCommand(cli, io)
+  cli.commandsGroup('Commands for the storage of a stopped node:')
+  storageCommands(cli, io)
+  cli.commandsGroup('Commands:')
+  addConventions(cli, version)
+  addExamples(cli)
+  return cli
 }
 
 /** Runs the CLI. Returns its exit code. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
-  const program = await createQuorate(args, io)
+  const cli = await createQuorate(args, io)
   try {
     // `serve` ignores `io.signal`. If a signal arrived while `serve` was being loaded, the node must not start.
     io.signal.throwIfAborted()
-    return await runProgram(program, args, {
+    return await runCli(cli, args, {
       // Ignore errors: main.ts reports output that cannot be written.
       out: (text) => void io.out(text.trimEnd()).catch(() => undefined),
       err: (text) => io.problem(text.trimEnd()),

@@ -24,28 +24,28 @@ export const hasServiceUnit = (): boolean => readUnit() !== null
 
 export const unresponsive = {
   message: 'The service runs, but does not respond',
-  remedy: 'See "journalctl --unit=quorate"',
+  hint: 'See "journalctl --unit=quorate"',
 }
 
 /** Call this if the service does not respond. Returns `null` if the host has no unit, or systemd sees no problem. */
-export function findServiceProblem(): { readonly message: string; readonly remedy: string } | null {
+export function findServiceProblem(): { readonly message: string; readonly hint: string } | null {
   const { ActiveState: state = 'active', SubState: step, NRestarts: restarts } = readUnit() ?? {}
   const log = 'see "journalctl --unit=quorate"'
   if (state === 'active') return null
   if (!existsSync(hostPaths.key))
     return {
       message: 'The service does not run, because this host is not part of a cluster',
-      remedy: 'Run "quorate cluster init" on the first host, and "quorate cluster join" on the others',
+      hint: 'Run "quorate cluster init" on the first host, and "quorate cluster join" on the others',
     }
   if (ask('systemctl', 'is-active', 'corosync') !== 'active')
     return {
       message: 'The service does not run, because Corosync is stopped on this host',
-      remedy: 'Run "systemctl start corosync", or "pcs cluster start". The service starts with it',
+      hint: 'Run "systemctl start corosync", or "pcs cluster start". The service starts with it',
     }
   if (state === 'inactive' || state === 'deactivating')
-    return { message: 'The service is stopped on this host', remedy: 'Run "systemctl start quorate"' }
+    return { message: 'The service is stopped on this host', hint: 'Run "systemctl start quorate"' }
   if (step === 'start' && restarts === '0')
-    return { message: 'The service is still starting on this host', remedy: `Wait, or ${log}` }
+    return { message: 'The service is still starting on this host', hint: `Wait, or ${log}` }
   const error = ask(
     'journalctl',
     `--unit=${unit}`,
@@ -58,6 +58,6 @@ export function findServiceProblem(): { readonly message: string; readonly remed
   )
   return {
     message: plain(`The service keeps failing on this host${error && `: ${error.replace(/\.$/, '')}`}`),
-    remedy: `For details, ${log}`,
+    hint: `For details, ${log}`,
   }
 }

@@ -1,6 +1,6 @@
 // The client of the commands that concern the whole group.
 
-import type { ClientOptions, DrainAnswer, Status, VotersAnswer } from '@quorate/client'
+import type { ClientOptions, DrainResponse, Status, VotersResponse } from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
 
 /** The body of POST /voters. */
@@ -26,13 +26,13 @@ export class GroupClient {
   }
 
   /** `PUT` drains a node, `DELETE` resumes it, and `GET` changes nothing. */
-  async drain(method: 'GET' | 'PUT' | 'DELETE', nodeid: string): Promise<DrainAnswer> {
+  async drain(method: 'GET' | 'PUT' | 'DELETE', nodeid: string): Promise<DrainResponse> {
     return resultOf(await this.nodes.ask(() => ({ method, path: `/drains/${nodeid}` })))
   }
 
-  async changeVoters(body: VotersRequest): Promise<VotersAnswer> {
+  async changeVoters(body: VotersRequest): Promise<VotersResponse> {
     return resultOf(
-      await this.nodes.ask(() => ({ method: 'POST', path: '/voters', body, answerMs: changeMs })),
+      await this.nodes.ask(() => ({ method: 'POST', path: '/voters', body, responseTimeoutMs: changeMs })),
     )
   }
 

@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { ProgramError, plain } from '@quorate/server/command-line'
+import { CliError, plain } from '@quorate/server/command-line'
 import type { Io } from './io.ts'
 
 export const describeFile = (file: string): string => (file === '-' ? 'The standard input' : file)
@@ -14,9 +14,9 @@ export async function readFileOrInput(file: string, io: Io): Promise<Uint8Array>
     return await (file === '-' ? io.input() : readFile(file))
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'EISDIR') throw new ProgramError(1, `${resolve(file)} is a directory. Name a file`)
+    if (code === 'EISDIR') throw new CliError(1, `${resolve(file)} is a directory. Name a file`)
     if (code !== 'ENOENT') throw error
-    throw new ProgramError(1, `There is no file ${resolve(file)}`)
+    throw new CliError(1, `There is no file ${resolve(file)}`)
   }
 }
 

@@ -8,7 +8,7 @@ import { type OpenNode, openNode, type Service } from '@quorate/server'
 import { store, storeService } from '@quorate/store'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
-import { patience } from './program.test-support.ts'
+import { timeouts } from './program.test-support.ts'
 
 const nodeids = [1, 2, 3]
 
@@ -39,7 +39,7 @@ test('a group gets a new service while clients use the old one', async () => {
     })
   const nodes: OpenNode<Machine>[] = await Promise.all(nodeids.map((nodeid) => open(oldService, nodeid)))
   const urls = await Promise.all(nodes.map((node) => node.listen(0)))
-  await using client = new LockClient({ urls, ...patience })
+  await using client = new LockClient({ urls, ...timeouts })
   await using session = await client.openSession({ ttlMs: 60_000 })
   await using held = await session.acquire('held')
   let isOver = false
@@ -56,8 +56,8 @@ test('a group gets a new service while clients use the old one', async () => {
   const works = work()
 
   const putAt = async (url: string): Promise<readonly [number, string]> => {
-    const answer = await fetch(`${url}/keys/a`, { method: 'PUT', body: 'x' })
-    return [answer.status, await answer.text()]
+    const response = await fetch(`${url}/keys/a`, { method: 'PUT', body: 'x' })
+    return [response.status, await response.text()]
   }
   for (const [place, node] of nodes.entries()) {
     await node.close()
@@ -68,15 +68,15 @@ test('a group gets a new service while clients use the old one', async () => {
     if (place === 2) break
     const [status, text] = await putAt(urls[place] as string)
     is(status, 503)
-    match(text, /"VersionTooOld".*does not run this part yet/)
+    match(text, /"version-too-old".*does not run this part yet/)
   }
-  await using settings = new StoreClient({ urls, ...patience })
+  await using settings = new StoreClient({ urls, ...timeouts })
   is(await settings.put('a', 'x'), 2)
   isOver = true
   is((await works) > held.token, true)
   is(held.signal.aborted, false)
   equal(
-    (await client.look('held')).holders.map(({ token }) => token),
+    (await client.get('held')).holders.map(({ token }) => token),
     [held.token],
   )
   await session.close()

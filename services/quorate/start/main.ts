@@ -1,7 +1,7 @@
 // `npm start` runs the playground: three nodes with all services, a sample load and a guided tour, until Ctrl-C.
 
 import { interruption } from '@quorate/server'
-import { createProgram, main, ProgramError, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { CliError, createCli, main, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { openLog, openMemoryStage, Playground, type Stage, servePlayground } from '@quorate/server/playground'
 import { clusterUnavailable } from '@quorate/testkit'
 import { examples, service } from '../src/serve.ts'
@@ -30,15 +30,13 @@ async function printTour(stage: Stage, isJson: boolean, signal: AbortSignal): Pr
       )
     }
   } catch (error) {
-    throw signal.aborted
-      ? new ProgramError(interruptedCode, 'Interrupted before the end of the tour.')
-      : error
+    throw signal.aborted ? new CliError(interruptedCode, 'Interrupted before the end of the tour.') : error
   } finally {
     await playground.close()
   }
 }
 
-const program = createProgram(
+const cli = createCli(
   'npm start --',
   'Runs a playground until Ctrl-C: three nodes with all services in one process, and a web page to crash them.',
 )
@@ -83,4 +81,4 @@ const program = createProgram(
       })
   })
 
-await main(program)
+await main(cli)

@@ -55,7 +55,7 @@ export async function runSampleLoad(
 }
 
 async function print(client: LockClient, name: string, signal: AbortSignal): Promise<void> {
-  await using session = await client.openSession({ program: name })
+  await using session = await client.openSession({ application: name })
   while (!signal.aborted) {
     await using lock = await session.acquire('printer', { signal })
     await pause(4_000, AbortSignal.any([signal, lock.signal]))

@@ -19,7 +19,7 @@ const test = suite<Context>('client')
 test.before.each(async (context) => {
   const { group } = Object.assign(context, await openNodes())
   const urls = [1, 2, 3].map((nodeid) => group.url(nodeid))
-  context.client = new StoreClient({ urls, answerMs: 60_000, deadlineMs: 60_000 })
+  context.client = new StoreClient({ urls, responseTimeoutMs: 60_000, deadlineMs: 60_000 })
 })
 test.after.each(async ({ client, group }) => {
   await client.close()
@@ -44,15 +44,15 @@ async function readNews(watch: AsyncGenerator<KeyChange>): Promise<string[]> {
   for (;;) {
     const change: KeyChange = (await watch.next()).value
     if (change.type === 'current') return lines
-    lines.push(`${change.version} ${change.key} ${change.type === 'put' ? change.value : 'deleted'}`)
+    lines.push(`${change.revision} ${change.key} ${change.type === 'put' ? change.value : 'deleted'}`)
   }
 }
 
 test('a key is put, read, listed and deleted', async ({ client }) => {
   is(await client.get('a/b ?'), null)
-  const version = await client.put('a/b ?', 'é')
+  const revision = await client.put('a/b ?', 'é')
   await client.put('b', 'x', { ttlMs: 600_000 })
-  const entry = { key: 'a/b ?', value: 'é', version, expiresAtMs: null }
+  const entry = { key: 'a/b ?', value: 'é', revision, expiresAtMs: null }
   equal([await client.get('a/b ?'), await collect(client.list('a/'))], [entry, [entry]])
   ok(((await client.get('b'))?.expiresAtMs ?? 0) > 0)
   equal([await client.delete('b'), await client.delete('b')], [true, false])
@@ -61,7 +61,7 @@ test('a key is put, read, listed and deleted', async ({ client }) => {
 test('a stale read succeeds on a node without a majority', async ({ client, group, visitor }) => {
   await client.put('a', 'old')
   await client.get('a')
-  await using alone = new StoreClient({ urls: [group.url(1)], answerMs: 60_000, deadlineMs: 60_000 })
+  await using alone = new StoreClient({ urls: [group.url(1)], responseTimeoutMs: 60_000, deadlineMs: 60_000 })
   group.network.partition([[1], [2, 3]])
   await visitor.untilUnhealthy(1)
   await visitor.untilHealthy([2, 3])
@@ -85,11 +85,11 @@ test('a stale read never shares a batch', async () => {
 })
 
 test('a change is refused if its condition does not hold', async ({ client }) => {
-  const version = await client.put('a', 'x', { condition: 'absent' })
-  is(await codeOf(client.put('a', 'y', { condition: 'absent' })), 'version-mismatch')
-  is(await codeOf(client.put('b', 'y', { condition: 'present' })), 'version-mismatch')
-  await client.put('a', 'y', { condition: version })
-  is(await codeOf(client.delete('a', { condition: version })), 'version-mismatch')
+  const revision = await client.put('a', 'x', { condition: 'absent' })
+  is(await codeOf(client.put('a', 'y', { condition: 'absent' })), 'revision-mismatch')
+  is(await codeOf(client.put('b', 'y', { condition: 'present' })), 'revision-mismatch')
+  await client.put('a', 'y', { condition: revision })
+  is(await codeOf(client.delete('a', { condition: revision })), 'revision-mismatch')
 })
 
 test('all pages of a list show one revision, and keys that are not UTF-8 stay apart', async ({ client }) => {
@@ -123,8 +123,8 @@ test('the history of a key has each change, over several pages, until it is comp
   await client.put('a/b', '')
   const changes = await collect(client.history('a/b'))
   equal(
-    changes.map(({ version, value, encoding, created }) => [
-      version,
+    changes.map(({ revision, value, encoding, created }) => [
+      revision,
       value && decodeValue({ value, encoding }),
       created,
     ]),
@@ -179,7 +179,7 @@ test('a watch starts over after a compaction, and reports what was deleted meanw
 })
 
 test('a watch reports a transaction once, even if a stream ends in the middle of it', async () => {
-  const put = (key: string, version: number): KeyChange => ({ type: 'put', key, value: 'x', version })
+  const put = (key: string, revision: number): KeyChange => ({ type: 'put', key, value: 'x', revision })
   const item = (...changes: KeyChange[]): string => `event: item\ndata: ${JSON.stringify(changes)}\n\n`
   const last = item(put('b', 3), put('c', 3), { type: 'current', revision: 3 })
   const streams: Record<string, string> = {
@@ -203,14 +203,14 @@ test('a call fails with `unavailable` if no node answers', async ({ group }) => 
   is(await codeOf(client.put('a', 'x')), 'unavailable')
 })
 
-for (const [status, answer] of [
+for (const [status, result] of [
   [200, '<html>'],
   [404, '{"error":"Not Found"}'],
   [409, '{"error":"Conflict"}'],
   [409, '<html>'],
 ] as const)
-  test(`the answer ${status} ${answer} does not come from the service, and is an error`, async () => {
-    await using site = createServer((_, response) => response.writeHead(status).end(answer)).listen(
+  test(`the answer ${status} ${result} does not come from the service, and is an error`, async () => {
+    await using site = createServer((_, response) => response.writeHead(status).end(result)).listen(
       0,
       '127.0.0.1',
     )
@@ -218,7 +218,7 @@ for (const [status, answer] of [
     await using client = new StoreClient({
       urls: [`http://127.0.0.1:${(site.address() as AddressInfo).port}`],
     })
-    is(await codeOf(client.get('a')), 'unexpected-answer')
+    is(await codeOf(client.get('a')), 'unexpected-response')
   })
 
 test.run()

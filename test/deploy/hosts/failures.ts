@@ -53,7 +53,7 @@ test('a service whose corosync is down keeps trying, and joins when corosync is 
   is(await greeting(2), 'hello')
 })
 
-test('/healthz fails with `no-answer` until corosync has excluded a dead host, and commands wait', async () => {
+test('/healthz fails with `no-response` until corosync has excluded a dead host, and commands wait', async () => {
   await host(3).powerOff()
   const put = host(2).exec('quorate kv put app/meanwhile 1')
   const seen: string[] = []
@@ -62,7 +62,7 @@ test('/healthz fails with `no-answer` until corosync has excluded a dead host, a
     return seen.length > 1 && seen.at(-1) === 'ok'
   })
   // On a busy host, corosync may have excluded host 3 before the first check.
-  if (seen[0] !== 'ok') is(seen[0], 'no-answer')
+  if (seen[0] !== 'ok') is(seen[0], 'no-response')
   is((await put).code, 0, (await put).stderr)
 })
 

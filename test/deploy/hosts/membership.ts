@@ -90,13 +90,13 @@ test('a host that was removed while it was off can join again at once', async ()
 test('`init` and `join` refuse a host with another configuration, other data, or another cluster', async () => {
   await untilLeft(4)
   const command = await invite(1)
-  for (const [path, refusal] of [
+  for (const [path, rejection] of [
     ['/etc/corosync/corosync.conf', /was not written by/],
     ['/etc/corosync/authkey', /key of another cluster/],
     ['/var/lib/quorate/storage', /data of another group/],
   ] as const) {
     host(4).write(path, 'mine')
-    for (const each of [command, 'quorate cluster init']) match((await host(4).exec(each)).stderr, refusal)
+    for (const each of [command, 'quorate cluster init']) match((await host(4).exec(each)).stderr, rejection)
     is(await host(4).run(`cat ${path}; rm ${path}`), 'mine')
   }
   match((await host(4).exec('quorate cluster init')).stderr, /--address.*10\.0\.0\.4, 10\.0\.1\.4/)

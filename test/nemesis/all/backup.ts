@@ -7,7 +7,7 @@ import { stateAtEnd } from '@quorate/core/tools'
 import { openBackup, writeBackup } from '@quorate/storage'
 import { readKey } from '@quorate/store'
 import type { Services } from 'quorate'
-import type { Answer, KeyValue } from '../store/model.ts'
+import type { KeyValue, StoreResponse } from '../store/model.ts'
 
 /** @throws {ServiceError} the node does not deliver the whole backup */
 export async function takeBackup(url: string, file: string): Promise<void> {
@@ -20,7 +20,7 @@ export async function takeBackup(url: string, file: string): Promise<void> {
  *
  * @throws {QuorateError} the backup is damaged
  */
-export async function readBackup(file: string): Promise<Answer> {
+export async function readBackup(file: string): Promise<StoreResponse> {
   // The other workloads do not need the whole server.
   const { service } = await import('quorate')
   const backup = await openBackup(file)

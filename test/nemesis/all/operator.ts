@@ -1,7 +1,7 @@
 // An operator who works on the group during the faults: backups, drains, restarts and changes of the voters.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type DrainAnswer, ServiceError, type VotersAnswer } from '@quorate/client'
+import { type DrainResponse, ServiceError, type VotersResponse } from '@quorate/client'
 import { Nodes, resultOf } from '@quorate/client/base'
 import { instantMs, type Journal, type Nemesis, Random } from '@quorate/testkit'
 import type { ServiceProcess } from '../../support/service-process.ts'
@@ -88,14 +88,14 @@ export class Operator {
       client: `backup from node ${node}`,
       request: { type: 'range', prefix: root },
       invokedAt: times.invokedAt,
-      outcome: { answer: await readBackup(backupFile), returnedAt: times.returnedAt },
+      outcome: { response: await readBackup(backupFile), returnedAt: times.returnedAt },
     })
   }
 
   async #drain(node: number, url: string, lastsMs: number): Promise<void> {
     const { nemesis } = this.#options
     const send = (method: 'PUT' | 'GET' | 'DELETE') =>
-      request<DrainAnswer>(url, { method, path: `/drains/${node}` })
+      request<DrainResponse>(url, { method, path: `/drains/${node}` })
     await nemesis.ask(`node ${node} to begin its drain`, () => send('PUT'))
     await nemesis.ask(`node ${node} to be drained`, async () => {
       const { drain } = await send('GET')
@@ -118,12 +118,12 @@ export class Operator {
   async #changeVoters(node: number, url: string, lastsMs: number): Promise<void> {
     const change = (how: 'add' | 'remove') =>
       this.#options.nemesis.ask(`the group to ${how} the voter ${node}`, async () => {
-        const answer = await request<VotersAnswer>(url, {
+        const response = await request<VotersResponse>(url, {
           method: 'POST',
           path: '/voters',
           body: { [how]: [node] },
         })
-        if (!answer.isDone) throw new Error(`The change is ${JSON.stringify(answer)}`)
+        if (!response.isDone) throw new Error(`The change is ${JSON.stringify(response)}`)
         return true
       })
     await change('remove')
@@ -135,10 +135,10 @@ export class Operator {
 type Request = ReturnType<Parameters<Nodes['ask']>[0]>
 
 /** A node gives up a request by itself before this time, in ms. So no request of a finished step is left in it. */
-const answerMs = 30_000
+const responseTimeoutMs = 30_000
 
-async function request<Answer>(url: string, sent: Request): Promise<Answer> {
-  const nodes = new Nodes([url], { answerMs, deadlineMs: 1 })
+async function request<Result>(url: string, sent: Request): Promise<Result> {
+  const nodes = new Nodes([url], { responseTimeoutMs, deadlineMs: 1 })
   try {
     return resultOf(await nodes.ask(() => sent))
   } finally {

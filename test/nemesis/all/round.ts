@@ -7,7 +7,7 @@ import { LockWorkload, locks } from '../locks/workload.ts'
 import { StoreWorkload } from '../store/workload.ts'
 import type { Setting, WorkloadKind } from '../workload.ts'
 
-export type RoundFigures = Readonly<Record<'answered' | 'events' | 'grants' | 'attempts', number>>
+export type RoundFigures = Readonly<Record<'responded' | 'events' | 'grants' | 'attempts', number>>
 
 /** The store's clients pause ten times as long as when they are alone, which leaves processor time for the others. */
 const pauseMsMax = 500
@@ -61,10 +61,10 @@ export class Round implements Workload<RoundFigures> {
   }
 
   findings(): Findings<RoundFigures> {
-    const { answered, events } = this.parts.store.findings().figures
-    const { figures, faults = {} } = this.parts.locks.findings()
-    const { attempts } = this.parts.jobs.findings().figures
-    return { figures: { answered, events, grants: figures.grants, attempts }, summary: {}, faults }
+    const { responded, events } = this.parts.store.findings().stats
+    const { stats, faults = {} } = this.parts.locks.findings()
+    const { attempts } = this.parts.jobs.findings().stats
+    return { stats: { responded, events, grants: stats.grants, attempts }, summary: {}, faults }
   }
 
   evidence(): Record<string, string> {

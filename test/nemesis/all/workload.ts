@@ -17,7 +17,7 @@ import { parseReport, probeVariable } from './probe.ts'
 import { measureFolder, Resources, steadyNode } from './resources.ts'
 import { findFault, Round, type RoundFigures } from './round.ts'
 
-export interface AllFigures extends RoundFigures {
+export interface AllStats extends RoundFigures {
   readonly rounds: number
   /** Growth of the steady node's heap after 30 minutes; `null` if the run was too short. */
   readonly heapMbPerMinute: number | null
@@ -59,7 +59,7 @@ const addCounts = <Some extends Counts>(before: Counts, added: Some): Some =>
     ...Object.fromEntries(Object.entries(added).map(([name, count]) => [name, count + (before[name] ?? 0)])),
   }) as Some
 
-class AllWorkload implements Workload<AllFigures> {
+class AllWorkload implements Workload<AllStats> {
   readonly nemesis: Nemesis<ServiceProcess>
   readonly #setting: Setting
   readonly #sockets: readonly string[]
@@ -70,7 +70,7 @@ class AllWorkload implements Workload<AllFigures> {
   #rounds = 0
   #roundEndMs = 0
   /** Sums of the rounds that have ended. */
-  #figures: RoundFigures = { answered: 0, events: 0, grants: 0, attempts: 0 }
+  #stats: RoundFigures = { responded: 0, events: 0, grants: 0, attempts: 0 }
   #faults: Counts = {}
   #plot = ''
 
@@ -129,12 +129,12 @@ class AllWorkload implements Workload<AllFigures> {
     await this.#round?.close()
   }
 
-  findings(): Findings<AllFigures> {
-    const { figures, faults } = this.#sum()
-    const { answered, events, grants, attempts } = figures
-    const work = `${answered} requests, ${events} events, ${grants} locks, ${attempts} attempts of jobs`
+  findings(): Findings<AllStats> {
+    const { stats, faults } = this.#sum()
+    const { responded, events, grants, attempts } = stats
+    const work = `${responded} requests, ${events} events, ${grants} locks, ${attempts} attempts of jobs`
     return {
-      figures: { ...figures, rounds: this.#rounds, heapMbPerMinute: this.#resources.heapMbPerMinute },
+      stats: { ...stats, rounds: this.#rounds, heapMbPerMinute: this.#resources.heapMbPerMinute },
       summary: {
         [`Round ${this.#rounds}`]: `${work} so far. Node ${steadyNode}: ${this.#resources.latest}`,
         'Heap growth': this.#resources.judge(this.#setting.journal.nowMs).text,
@@ -151,9 +151,9 @@ class AllWorkload implements Workload<AllFigures> {
     }
   }
 
-  #sum(): { figures: RoundFigures; faults: Counts } {
-    const { figures = {}, faults = {} } = this.#round?.findings() ?? {}
-    return { figures: addCounts(figures, this.#figures), faults: addCounts(faults, this.#faults) }
+  #sum(): { stats: RoundFigures; faults: Counts } {
+    const { stats = {}, faults = {} } = this.#round?.findings() ?? {}
+    return { stats: addCounts(stats, this.#stats), faults: addCounts(faults, this.#faults) }
   }
 
   #startService(node: ClusterNode): ServiceProcess {
@@ -192,7 +192,7 @@ class AllWorkload implements Workload<AllFigures> {
     await round.judge()
     if (!journal.isFine) return
     await round.close()
-    ;({ figures: this.#figures, faults: this.#faults } = this.#sum())
+    ;({ stats: this.#stats, faults: this.#faults } = this.#sum())
     this.#round = null
     await this.#beginRound()
   }

@@ -25,14 +25,14 @@ import { judge, judgeTimes, type PlannedJob, type Suspension, setBackMs } from '
  * therefore report violations.
  */
 const seededFaults = {
-  'deaf-performers': (spec: JobSpec): JobSpec => ({ ...spec, command: withoutLease(`${spec.command}`) }),
+  'deaf-workers': (spec: JobSpec): JobSpec => ({ ...spec, command: withoutLease(`${spec.command}`) }),
   'repeated-runs': (spec: JobSpec): JobSpec => ({ ...spec, whenLost: 'retry' }),
   'skipped-runs': (spec: JobSpec): JobSpec => ({ ...spec, missed: 'skip' }),
 } as const
 
 type SeededFault = keyof typeof seededFaults
 
-export interface JobFigures {
+export interface JobStats {
   /** Number of runs in the history, by status. */
   readonly runs: Readonly<Record<string, number>>
   readonly attempts: number
@@ -58,7 +58,7 @@ const punctualMs = 2000
 /** Interval of the small clock changes during the faults: back by `setBackMs`, forward again, and so on. */
 const turnEveryMs = 15_000
 
-export class JobWorkload implements Workload<JobFigures> {
+export class JobWorkload implements Workload<JobStats> {
   readonly nemesis: Nemesis<ControlledProcess>
   /** One client for each node. */
   protected readonly clients: readonly JobClient[]
@@ -106,13 +106,13 @@ export class JobWorkload implements Workload<JobFigures> {
     for (const client of this.clients) await client.close()
   }
 
-  findings(): Findings<JobFigures> {
+  findings(): Findings<JobStats> {
     const runs: Record<string, number> = {}
     for (const { status } of this.#history) runs[status] = (runs[status] ?? 0) + 1
     const attempts = this.#attempts
     const overlaps = attempts.filter(({ overlapsNext }) => overlapsNext).length
     return {
-      figures: { runs, attempts: attempts.length, overlaps },
+      stats: { runs, attempts: attempts.length, overlaps },
       summary: {
         Attempts: `${attempts.length}; ${overlaps} of them went on after the next attempt had begun`,
         Runs: listCounts(runs),
@@ -260,7 +260,7 @@ class WithWrongClocks extends JobWorkload {
     await super.close()
   }
 
-  override findings(): Findings<JobFigures> {
+  override findings(): Findings<JobStats> {
     const findings = super.findings()
     const summary = { ...findings.summary, Reads: `${this.#reads.count} checked` }
     return { ...findings, summary, faults: { 'suspend-host': this.suspensions.length } }

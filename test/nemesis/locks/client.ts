@@ -27,7 +27,7 @@ const sliceMs = 15_000
 const locksAt = (atMs: number): string[] => names.map((name) => `${Math.floor(atMs / sliceMs)}/${name}`)
 
 const { name, seed, urls, isDeaf } = JSON.parse(process.argv[2] ?? '') as ClientSettings
-const client = new LockClient({ urls, answerMs: 500 })
+const client = new LockClient({ urls, responseTimeoutMs: 500 })
 let isResting = false
 let operations = 0
 const draw = new Random(seed)

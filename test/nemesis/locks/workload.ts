@@ -21,7 +21,7 @@ const seededFaults = ['unfenced-resource', 'deaf-clients', 'short-sessions'] as 
 
 type SeededFault = (typeof seededFaults)[number]
 
-export interface LockFigures {
+export interface LockStats {
   readonly grants: number
   readonly accesses: number
   /** Number of refused accesses, by clients that had lost their lock without knowing it. */
@@ -39,7 +39,7 @@ const longFaultMs = 18_000
 /** A single fault comes first, and again after this many episodes. */
 const singleFaultEvery = 10
 
-export class LockWorkload implements Workload<LockFigures> {
+export class LockWorkload implements Workload<LockStats> {
   readonly nemesis: Nemesis<ControlledProcess>
   readonly #setting: Setting<SeededFault>
   readonly #history = new History()
@@ -92,10 +92,10 @@ export class LockWorkload implements Workload<LockFigures> {
     for (const client of await this.#troublemaker.end()) await client.kill()
   }
 
-  findings(): Findings<LockFigures> {
+  findings(): Findings<LockStats> {
     const [{ grants }, { accesses, refused }] = [this.#history, this.#resource]
     return {
-      figures: { grants, accesses: accesses.length, refused },
+      stats: { grants, accesses: accesses.length, refused },
       summary: {
         Locks: `${grants} granted`,
         Resource: `${accesses.length} accesses, ${refused} of them refused: their clients had lost the lock`,
@@ -176,7 +176,7 @@ class WithBystanders extends LockWorkload {
     await super.close()
   }
 
-  override findings(): Findings<LockFigures> {
+  override findings(): Findings<LockStats> {
     const findings = super.findings()
     return { ...findings, summary: { ...findings.summary, Reads: `${this.#reads.count} checked` } }
   }

@@ -61,8 +61,8 @@ export class Clients {
       const process = replica(node)
       const works = process.alive && !this.#resting.includes(node)
       const asked = works ? Array.from({ length: count }, () => this.#draw(random, seen)) : []
-      const answers = asked.map((input) => this.#perform(`${node}.${place}`, process, input, seen))
-      const isFine = works && (await Promise.all(answers)).every(Boolean)
+      const responses = asked.map((input) => this.#perform(`${node}.${place}`, process, input, seen))
+      const isFine = works && (await Promise.all(responses)).every(Boolean)
       await sleep(isFine ? random.below(pauseMsMax) : failedPauseMs)
     }
   }

@@ -5,28 +5,28 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { History, judge, type Recorded } from './history.ts'
 
-function answered(history: History, became: 'ok' | 'unapplied' | 'unknown', returnedAt: number): void {
+function onResponse(history: History, became: 'ok' | 'unapplied' | 'unknown', returnedAt: number): void {
   const recorded = history.begin({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 0 })
   history.end(recorded, { invokedAt: 0, returnedAt, became })
 }
 
 test('operations are counted by outcome, and those without an answer count as unknown', () => {
   const history = new History(0)
-  for (const became of ['ok', 'ok', 'unapplied', 'unknown'] as const) answered(history, became, 1)
+  for (const became of ['ok', 'ok', 'unapplied', 'unknown'] as const) onResponse(history, became, 1)
   history.begin({ client: '1.0', input: { type: 'read', key: '0/a' }, invokedAt: 2 })
   equal(history.counts, { ok: 2, failed: 1, unknown: 2 })
 })
 
 test('the longest time without a success can be at the beginning, between two answers, or at the end', () => {
   const history = new History(1000)
-  equal(history.standstill(1300), { beginMs: 0, lastsMs: 300 })
-  answered(history, 'ok', 1400)
-  answered(history, 'unknown', 1800)
-  answered(history, 'ok', 2000)
+  equal(history.longestStall(1300), { beginMs: 0, lastsMs: 300 })
+  onResponse(history, 'ok', 1400)
+  onResponse(history, 'unknown', 1800)
+  onResponse(history, 'ok', 2000)
   // This answer arrives late, because it comes from another process.
-  answered(history, 'ok', 1900)
-  equal(history.standstill(2100), { beginMs: 400, lastsMs: 500 })
-  equal(history.standstill(3000), { beginMs: 1000, lastsMs: 1000 })
+  onResponse(history, 'ok', 1900)
+  equal(history.longestStall(2100), { beginMs: 400, lastsMs: 500 })
+  equal(history.longestStall(3000), { beginMs: 1000, lastsMs: 1000 })
 })
 
 const write = (id: number): ClientInput => ({ type: 'write', key: '0/a', id })

@@ -28,7 +28,7 @@ export interface Recorded {
 export type OperationCounts = Readonly<Record<'ok' | 'failed' | 'unknown', number>>
 
 /** The longest time in which no operation succeeded on any node. */
-export interface Standstill {
+export interface Stall {
   readonly beginMs: number
   readonly lastsMs: number
 }
@@ -67,7 +67,7 @@ export class History {
   }
 
   /** Returns the longest standstill so far. Its `beginMs` counts from the beginning of the history. */
-  standstill(nowMs: number): Standstill {
+  longestStall(nowMs: number): Stall {
     const successes = this.operations.flatMap(({ outcome }) =>
       outcome?.became === 'ok' ? [outcome.returnedAt] : [],
     )

@@ -24,16 +24,16 @@ import {
   judge,
   type OperationCounts,
   type Recorded,
-  type Standstill,
+  type Stall,
 } from './history.ts'
 import { VoterChanges } from './voter-changes.ts'
 
-export interface RegisterFigures {
+export interface RegisterStats {
   readonly durable: boolean
   readonly operations: OperationCounts
   /** Number of confirmed changes of the voters. */
   readonly voterChanges: number
-  readonly standstill: Standstill
+  readonly longestStall: Stall
   /** Time in ms until all replicas had caught up in the end, or `null` if they did not. */
   readonly convergedMs: number | null
 }
@@ -74,7 +74,7 @@ const wholeEvery = 4
 
 const inSeconds = (ms: number): string => `${(ms / 1000).toFixed(2)} s`
 
-class RegisterWorkload implements Workload<RegisterFigures> {
+class RegisterWorkload implements Workload<RegisterStats> {
   readonly nemesis: Nemesis<ReplicaSlot>
   readonly #setting: Setting
   readonly #budget: KillBudget
@@ -152,21 +152,21 @@ class RegisterWorkload implements Workload<RegisterFigures> {
     await this.#clients?.stop()
   }
 
-  findings(): Findings<RegisterFigures> {
+  findings(): Findings<RegisterStats> {
     const operations = this.#history.counts
-    const standstill = this.#history.standstill(this.#final?.atMs ?? instantMs())
+    const longestStall = this.#history.longestStall(this.#final?.atMs ?? instantMs())
     const voterChanges = this.#changes?.done ?? 0
     const convergedMs = this.#calm?.convergedMs ?? null
     // The times of the journal begin earlier than the history.
-    const fromMs = this.#history.beginMs + standstill.beginMs - this.#setting.journal.beginMs
+    const fromMs = this.#history.beginMs + longestStall.beginMs - this.#setting.journal.beginMs
     return {
-      figures: { durable: this.#setting.hasStorage, operations, voterChanges, standstill, convergedMs },
+      stats: { durable: this.#setting.hasStorage, operations, voterChanges, longestStall, convergedMs },
       summary: {
         Operations: `${operations.ok} ok, ${operations.failed} failed, ${operations.unknown} unknown`,
         ...(this.#changes && {
           Voters: `${voterChanges} changes, ${this.#changes.failed} refused or unknown`,
         }),
-        'Longest pause': `${inSeconds(standstill.lastsMs)} without an answer, from ${inSeconds(fromMs)} on`,
+        'Longest pause': `${inSeconds(longestStall.lastsMs)} without an answer, from ${inSeconds(fromMs)} on`,
         Converged: convergedMs === null ? 'never' : `${inSeconds(convergedMs)} after the last fault`,
       },
     }
@@ -184,7 +184,7 @@ class RegisterWorkload implements Workload<RegisterFigures> {
     const { hasStorage, folder } = this.#setting
     return new ReplicaProcess(node, {
       program,
-      answerTimeoutMs: overallTimeoutMs,
+      responseTimeoutMs: overallTimeoutMs,
       settings: {
         group: 'nemesis',
         voters: this.#nodes,

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { instantMs, Random } from '@quorate/testkit'
 import { mixSeeds } from '@quorate/testkit/nemesis'
 import type { Connection, WatchCall } from './connection.ts'
-import type { Answer, Request } from './model.ts'
+import type { Request, StoreResponse } from './model.ts'
 import type { Recorded, RecordedWatch } from './verdict.ts'
 
 /** All keys have this prefix. */
@@ -71,14 +71,14 @@ export class Clients {
   }
 
   /** Sends a request, and records it. Returns `undefined` if there is no answer. */
-  async send(client: string, node: number, request: Request): Promise<Answer | undefined> {
+  async send(client: string, node: number, request: Request): Promise<StoreResponse | undefined> {
     const recorded: Recorded = { client, request, invokedAt: instantMs(), outcome: null }
     this.operations.push(recorded)
     try {
-      const answer = await this.#at(node).send(request)
-      recorded.outcome = { answer, returnedAt: instantMs() }
-      this.revision = Math.max(this.revision, answer.revision)
-      return answer
+      const response = await this.#at(node).send(request)
+      recorded.outcome = { response, returnedAt: instantMs() }
+      this.revision = Math.max(this.revision, response.revision)
+      return response
     } catch (error) {
       if (isOutage(error)) return undefined
       throw new Error(`Node ${node} has refused ${JSON.stringify(request)}: ${(error as Error).message}`)
@@ -90,13 +90,13 @@ export class Clients {
    * revision from which to resume, as etcd's client does.
    */
   async watch(
-    { name, prefix, from }: Omit<RecordedWatch, 'answers'>,
+    { name, prefix, from }: Omit<RecordedWatch, 'responses'>,
     node: number,
     lastsMs: number,
     isOver: (next: number) => boolean,
   ): Promise<number> {
-    const answers: RecordedWatch['answers'] = []
-    this.watches.push({ name: `${name} at node ${node}`, prefix, from, answers })
+    const responses: RecordedWatch['responses'] = []
+    this.watches.push({ name: `${name} at node ${node}`, prefix, from, responses })
     const call: WatchCall = this.#at(node).watch(prefix, from)
     const endMs = instantMs() + lastsMs
     let next = from
@@ -105,9 +105,12 @@ export class Clients {
       progressEveryMs,
     )
     try {
-      for await (const answer of call.answers()) {
-        answers.push(answer)
-        next = Math.max(next, 1 + (typeof answer === 'number' ? answer : (answer.at(-1)?.revision ?? 0)))
+      for await (const response of call.responses()) {
+        responses.push(response)
+        next = Math.max(
+          next,
+          1 + (typeof response === 'number' ? response : (response.at(-1)?.revision ?? 0)),
+        )
       }
     } catch (error) {
       if (!isOutage(error)) throw error
@@ -126,14 +129,14 @@ export class Clients {
     /** The `modRevision` of each key, as far as this client knows. */
     const seen = new Map<string, number>()
     while (!this.#stopping.signal.aborted) {
-      const answer = this.resting.includes(node)
+      const response = this.resting.includes(node)
         ? undefined
         : await this.send(client, node, this.#draw(random, seen))
-      if (answer?.hasChanged === false) {
+      if (response?.hasChanged === false) {
         seen.clear()
-        for (const { key, modRevision } of answer.keys) seen.set(key, modRevision)
+        for (const { key, modRevision } of response.keys) seen.set(key, modRevision)
       }
-      await sleep(answer === undefined ? failedPauseMs : random.below(this.#options.pauseMsMax))
+      await sleep(response === undefined ? failedPauseMs : random.below(this.#options.pauseMsMax))
     }
   }
 

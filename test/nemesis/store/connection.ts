@@ -2,7 +2,7 @@
 
 import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js'
 import { readEtcdProtocol } from '@quorate/store'
-import type { Answer, Event, KeyValue, Request } from './model.ts'
+import type { Event, KeyValue, Request, StoreResponse } from './model.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.
 type Message = any
@@ -24,19 +24,19 @@ export class Connection {
   }
 
   /** @throws {ServiceError} there is no answer. A change may take effect anyway */
-  async send(request: Request): Promise<Answer> {
+  async send(request: Request): Promise<StoreResponse> {
     const [method, message] = formatRequest(request)
-    const answer = await new Promise<Message>((resolve, reject) =>
+    const response = await new Promise<Message>((resolve, reject) =>
       this.#client.makeUnaryRequest(
         `/etcdserverpb.KV/${method}`,
         ...codec(method),
         message,
         { deadline: Date.now() + deadlineMs },
-        (error, answer) => (error === null ? resolve(answer) : reject(error)),
+        (error, response) => (error === null ? resolve(response) : reject(error)),
       ),
     )
-    const hasChanged = method === 'Put' || answer.succeeded === true
-    return { revision: answer.header.revision, hasChanged, keys: listKeys(answer).map(readKey) }
+    const hasChanged = method === 'Put' || response.succeeded === true
+    return { revision: response.header.revision, hasChanged, keys: listKeys(response).map(readKey) }
   }
 
   /** Opens a watch with previous values. */
@@ -67,11 +67,11 @@ export class WatchCall {
    * @throws {ServiceError} the call has ended
    * @throws {Error} the store has canceled the watch
    */
-  async *answers(): AsyncIterable<readonly Event[] | number> {
-    for await (const answer of this.#call) {
-      if (answer.canceled) throw new Error(`The store has canceled a watch: ${JSON.stringify(answer)}`)
-      if (!answer.created)
-        yield answer.events.length === 0 ? answer.header.revision : answer.events.map(readEvent)
+  async *responses(): AsyncIterable<readonly Event[] | number> {
+    for await (const response of this.#call) {
+      if (response.canceled) throw new Error(`The store has canceled a watch: ${JSON.stringify(response)}`)
+      if (!response.created)
+        yield response.events.length === 0 ? response.header.revision : response.events.map(readEvent)
     }
   }
 

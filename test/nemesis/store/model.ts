@@ -24,7 +24,7 @@ export type Request =
       readonly deletedPrefix: string
     }
 
-export interface Answer {
+export interface StoreResponse {
   /** Revision in the header. */
   readonly revision: number
   readonly hasChanged: boolean
@@ -67,7 +67,7 @@ export class Timeline {
   }
 
   /** Returns the answer to a request that finds the store at this revision. */
-  answer(request: Request, revision: number): Answer {
+  respond(request: Request, revision: number): StoreResponse {
     if (request.type === 'range')
       return { revision, hasChanged: false, keys: this.#read(request.prefix, request.revision ?? revision) }
     const events = this.#listEvents(request, revision)

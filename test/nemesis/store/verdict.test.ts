@@ -2,7 +2,7 @@
 
 import { test } from 'uvu'
 import { equal, match } from 'uvu/assert'
-import type { Answer, Event, KeyValue, Request } from './model.ts'
+import type { Event, KeyValue, Request, StoreResponse } from './model.ts'
 import { judge, type Recorded, type RecordedWatch } from './verdict.ts'
 
 const a1: KeyValue = { key: 'a/1', value: 1, createRevision: 2, modRevision: 2, version: 1 }
@@ -23,9 +23,9 @@ const move = {
   deletedPrefix: 'a/',
 } as const
 
-const record = (invokedAt: number, request: Request, answer?: Answer): Recorded => ({
+const record = (invokedAt: number, request: Request, response?: StoreResponse): Recorded => ({
   ...{ client: '1', request, invokedAt },
-  outcome: answer === undefined ? null : { answer, returnedAt: invokedAt + 1 },
+  outcome: response === undefined ? null : { response, returnedAt: invokedAt + 1 },
 })
 
 const read = (invokedAt: number, revision: number, keys: KeyValue[]): Recorded =>
@@ -41,11 +41,11 @@ const history = [
   read(70, 4, [b2]),
 ]
 
-const watch = (from: number, ...answers: RecordedWatch['answers']): RecordedWatch => ({
+const watch = (from: number, ...responses: RecordedWatch['responses']): RecordedWatch => ({
   name: 'w',
   prefix: '',
   from,
-  answers,
+  responses,
 })
 const complete = watch(1, [created], 2, [deleted, moved, replaced], 4)
 

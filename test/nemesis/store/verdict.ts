@@ -4,14 +4,14 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type Model, type Operation, unknownOutput } from '@quorate/testkit'
 import { violationInOrder } from '@quorate/testkit/nemesis'
-import { type Answer, type Event, type Request, Timeline } from './model.ts'
+import { type Event, type Request, type StoreResponse, Timeline } from './model.ts'
 
 export interface Recorded {
   readonly client: string
   readonly request: Request
   readonly invokedAt: number
   /** `null` if there was no answer. A change may then have taken effect or not. */
-  outcome: { readonly answer: Answer; readonly returnedAt: number } | null
+  outcome: { readonly response: StoreResponse; readonly returnedAt: number } | null
 }
 
 /** One watch on one node. A watcher that resumes opens a new one. */
@@ -21,7 +21,7 @@ export interface RecordedWatch {
   /** First revision that it asks for. */
   readonly from: number
   /** Each answer has events, or is the revision of a notice of progress. */
-  readonly answers: (readonly Event[] | number)[]
+  readonly responses: (readonly Event[] | number)[]
 }
 
 /**
@@ -51,7 +51,7 @@ export function judge(
     revisions.set(writer, revision)
   }
   const found = [
-    judgeAnswers(operations, revisions, timeline, first),
+    judgeResponses(operations, revisions, timeline, first),
     ...watches.map((each) => judgeWatch(each, timeline)),
   ]
   return found.filter((violation) => violation !== undefined)
@@ -69,11 +69,11 @@ function findWriters(
     operations.flatMap((each) => ('id' in each.request ? [[each.request.id, each] as const] : [])),
   )
   const confirmed = [...byId].flatMap(([id, { outcome }]) =>
-    outcome?.answer.hasChanged ? [{ value: id, modRevision: outcome.answer.revision }] : [],
+    outcome?.response.hasChanged ? [{ value: id, modRevision: outcome.response.revision }] : [],
   )
-  const watched = watches.flatMap(({ answers }) =>
-    answers.flatMap((answer) =>
-      typeof answer === 'number' ? [] : answer.flatMap(({ after }) => after ?? []),
+  const watched = watches.flatMap(({ responses }) =>
+    responses.flatMap((response) =>
+      typeof response === 'number' ? [] : response.flatMap(({ after }) => after ?? []),
     ),
   )
   const writers = new Map<number, Recorded>()
@@ -89,7 +89,7 @@ function findWriters(
 }
 
 /** Checks that the history is linearizable in the order of the revisions. The model's state is the revision. */
-function judgeAnswers(
+function judgeResponses(
   operations: readonly Recorded[],
   revisions: ReadonlyMap<Recorded, number>,
   timeline: Timeline,
@@ -98,22 +98,22 @@ function judgeAnswers(
   const placed = operations.flatMap((recorded) => {
     const { client, request: input, invokedAt, outcome } = recorded
     // A request without a change comes after the change whose revision is in its answer.
-    const place = revisions.get(recorded) ?? (outcome && outcome.answer.revision + 0.5)
+    const place = revisions.get(recorded) ?? (outcome && outcome.response.revision + 0.5)
     const end =
       outcome === null
         ? { output: unknownOutput }
-        : { output: outcome.answer, returnedAt: outcome.returnedAt }
+        : { output: outcome.response, returnedAt: outcome.returnedAt }
     return place === null
       ? []
-      : [{ place, operation: { client, input, invokedAt, ...end } as Operation<Request, Answer> }]
+      : [{ place, operation: { client, input, invokedAt, ...end } as Operation<Request, StoreResponse> }]
   })
   placed.sort((a, b) => a.place - b.place || a.operation.invokedAt - b.operation.invokedAt)
-  const model: Model<{ revision: number }, Request, Answer> = {
+  const model: Model<{ revision: number }, Request, StoreResponse> = {
     initial: { revision: first },
-    step({ revision }, request, answer) {
-      const expected = timeline.answer(request, revision)
+    step({ revision }, request, response) {
+      const expected = timeline.respond(request, revision)
       return {
-        ok: answer === unknownOutput || isDeepStrictEqual(answer, expected),
+        ok: response === unknownOutput || isDeepStrictEqual(response, expected),
         state: { revision: expected.revision },
       }
     },
@@ -125,21 +125,24 @@ function judgeAnswers(
 }
 
 /** Returns the first violation of the guarantees in https://etcd.io/docs/v3.5/learning/api_guarantees/#watch-apis. */
-function judgeWatch({ name, prefix, from, answers }: RecordedWatch, timeline: Timeline): string | undefined {
+function judgeWatch(
+  { name, prefix, from, responses }: RecordedWatch,
+  timeline: Timeline,
+): string | undefined {
   const due = timeline.events.filter(({ key, revision }) => revision >= from && key.startsWith(prefix))
   const watch = `The watch of ${name} on '${prefix}' from revision ${from}`
   let count = 0
-  for (const answer of answers) {
-    if (typeof answer === 'number') {
-      if ((due[count]?.revision ?? Number.POSITIVE_INFINITY) > answer) continue
-      return `${watch} has reported progress up to revision ${answer}, before ${JSON.stringify(due[count])}.`
+  for (const response of responses) {
+    if (typeof response === 'number') {
+      if ((due[count]?.revision ?? Number.POSITIVE_INFINITY) > response) continue
+      return `${watch} has reported progress up to revision ${response}, before ${JSON.stringify(due[count])}.`
     }
-    for (const event of answer) {
+    for (const event of response) {
       const expected = due[count++]
       if (isDeepStrictEqual(event, expected)) continue
       return `${watch} ${nameMistake(event, expected)}: it has reported ${JSON.stringify(event)} instead of ${JSON.stringify(expected ?? 'nothing')}.`
     }
-    if (due[count]?.revision === answer.at(-1)?.revision)
+    if (due[count]?.revision === response.at(-1)?.revision)
       return `${watch} has split revision ${due[count]?.revision} into several answers.`
   }
   return undefined

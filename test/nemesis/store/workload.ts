@@ -20,9 +20,9 @@ import { type ClientOptions, Clients, root } from './clients.ts'
 import { Connection } from './connection.ts'
 import { judge, type Recorded } from './verdict.ts'
 
-export interface StoreFigures {
-  readonly answered: number
-  readonly unanswered: number
+export interface StoreStats {
+  readonly responded: number
+  readonly pending: number
   readonly revision: number
   /** Number of watches that have received an answer. All but the first one of each watcher were resumed. */
   readonly watches: number
@@ -76,7 +76,7 @@ interface StoreOptions extends Omit<ClientOptions, 'seed'> {
 
 const finalWatchMs = 10_000
 
-export class StoreWorkload implements Workload<StoreFigures> {
+export class StoreWorkload implements Workload<StoreStats> {
   readonly nemesis: Nemesis<ControlledProcess>
   readonly #setting: Setting
   readonly #first: number
@@ -106,14 +106,14 @@ export class StoreWorkload implements Workload<StoreFigures> {
   }
 
   start(): Promise<void> {
-    return this.#untilAllAnswer()
+    return this.#untilAllRespond()
   }
 
   async beforeEpisode(episode: number): Promise<void> {
     // A restart takes seconds. Without this wait, some node would be down most of the time.
     if (episode % 2 === 0) {
       await this.nemesis.untilFaultless()
-      await this.#untilAllAnswer()
+      await this.#untilAllRespond()
     }
     const before = this.#clients.revision
     await this.nemesis.untilWorking('a change before the next episode', () => this.#clients.revision > before)
@@ -123,7 +123,7 @@ export class StoreWorkload implements Workload<StoreFigures> {
   async recover(): Promise<void> {
     const clients = this.#clients
     await clients.stop()
-    await this.#untilAllAnswer()
+    await this.#untilAllRespond()
     const hasAll = (next: number): boolean => next > clients.revision
     for (const { id } of this.#setting.cluster.nodes) {
       let from = this.#first + 1
@@ -147,18 +147,18 @@ export class StoreWorkload implements Workload<StoreFigures> {
     for (const connection of this.#connections) connection.close()
   }
 
-  findings(): Findings<StoreFigures> {
+  findings(): Findings<StoreStats> {
     const { operations, revision } = this.#clients
-    const answered = operations.filter(({ outcome }) => outcome !== null).length
-    const unanswered = operations.length - answered
-    const watches = this.#clients.watches.filter(({ answers }) => answers.length > 0)
-    const answers = watches.flatMap((watch) => watch.answers).flat()
-    const notices = answers.filter((each) => typeof each === 'number').length
-    const events = answers.length - notices
+    const responded = operations.filter(({ outcome }) => outcome !== null).length
+    const pending = operations.length - responded
+    const watches = this.#clients.watches.filter(({ responses }) => responses.length > 0)
+    const responses = watches.flatMap((watch) => watch.responses).flat()
+    const notices = responses.filter((each) => typeof each === 'number').length
+    const events = responses.length - notices
     return {
-      figures: { answered, unanswered, revision, watches: watches.length, events, notices },
+      stats: { responded, pending, revision, watches: watches.length, events, notices },
       summary: {
-        Operations: `${answered} answered, ${unanswered} not; ${revision} revisions`,
+        Operations: `${responded} answered, ${pending} not; ${revision} revisions`,
         Watches: `${watches.length}, with ${events} events and ${notices} notices of progress`,
       },
     }
@@ -168,7 +168,7 @@ export class StoreWorkload implements Workload<StoreFigures> {
     return { ...formatHistory(this.#clients.operations), 'watches.jsonl': formatLines(this.#clients.watches) }
   }
 
-  async #untilAllAnswer(): Promise<void> {
+  async #untilAllRespond(): Promise<void> {
     for (const { id } of this.#setting.cluster.nodes)
       await this.nemesis.ask(`node ${id} to answer a read`, () =>
         this.#clients.send('of the nemesis', id, { type: 'range', prefix: root }),

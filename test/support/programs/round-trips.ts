@@ -13,12 +13,12 @@ const [address, count, waitMs] = process.argv.slice(2)
 const sentMs: number[] = []
 const roundTripsMs: (number | null)[] = []
 const socket = createSocket('udp4')
-let lastAnswerMs = 0
+let lastResponseMs = 0
 
 socket.on('message', (packet) => {
   const index = Number(packet.toString().slice(1))
-  lastAnswerMs = performance.now()
-  roundTripsMs[index] = lastAnswerMs - (sentMs[index] ?? Number.NaN)
+  lastResponseMs = performance.now()
+  roundTripsMs[index] = lastResponseMs - (sentMs[index] ?? Number.NaN)
 })
 for (let index = 0; index < Number(count); index++) {
   roundTripsMs[index] = null
@@ -26,7 +26,7 @@ for (let index = 0; index < Number(count); index++) {
   socket.send(`?${index}`, udpPort, address)
   await sleep(pauseMs)
 }
-lastAnswerMs = performance.now()
-while (roundTripsMs.includes(null) && performance.now() < lastAnswerMs + Number(waitMs)) await sleep(10)
+lastResponseMs = performance.now()
+while (roundTripsMs.includes(null) && performance.now() < lastResponseMs + Number(waitMs)) await sleep(10)
 socket.close()
 console.log(JSON.stringify(roundTripsMs))

@@ -10,26 +10,26 @@ import type { ServiceError } from './errors.ts'
 import { Nodes, type Request } from './nodes.ts'
 import { listen } from './stand-in.test-support.ts'
 
-type AnswerBatch = (paths: string[], response: ServerResponse) => unknown
+type RespondToBatch = (paths: string[], response: ServerResponse) => unknown
 
-const echo: AnswerBatch = (paths, response) =>
-  response.end(JSON.stringify({ answers: paths.map((path) => [200, JSON.stringify(path)]) }))
+const echo: RespondToBatch = (paths, response) =>
+  response.end(JSON.stringify({ responses: paths.map((path) => [200, JSON.stringify(path)]) }))
 
 /** A node whose answer to a call is its path. `seen` has the size of each batch, and the path of each other request. */
-async function open(answerBatch: AnswerBatch, statusAlone = 200) {
+async function open(respondToBatch: RespondToBatch, statusAlone = 200) {
   const seen: (string | number)[] = []
   const server = createServer(async (request, response) => {
     const body = await text(request)
     if (request.url === '/batch') {
       const paths = JSON.parse(body).calls.map(({ path }: Request) => path)
       seen.push(paths.length)
-      return answerBatch(paths, response)
+      return respondToBatch(paths, response)
     }
     seen.push(`${request.url}`)
-    const error = { code: 'NoQuorum', message: '' }
+    const error = { code: 'no-quorum', message: '' }
     return response.writeHead(statusAlone).end(JSON.stringify(statusAlone === 200 ? request.url : { error }))
   })
-  const nodes = new Nodes([await listen(server)], { answerMs: 60_000, deadlineMs: 0 })
+  const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, deadlineMs: 0 })
   /** Returns the answer, or else the outcome of the error. */
   const ask = (path: string, more: Partial<Request> & { signal?: AbortSignal } = {}): Promise<unknown> =>
     nodes
@@ -60,7 +60,7 @@ test('if a proxy refuses batches, the calls go alone from then on', async () => 
   equal(node.seen.sort(), ['/a', '/a', '/b', '/b', 2])
 })
 
-const failures: readonly [name: string, answer: AnswerBatch, outcomes: string[]][] = [
+const failures: readonly [name: string, response: RespondToBatch, outcomes: string[]][] = [
   ['a lost connection', (_, response) => response.destroy(), ['unknown', 'unknown']],
   [
     'half of an answer',
@@ -70,17 +70,17 @@ const failures: readonly [name: string, answer: AnswerBatch, outcomes: string[]]
   ["a proxy's 503", (_, response) => response.writeHead(503).end(), ['unknown', 'unknown']],
   ['a refusal', (_, response) => response.writeHead(404).end(), ['unapplied', 'unapplied']],
   ['a foreign answer', (_, response) => response.end('<html>'), ['unknown', 'unknown']],
-  ['a missing answer', (_, response) => response.end('{"answers":["not-run"]}'), ['unapplied', 'unknown']],
+  ['a missing answer', (_, response) => response.end('{"responses":["not-run"]}'), ['unapplied', 'unknown']],
   [
     'a dropped answer',
-    (_, response) => response.end('{"answers":["answer-too-long","not-run"]}'),
+    (_, response) => response.end('{"responses":["response-too-long","not-run"]}'),
     ['unknown', 'unapplied'],
   ],
 ]
 
-for (const [name, answer, outcomes] of failures)
+for (const [name, respond, outcomes] of failures)
   test(`after ${name}, a call counts as unapplied only if the node cannot have run it`, async () => {
-    using node = await open(answer, 503)
+    using node = await open(respond, 503)
     equal(await Promise.all([node.ask('/a'), node.ask('/b')]), outcomes)
   })
 
@@ -99,7 +99,7 @@ test('an aborted call leaves the others alone, and requests that hang do not hol
   calls.push(node.ask('/d'), node.ask('/e'))
   while (held.length < 2) await sleep(1)
   is(await node.ask('/f'), '/f')
-  for (const answer of held) answer()
+  for (const respond of held) respond()
   equal(await Promise.all(calls), ['aborted', 'aborted', '/c', '/d', '/e'])
   equal(node.seen, [2, 2, '/f'])
 })

@@ -2,7 +2,7 @@
 // HTTP costs both sides more than the command in it, and commands that arrive together share a log entry and a sync.
 
 import { parseJson } from './json.ts'
-import { type Exchange, type Message, NoAnswer, type Reply, type Transport } from './transport.ts'
+import { type Exchange, type Message, NoResponse, type Reply, type Transport } from './transport.ts'
 
 /** Limits of a batch. Lengths count the characters of its JSON. */
 export const batchLimits = { callsMax: 128, lengthMax: 65_536, callLengthMax: 8_192 } as const
@@ -14,15 +14,15 @@ const inFlightMax = 2
 const holdUpMs = 50
 
 /** After a batch was rejected, for example by a proxy, calls go alone for this many milliseconds. */
-const refusedMs = 60_000
+const rejectedMs = 60_000
 
 /** The response to one call of a batch. A string means that the call must be sent alone, and says what became of it. */
-export type CallAnswer = readonly [status: number, body: string] | 'not-run' | 'answer-too-long'
+export type CallResponse = readonly [status: number, body: string] | 'not-run' | 'response-too-long'
 
 /** The outcome of a call that must be repeated alone, or with new credentials. It is no failure of the node. */
-export class SendAlone extends NoAnswer {
-  constructor(mayBeDone: boolean) {
-    super('the call must be sent alone', mayBeDone)
+export class SendAlone extends NoResponse {
+  constructor(mayHaveApplied: boolean) {
+    super('the call must be sent alone', mayHaveApplied)
   }
 }
 
@@ -30,7 +30,7 @@ interface Call {
   readonly message: Message
   readonly json: string
   readonly onPart: () => void
-  readonly settle: (reply: Reply | NoAnswer | Exchange['reply']) => void
+  readonly settle: (reply: Reply | NoResponse | Exchange['reply']) => void
   /** Aborts the call, whether it is queued or in flight. */
   abort(reason: Error): void
 }
@@ -45,7 +45,7 @@ export class Batches {
   readonly #waiting = new Set<Call>()
   #inFlight = 0
   #isFlushDue = false
-  #refusedUntilMs = 0
+  #rejectedUntilMs = 0
 
   /** @param headers for each request, such as the access token */
   constructor(transport: Transport, headers: Message['headers']) {
@@ -59,7 +59,7 @@ export class Batches {
    * @param onPart called whenever a part of the batch's response has arrived
    */
   send(message: Message, onPart: () => void): Exchange {
-    const json = performance.now() < this.#refusedUntilMs ? null : encodeCall(message)
+    const json = performance.now() < this.#rejectedUntilMs ? null : encodeCall(message)
     if (json === null) return this.#request(message)
     let settle!: Call['settle']
     const reply: Exchange['reply'] = new Promise((resolve) => {
@@ -67,7 +67,7 @@ export class Batches {
     })
     const abort = (reason: Error): void => {
       this.#waiting.delete(call)
-      settle(new NoAnswer(reason.message, false))
+      settle(new NoResponse(reason.message, false))
     }
     const call: Call = { message, json, onPart, settle, abort }
     this.#waiting.add(call)
@@ -140,29 +140,31 @@ export class Batches {
     for (const call of calls)
       call.abort = (reason) => {
         open.delete(call)
-        call.settle(new NoAnswer(reason.message, true))
+        call.settle(new NoResponse(reason.message, true))
         if (open.size === 0) exchange.abort(reason)
       }
-    const replyTo = await this.#readAnswers(await exchange.reply, () => {
+    const replyTo = await this.#readResponses(await exchange.reply, () => {
       for (const { onPart } of open) onPart()
     })
     for (const [place, { settle }] of calls.entries()) settle(replyTo(place))
   }
 
   /** Returns a function that gives the reply to the call at a place. */
-  async #readAnswers(
-    reply: Reply | NoAnswer,
+  async #readResponses(
+    reply: Reply | NoResponse,
     onPart: () => void,
-  ): Promise<(place: number) => Reply | NoAnswer> {
-    if (reply instanceof NoAnswer) return () => reply
-    const text = await reply.readText(onPart).catch(({ message }: Error) => new NoAnswer(message, true))
-    if (text instanceof NoAnswer) return () => text
+  ): Promise<(place: number) => Reply | NoResponse> {
+    if (reply instanceof NoResponse) return () => reply
+    const text = await reply.readText(onPart).catch(({ message }: Error) => new NoResponse(message, true))
+    if (text instanceof NoResponse) return () => text
     const { status, type } = reply
     if (status >= 500) return () => new WholeReply(status, type, text)
-    const { answers } = Object(parseJson(text)) as { readonly answers?: readonly (CallAnswer | undefined)[] }
-    if (status === 200 && Array.isArray(answers)) return (place) => decodeAnswer(answers[place])
+    const { responses } = Object(parseJson(text)) as {
+      readonly responses?: readonly (CallResponse | undefined)[]
+    }
+    if (status === 200 && Array.isArray(responses)) return (place) => decodeResponse(responses[place])
     // Only the response to the call itself tells its caller what is wrong.
-    this.#refusedUntilMs = performance.now() + refusedMs
+    this.#rejectedUntilMs = performance.now() + rejectedMs
     return () => new SendAlone(status < 300)
   }
 }
@@ -176,8 +178,10 @@ function encodeCall({ method, path, headers, body }: Message): string | null {
   return text.length > batchLimits.callLengthMax ? null : text
 }
 
-const decodeAnswer = (answer: CallAnswer | undefined): Reply | NoAnswer =>
-  Array.isArray(answer) ? new WholeReply(answer[0], jsonType, answer[1]) : new SendAlone(answer !== 'not-run')
+const decodeResponse = (response: CallResponse | undefined): Reply | NoResponse =>
+  Array.isArray(response)
+    ? new WholeReply(response[0], jsonType, response[1])
+    : new SendAlone(response !== 'not-run')
 
 /** A reply that has arrived completely. */
 class WholeReply implements Reply {

@@ -3,8 +3,8 @@
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
 import { askOnce, type OnceOptions } from './exactly-once.ts'
-import type { Answer, Node } from './node.ts'
-import { type Nodes, type Patience, pause, type Request } from './nodes.ts'
+import type { Node, NodeResponse } from './node.ts'
+import { type Nodes, pause, type Request, type RetryOptions } from './nodes.ts'
 import { type Codec, typedJson } from './values.ts'
 
 /** The types of a service, as its callers see them. Each call is a function from the input to the result. */
@@ -126,20 +126,20 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   async query<Name extends keyof Types['queries']>(
     name: Name,
     input: InputOf<Types['queries'][Name]>,
-    { stale = false, holdMs = 0, ...patience }: QueryOptions & Patience = {},
+    { stale = false, holdMs = 0, ...retry }: QueryOptions & RetryOptions = {},
   ): Promise<ResultOf<Types['queries'][Name]>> {
     const { path, ...rest } = this.request('queries', name, input)
     // A stale query must not wait in a batch for calls that need a majority.
     const batchable = !stale && holdMs === 0
     const request = { ...rest, path: stale ? `${path}?stale=true` : path, holdMs, batchable }
-    return this.read(await this.nodes.ask(() => request, patience))
+    return this.read(await this.nodes.ask(() => request, retry))
   }
 
   /** Yields all pages of a query that returns a `Page`. */
   async *pages<Name extends keyof Types['queries']>(
     name: Name,
     input: InputOf<Types['queries'][Name]>,
-    options?: QueryOptions & Patience,
+    options?: QueryOptions & RetryOptions,
   ): AsyncGenerator<ResultOf<Types['queries'][Name]>, void> {
     for (let next = input; ; ) {
       const page = await this.query(name, next, options)
@@ -154,7 +154,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   async *list<Name extends keyof Types['queries']>(
     name: Name,
     input: InputOf<Types['queries'][Name]>,
-    options?: QueryOptions & Patience,
+    options?: QueryOptions & RetryOptions,
   ): AsyncGenerator<ResultOf<Types['queries'][Name]> extends Page<infer Item> ? Item : never, void> {
     for await (const page of this.pages(name, input, options)) yield* (page as Page<never>).items
   }
@@ -231,11 +231,11 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   }
 
   /** Returns the result in a response. @throws {ServiceError} the response reports a failure */
-  read<Result>(answer: Answer): Result {
-    const failure = failureOf(answer)
+  read<Result>(response: NodeResponse): Result {
+    const failure = failureOf(response)
     if (failure === null)
-      return this.#codec.decode(resultOf<{ readonly result?: unknown }>(answer).result) as Result
-    if (!('data' in failure)) throw errorOf(answer)
+      return this.#codec.decode(resultOf<{ readonly result?: unknown }>(response).result) as Result
+    if (!('data' in failure)) throw errorOf(response)
     throw new ServiceRejection(failure.code, failure.message, this.#codec.decode(failure['data']))
   }
 
@@ -264,9 +264,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
       rounds = 0
     }
     for (;;) {
-      const patience = (isPatient || position !== undefined) && { untilMs: Number.POSITIVE_INFINITY }
+      const retry = (isPatient || position !== undefined) && { untilMs: Number.POSITIVE_INFINITY }
       try {
-        const options = { ...patience, tryOthersOn: ['too-old'], onOpen }
+        const options = { ...retry, tryOthersOn: ['too-old'], onOpen }
         for await (const { event, data, id } of follow<unknown>(this.nodes, next, stop, options)) {
           if (event === 'failed') throw failedStream(data)
           if (event === 'position') position = id

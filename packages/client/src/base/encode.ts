@@ -4,7 +4,7 @@
 import { ServiceError } from './errors.ts'
 
 /** @throws {ServiceError} `bad-request` */
-export function refuseField(field: string, rule: string, given: unknown): never {
+export function rejectField(field: string, rule: string, given: unknown): never {
   throw new ServiceError('bad-request', `${field} must ${rule} (got ${show(given)})`)
 }
 
@@ -20,8 +20,8 @@ function show(given: unknown): string {
 
 /** Returns a string that UTF-8 can express. @throws {ServiceError} `bad-request`: it is anything else */
 export function checkText(field: string, text: string): string {
-  if (typeof text !== 'string') refuseField(field, 'be a string', text)
-  return /\p{Cs}/u.test(text) ? refuseField(field, 'not contain half of a surrogate pair', text) : text
+  if (typeof text !== 'string') rejectField(field, 'be a string', text)
+  return /\p{Cs}/u.test(text) ? rejectField(field, 'not contain half of a surrogate pair', text) : text
 }
 
 /** Encodes a name as one segment of a path. @throws {ServiceError} as `checkText` */
@@ -49,11 +49,11 @@ export function encodeJson(value: unknown): string {
 
 function checkParts(value: unknown, path: readonly string[]): void {
   if (typeof value === 'number' && !Number.isFinite(value))
-    refuseField(path.join('.'), 'be a finite number', value)
+    rejectField(path.join('.'), 'be a finite number', value)
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return
   for (const [key, part] of Object.entries(value)) {
     // Many parsers lose this key, so the service rejects the whole body.
-    if (key === '__proto__') refuseField(path.join('.') || 'A name', 'have no key __proto__', value)
+    if (key === '__proto__') rejectField(path.join('.') || 'A name', 'have no key __proto__', value)
     checkParts(part, [...path, key])
   }
 }
@@ -71,5 +71,5 @@ export function checkDuration(
 ): void {
   if (typeof ms === 'number' && ms >= least && ms <= most) return
   const range = Number.isFinite(most) ? `from ${least} to ${most}` : `of at least ${least}`
-  refuseField(field, `be a number of milliseconds ${range}`, ms)
+  rejectField(field, `be a number of milliseconds ${range}`, ms)
 }

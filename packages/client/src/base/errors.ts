@@ -1,6 +1,6 @@
 // The error class of all clients, and how a response of a service becomes a result or an error.
 
-import type { Answer } from './node.ts'
+import type { NodeResponse } from './node.ts'
 
 interface ServiceErrorOptions extends ErrorOptions {
   /** Default: `unapplied`. */
@@ -16,7 +16,7 @@ export class ServiceError extends Error {
    *
    * - `unavailable`: no node could respond in time.
    * - `unauthorized`, `forbidden`, `bad-request`: the token or the request is wrong.
-   * - `unexpected-answer`: the response does not come from the service, or the service has a bug.
+   * - `unexpected-response`: the response does not come from the service, or the service has a bug.
    */
   readonly code: string
   /**
@@ -45,7 +45,7 @@ interface Failure {
 const unknownError = 'unknown-error'
 
 /** Returns the failure that a response reports, or `null` if it reports none. */
-export function failureOf({ body }: Answer): Failure | null {
+export function failureOf({ body }: NodeResponse): Failure | null {
   const error = (body as { readonly error?: Failure } | null)?.error ?? null
   if (error === null || typeof error.code === 'string') return error
   // Other web servers return, for example, `{"error": "Not Found"}`.
@@ -53,19 +53,21 @@ export function failureOf({ body }: Answer): Failure | null {
 }
 
 /** Returns whether a response reports a failure in the format of our services. */
-export const isFromService = (answer: Answer): boolean =>
-  (failureOf(answer)?.code ?? unknownError) !== unknownError
+export const isFromService = (response: NodeResponse): boolean =>
+  (failureOf(response)?.code ?? unknownError) !== unknownError
 
 /** Returns the body of a response. @throws {ServiceError} the response reports a failure, or is unexpected */
-export function resultOf<T>(answer: Answer): T {
-  if (hasResult(answer)) return answer.body as T
-  throw errorOf(answer)
+export function resultOf<T>(response: NodeResponse): T {
+  if (hasResult(response)) return response.body as T
+  throw errorOf(response)
 }
 
 /** Some routes return 409 with a result instead of an error. A success without a body has the status 204. */
-export function hasResult(answer: Answer): boolean {
-  const { status, body } = answer
-  return failureOf(answer) === null && (status === 204 || (body !== null && (status < 300 || status === 409)))
+export function hasResult(response: NodeResponse): boolean {
+  const { status, body } = response
+  return (
+    failureOf(response) === null && (status === 204 || (body !== null && (status < 300 || status === 409)))
+  )
 }
 
 /**
@@ -76,24 +78,24 @@ export const reasonOf = ({ message, errors = [] }: Error & { readonly errors?: r
   message || errors.map((error) => error.message).join(', ')
 
 /** Describes a response in one line, for error messages. */
-export function describe(answer: Answer): string {
-  const failure = failureOf(answer)
-  return failure === null ? `status ${answer.status}` : `${failure.code}, ${failure.message}`
+export function describe(response: NodeResponse): string {
+  const failure = failureOf(response)
+  return failure === null ? `status ${response.status}` : `${failure.code}, ${failure.message}`
 }
 
-/** @param mayBeDone whether an earlier copy of the request had no response */
-export function errorOf(answer: Answer, mayBeDone = false): ServiceError {
+/** @param mayHaveApplied whether an earlier copy of the request had no response */
+export function errorOf(response: NodeResponse, mayHaveApplied = false): ServiceError {
   const {
     code,
     message,
     outcome: told,
     ...details
-  } = failureOf(answer) ?? { code: unknownError, message: '' }
-  const outcome = told === 'unknown' || (told === undefined && mayBeDone) ? 'unknown' : 'unapplied'
+  } = failureOf(response) ?? { code: unknownError, message: '' }
+  const outcome = told === 'unknown' || (told === undefined && mayHaveApplied) ? 'unknown' : 'unapplied'
   if (!['internal', unknownError].includes(code)) return new ServiceError(code, message, { outcome, details })
   const hint = code === unknownError ? '. Is this the address of a node?' : ''
-  const text = `${answer.node.url} responded: ${describe(answer)}${hint}`
-  return new ServiceError('unexpected-answer', text, {
-    outcome: answer.status < 500 || told === 'unapplied' ? outcome : 'unknown',
+  const text = `${response.node.url} responded: ${describe(response)}${hint}`
+  return new ServiceError('unexpected-response', text, {
+    outcome: response.status < 500 || told === 'unapplied' ? outcome : 'unknown',
   })
 }

@@ -16,7 +16,7 @@ test('an event may contain line separators, which JSON does not escape', async (
     response.writeHead(200, { 'content-type': 'text/event-stream' })
     response.write(eventText('first', data) + eventText('second', {}))
   })
-  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
+  const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   for await (const { event, data: received } of follow(nodes, '/', new AbortController().signal)) {
     equal([event, received], ['first', data])
     break
@@ -29,7 +29,7 @@ test("if the signal fires after the stream has ended, the client throws the sign
   const server = createServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('last', {}))
   })
-  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
+  const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const end = new AbortController()
   const events = follow(nodes, '/', end.signal)
   is((await events.next()).value?.event, 'last')
@@ -47,7 +47,7 @@ test('a client that has had a stream waits for its node, however long it is away
     else response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText(`${requests}`, {}))
   })
   const nodes = new Nodes([await listen(server)], {
-    answerMs: 60_000,
+    responseTimeoutMs: 60_000,
     deadlineMs: 1,
   })
   const events = follow(nodes, '/', new AbortController().signal)
@@ -57,8 +57,8 @@ test('a client that has had a stream waits for its node, however long it is away
 })
 
 test('a refused stream is opened on another node, but other requests stay with the first node', async () => {
-  const refusal = { error: { code: 'too-many-streams', message: '' } }
-  const full = createServer((_, response) => void response.writeHead(429).end(JSON.stringify(refusal)))
+  const rejection = { error: { code: 'too-many-streams', message: '' } }
+  const full = createServer((_, response) => void response.writeHead(429).end(JSON.stringify(rejection)))
   /** Has no majority, and says so in each stream. */
   const cutOff = createServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).end(eventText('no-quorum', {}))
@@ -68,14 +68,14 @@ test('a refused stream is opened on another node, but other requests stay with t
   })
   const servers = [full, cutOff, free]
   const urls = await Promise.all(servers.map(listen))
-  const nodes = new Nodes(urls, { answerMs: 60_000 })
+  const nodes = new Nodes(urls, { responseTimeoutMs: 60_000 })
   const { signal } = new AbortController()
   for await (const { event, node } of follow(nodes, '/', signal)) {
     equal([event, node.url, nodes.current.url], ['current', urls[2], urls[0]])
     break
   }
   nodes.close()
-  const onlyFull = new Nodes(urls.slice(0, 1), { answerMs: 60_000 })
+  const onlyFull = new Nodes(urls.slice(0, 1), { responseTimeoutMs: 60_000 })
   const error = await follow(onlyFull, '/', signal)
     .next()
     .catch((each) => each)
@@ -91,7 +91,7 @@ test('each stream gets a new request, which can name the id of the last event', 
     response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8' })
     response.end(`:\r\n\r\nid: ${id}\r\ndata: ${data}\r\n\r\n`)
   })
-  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
+  const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const seen: unknown[] = []
   let body = '0'
   const request = (): Request => ({ method: 'POST', path: '/', headers: { 'content-type': 'a/b' }, body })
@@ -108,14 +108,14 @@ test('each stream gets a new request, which can name the id of the last event', 
 })
 
 test('the other nodes are asked only after the refusals that the caller names', async () => {
-  const refusal = JSON.stringify({ error: { code: 'too-old', message: '' } })
+  const rejection = JSON.stringify({ error: { code: 'too-old', message: '' } })
   const servers = [
-    createServer((_, response) => void response.writeHead(410).end(refusal)),
+    createServer((_, response) => void response.writeHead(410).end(rejection)),
     createServer((_, response) => {
       response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('resumed', null))
     }),
   ]
-  const nodes = new Nodes(await Promise.all(servers.map(listen)), { answerMs: 60_000 })
+  const nodes = new Nodes(await Promise.all(servers.map(listen)), { responseTimeoutMs: 60_000 })
   const first = (tryOthersOn: string[]): Promise<unknown> =>
     follow(nodes, '/', new AbortController().signal, { tryOthersOn })
       .next()
@@ -133,7 +133,7 @@ test('a stream that falls silent is opened again', async () => {
   const server = createServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('count', ++requests))
   })
-  const nodes = new Nodes([await listen(server)], { answerMs: 60_000, silenceMs: 50 })
+  const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, silenceMs: 50 })
   for await (const { data } of follow<number>(nodes, '/', new AbortController().signal)) if (data > 1) break
   nodes.close()
   server.close()
@@ -143,7 +143,7 @@ test('while no node has a majority, streams are opened less and less often', asy
   const server = createServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(eventText('no-quorum', {}))
   })
-  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
+  const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const end = new AbortController()
   const timesMs: number[] = []
   const onOpen = (): void => {

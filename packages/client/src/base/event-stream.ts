@@ -7,7 +7,7 @@
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { errorOf } from './errors.ts'
 import type { Node } from './node.ts'
-import { type Nodes, type Patience, pause, type Request } from './nodes.ts'
+import { type Nodes, pause, type Request, type RetryOptions } from './nodes.ts'
 
 export interface ServiceEvent<Data = Readonly<Record<string, unknown>>> {
   readonly event: string
@@ -49,14 +49,14 @@ export async function* follow<Data = ServiceEvent['data']>(
   { untilMs, tryOthersOn = [], onOpen }: FollowOptions = {},
 ): AsyncGenerator<ServiceEvent<Data>> {
   const next = typeof request === 'string' ? (): Request => ({ method: 'GET', path: request }) : request
-  let patience: Patience = { signal, ...(untilMs !== undefined && { untilMs }) }
+  let retry: RetryOptions = { signal, ...(untilMs !== undefined && { untilMs }) }
   let pauseMs = retryMs.first
   for (let last: Node | undefined; ; ) {
-    const answer = await nodes.openStream(next, patience, { last, tryOthersOn })
-    const { node, stream } = answer
-    if (stream === undefined) throw errorOf(answer)
+    const response = await nodes.openStream(next, retry, { last, tryOthersOn })
+    const { node, stream } = response
+    if (stream === undefined) throw errorOf(response)
     last = node
-    patience = { signal, untilMs: Number.POSITIVE_INFINITY }
+    retry = { signal, untilMs: Number.POSITIVE_INFINITY }
     onOpen?.()
     let [isFirst, hasMajority] = [true, true]
     for await (const { event = 'message', data, id } of parseEvents(stream)) {

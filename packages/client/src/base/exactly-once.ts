@@ -2,10 +2,10 @@
 // command gets an idempotency key, and a deadline in cluster time. The group remembers the key until after the deadline,
 // and rejects copies that come later (R10.8 of docs/protocol.md).
 
-import { refuseField } from './encode.ts'
+import { rejectField } from './encode.ts'
 import { errorOf, failureOf, hasResult, resultOf, ServiceError } from './errors.ts'
-import type { Answer } from './node.ts'
-import type { Nodes, Patience, Request } from './nodes.ts'
+import type { NodeResponse } from './node.ts'
+import type { Nodes, Request, RetryOptions } from './nodes.ts'
 import { randomId } from './random-id.ts'
 
 export interface OnceOptions {
@@ -23,7 +23,7 @@ export interface OnceOptions {
  * Range of the time from a call to its deadline, in milliseconds. Each node is asked at least once, even by an impatient
  * client. The upper limit keeps the keys of a very patient client from filling its share of the group's memory.
  */
-const lifetimeMs = { least: 10_000, most: 600_000 }
+const commandTtlMs = { least: 10_000, most: 600_000 }
 
 /**
  * Sends a request until a response says what became of its command. The route must use `ServiceNode.submitFor`.
@@ -35,22 +35,25 @@ export async function askOnce(
   nodes: Nodes,
   request: Request,
   { signal, idempotencyKey }: OnceOptions = {},
-): Promise<Answer> {
-  const patience = { signal, untilMs: performance.now() + nodes.deadlineMs }
+): Promise<NodeResponse> {
+  const retry = { signal, untilMs: performance.now() + nodes.deadlineMs }
   if (idempotencyKey !== undefined) {
     if (typeof idempotencyKey !== 'string' || !/^[!-~]{1,255}$/.test(idempotencyKey))
-      refuseField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', idempotencyKey)
+      rejectField('idempotencyKey', 'have 1 to 255 ASCII characters without spaces', idempotencyKey)
     // An earlier call may have sent this key. So only the group can tell that the command was not applied.
-    const { answer } = await send(nodes, request, { 'idempotency-key': idempotencyKey }, patience).catch(
+    const { response } = await send(nodes, request, { 'idempotency-key': idempotencyKey }, retry).catch(
       rethrowAs('unknown'),
     )
-    return settle({ answer, mayBeDone: true })
+    return settle({ response, mayHaveApplied: true })
   }
   const sendAsNew = async (): Promise<Sent> => {
-    const aheadMs = await clusterTimeAheadMs(nodes, patience)
-    const leftMs = Math.min(Math.max(patience.untilMs - performance.now(), lifetimeMs.least), lifetimeMs.most)
+    const aheadMs = await clusterTimeAheadMs(nodes, retry)
+    const leftMs = Math.min(
+      Math.max(retry.untilMs - performance.now(), commandTtlMs.least),
+      commandTtlMs.most,
+    )
     const deadline = `${Math.ceil(performance.now() + aheadMs + leftMs)}`
-    return send(nodes, request, { 'idempotency-key': generateKey(), 'quorate-deadline': deadline }, patience)
+    return send(nodes, request, { 'idempotency-key': generateKey(), 'quorate-deadline': deadline }, retry)
   }
   const first = await sendAsNew()
   if (!isLateAndUnapplied(first)) return settle(first)
@@ -63,37 +66,37 @@ export async function askOnce(
 const generateKey = (): string => Date.now().toString(36) + randomId()
 
 interface Sent {
-  readonly answer: Answer
+  readonly response: NodeResponse
   /** Whether a node may have received an earlier copy of the request. */
-  readonly mayBeDone: boolean
+  readonly mayHaveApplied: boolean
 }
 
 async function send(
   nodes: Nodes,
   request: Request,
   headers: Readonly<Record<string, string>>,
-  patience: Patience,
+  retry: RetryOptions,
 ): Promise<Sent> {
-  let mayBeDone = false
-  const unanswered = (): void => {
-    mayBeDone = true
+  let mayHaveApplied = false
+  const onNoResponse = (): void => {
+    mayHaveApplied = true
   }
-  const keyed = { ...request, headers: { ...request.headers, ...headers }, stays: true, unanswered }
-  const answer = await nodes.ask(() => keyed, patience)
-  return { answer, mayBeDone }
+  const keyed = { ...request, headers: { ...request.headers, ...headers }, stays: true, onNoResponse }
+  const response = await nodes.ask(() => keyed, retry)
+  return { response, mayHaveApplied }
 }
 
-function isLateAndUnapplied({ answer, mayBeDone }: Sent): boolean {
-  const failure = failureOf(answer)
-  const isLate = answer.status === 410 && failure?.code === 'too-late'
-  return isLate && (!mayBeDone || failure['outcome'] === 'unapplied')
+function isLateAndUnapplied({ response, mayHaveApplied }: Sent): boolean {
+  const failure = failureOf(response)
+  const isLate = response.status === 410 && failure?.code === 'command-expired'
+  return isLate && (!mayHaveApplied || failure['outcome'] === 'unapplied')
 }
 
 /** A rejection without an outcome, such as `unauthorized`, says nothing about earlier copies. */
-function settle({ answer, mayBeDone }: Sent): Answer {
-  if (mayBeDone && !hasResult(answer) && failureOf(answer)?.['outcome'] === undefined)
-    throw errorOf(answer, true)
-  return answer
+function settle({ response, mayHaveApplied }: Sent): NodeResponse {
+  if (mayHaveApplied && !hasResult(response) && failureOf(response)?.['outcome'] === undefined)
+    throw errorOf(response, true)
+  return response
 }
 
 const rethrowAs =
@@ -110,14 +113,14 @@ const readings = new WeakMap<Nodes, { readonly aheadMs: number; readonly atMs: n
 const readingMs = 60_000
 
 /** Returns cluster time minus `performance.now()`. A wrong value is safe: the group then only rejects the command. */
-async function clusterTimeAheadMs(nodes: Nodes, patience: Patience): Promise<number> {
+async function clusterTimeAheadMs(nodes: Nodes, retry: RetryOptions): Promise<number> {
   const known = readings.get(nodes)
   if (known !== undefined && performance.now() - known.atMs < readingMs) return known.aheadMs
-  const answer = await nodes
-    .ask(() => ({ method: 'GET', path: '/time', stays: true, batchable: true }), patience)
+  const response = await nodes
+    .ask(() => ({ method: 'GET', path: '/time', stays: true, batchable: true }), retry)
     .catch(rethrowAs('unapplied'))
   const atMs = performance.now()
-  const aheadMs = resultOf<{ readonly nowMs: number }>(answer).nowMs - atMs
+  const aheadMs = resultOf<{ readonly nowMs: number }>(response).nowMs - atMs
   readings.set(nodes, { aheadMs, atMs })
   return aheadMs
 }

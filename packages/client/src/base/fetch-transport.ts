@@ -1,9 +1,9 @@
 // Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have arrived.
 
-import { type Message, NoAnswer, type Reply, type Transport } from './transport.ts'
+import { type Message, NoResponse, type Reply, type Transport } from './transport.ts'
 
 /** A browser does not tell the name of its host. */
-export const describeProgram = (_file?: string): string | undefined => undefined
+export const describeApplication = (_file?: string): string | undefined => undefined
 
 /** @throws {TypeError} `url` is not a URL of HTTP or HTTPS */
 export function openTransport(url: string): Transport {
@@ -25,7 +25,7 @@ function send(
   root: string,
   { path, body, ...message }: Message,
   signal: AbortSignal,
-): Promise<Reply | NoAnswer> {
+): Promise<Reply | NoResponse> {
   // A redirect would turn a command into a GET, whose success would count as that of the command.
   const options = {
     ...message,
@@ -43,7 +43,7 @@ function send(
       parts: readParts(body),
       readText: (onPart) => readText(readParts(body), onPart),
     }),
-    (error: Error) => new NoAnswer(error.message, true),
+    (error: Error) => new NoResponse(error.message, true),
   )
 }
 

@@ -8,7 +8,7 @@ import { basename, isAbsolute } from 'node:path'
 import { urlToHttpOptions } from 'node:url'
 import { reasonOf } from './errors.ts'
 import { createClientContext } from './system-trust.ts'
-import { NoAnswer, type Reply, type Transport, type TransportOptions } from './transport.ts'
+import { NoResponse, type Reply, type Transport, type TransportOptions } from './transport.ts'
 
 /**
  * Idle connections are closed after this time, in milliseconds. If the server announces a shorter time, Node.js closes
@@ -23,7 +23,7 @@ const idleMs = 60_000
  *
  * @param file the program. Default: the script that Node.js runs
  */
-export function describeProgram(file: string = findScript()): string | undefined {
+export function describeApplication(file: string = findScript()): string | undefined {
   return `${basename(file).slice(-100)} on ${nameOfHost().slice(0, 64)} (pid ${process.pid})`
 }
 
@@ -62,7 +62,7 @@ export function openTransport(url: string, tls: TransportOptions): Transport {
 }
 
 /** @param connect the socket's event after which a request can be sent */
-function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): Promise<Reply | NoAnswer> {
+function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): Promise<Reply | NoResponse> {
   let isConnected = false
   sent.on('socket', (socket) => {
     const connected = (): void => {
@@ -76,7 +76,7 @@ function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): 
   })
   return new Promise((resolve) => {
     sent.on('error', (error: NodeJS.ErrnoException) =>
-      resolve(new NoAnswer(reasonOf(error), isConnected, error.code === 'ECONNREFUSED')),
+      resolve(new NoResponse(reasonOf(error), isConnected, error.code === 'ECONNREFUSED')),
     )
     sent.on('response', (response) =>
       resolve({

@@ -1,4 +1,4 @@
-// Talks to one node of the service over HTTP. An attempt ends with a response, or with `NoAnswer`.
+// Talks to one node of the service over HTTP. An attempt ends with a response, or with `NoResponse`.
 
 import { allowManyListeners } from '@quorate/lease'
 import { openTransport } from '#transport'
@@ -9,7 +9,7 @@ import { protectNames } from './names.ts'
 import {
   type Exchange,
   type Message,
-  NoAnswer,
+  NoResponse,
   type Reply,
   type Transport,
   type TransportOptions,
@@ -34,7 +34,7 @@ export interface NodeRequest {
   /** Bytes and strings are sent as they are, and other objects as JSON. `headers` may have another `content-type`. */
   readonly body?: object | string | undefined
   /** How long to wait for the response, and then for each further part of it, in milliseconds. */
-  readonly answerMs: number
+  readonly responseTimeoutMs: number
   /** Whether the attempt continues when the client switches to another node. */
   readonly stays?: boolean | undefined
   /** Whether it may share a request with others. Only commands, queries and `GET /time` can. */
@@ -42,7 +42,7 @@ export interface NodeRequest {
   readonly signal?: AbortSignal | undefined
 }
 
-export interface Answer {
+export interface NodeResponse {
   readonly node: Node
   readonly status: number
   /** The parsed JSON, or `null` if there is none. For plain text, the text. */
@@ -79,15 +79,15 @@ export class Node {
     this.#batches = new Batches(this.#transport, this.#headers)
   }
 
-  async attempt(attempt: NodeRequest): Promise<Answer | NoAnswer> {
-    const wait = (): void => open.wait(attempt.answerMs)
+  async attempt(attempt: NodeRequest): Promise<NodeResponse | NoResponse> {
+    const wait = (): void => open.wait(attempt.responseTimeoutMs)
     const exchange = attempt.batchable
       ? this.#batches.send(encode(attempt, {}), wait)
       : this.#transport.send(encode(attempt, this.#headers))
     const open = new OpenAttempt(exchange, attempt, this.#open)
     wait()
     const reply = await open.reply
-    if (reply instanceof NoAnswer) {
+    if (reply instanceof NoResponse) {
       open.forget()
       return reply
     }
@@ -99,10 +99,10 @@ export class Node {
     try {
       const text = await reply.readText(wait)
       // After an abort, the text may be incomplete.
-      if (open.reason !== null) return new NoAnswer(open.reason.message, true)
+      if (open.reason !== null) return new NoResponse(open.reason.message, true)
       return { node: this, status, body: type.startsWith('text/plain') ? text : parseJson(text) }
     } catch (error) {
-      return new NoAnswer((open.reason ?? (error as Error)).message, true)
+      return new NoResponse((open.reason ?? (error as Error)).message, true)
     } finally {
       open.forget()
     }

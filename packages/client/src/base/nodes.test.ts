@@ -12,7 +12,7 @@ test('the error gives a reason if a host name has several addresses, and all ref
   const { lookup } = dns
   const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }))
   Object.assign(dns, { lookup: (_host: string, _options: object, found: Found) => found(null, addresses) })
-  const nodes = new Nodes(['http://node.example:1'], { answerMs: 60_000, deadlineMs: 0 })
+  const nodes = new Nodes(['http://node.example:1'], { responseTimeoutMs: 60_000, deadlineMs: 0 })
   const error = await nodes.ask(() => ({ method: 'GET', path: '/' })).catch((each) => each)
   Object.assign(dns, { lookup })
   match(error.message, /: connect ECONNREFUSED 127\.0\.0\.1:1, connect ECONNREFUSED 127\.0\.0\.2:1/)
@@ -33,7 +33,7 @@ test('a request with `stays` is not aborted when the client switches to another 
     for (const each of held) each.end('{}')
   })
   const urls = await Promise.all([first, second].map(listen))
-  const nodes = new Nodes(urls, { answerMs: 60_000 })
+  const nodes = new Nodes(urls, { responseTimeoutMs: 60_000 })
   const deleted = nodes.ask(() => ({ method: 'DELETE', path: '/keys/a', stays: true }))
   while (held.length === 0) await sleep(2)
   await nodes.ask(() => ({ method: 'GET', path: '/keys/a' }))
@@ -42,7 +42,7 @@ test('a request with `stays` is not aborted when the client switches to another 
   for (const server of [first, second]) server.close()
 })
 
-test('an answer may take longer than `answerMs`, as long as parts of it arrive', async () => {
+test('an answer may take longer than `responseTimeoutMs`, as long as parts of it arrive', async () => {
   const parts = 40
   const server = createServer(async (_, response) => {
     response.write('[0')
@@ -52,8 +52,8 @@ test('an answer may take longer than `answerMs`, as long as parts of it arrive',
     }
     response.end(']')
   })
-  // On a slow host, a part may come too late. The client then asks again, and waits up to five times `answerMs`.
-  const options = { answerMs: 300, deadlineMs: 20_000 }
+  // On a slow host, a part may come too late. The client then asks again, and waits up to five times `responseTimeoutMs`.
+  const options = { responseTimeoutMs: 300, deadlineMs: 20_000 }
   const nodes = new Nodes([await listen(server)], options)
   const { body } = await nodes.ask(() => ({ method: 'GET', path: '/' }))
   is((body as number[]).length, parts)
@@ -64,24 +64,24 @@ test('an answer may take longer than `answerMs`, as long as parts of it arrive',
 test('a standstill and its handshake extend the deadline, but a node that hangs or has no majority does not', async () => {
   /** Plays a node that gives these answers in turn. `null` is silence. Returns the number of requests. */
   const countRequests = async (
-    ...answers: (readonly [status: number, code: string] | null)[]
+    ...responses: (readonly [status: number, code: string] | null)[]
   ): Promise<number> => {
     let count = 0
     const server = createServer((_, response) => {
-      const answer = answers[Math.min(count++, answers.length - 1)]
-      if (answer)
-        response.writeHead(answer[0]).end(JSON.stringify({ error: { code: answer[1], message: '' } }))
+      const result = responses[Math.min(count++, responses.length - 1)]
+      if (result)
+        response.writeHead(result[0]).end(JSON.stringify({ error: { code: result[1], message: '' } }))
     })
-    const nodes = new Nodes([await listen(server)], { answerMs: 1_000 }, 0)
+    const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 1_000 }, 0)
     await nodes.ask(() => ({ method: 'GET', path: '/' })).catch(() => {})
     nodes.close()
     server.close()
     return count
   }
-  const noQuorum = [503, 'NoQuorum'] as const
+  const noQuorum = [503, 'no-quorum'] as const
   const [inMinority, ...counts] = await Promise.all([
-    countRequests([503, 'Deadline'], ...Array(20).fill(noQuorum), [200, '']),
-    countRequests(null, [504, 'Deadline'], [503, 'Deadline'], noQuorum, [200, '']),
+    countRequests([503, 'deadline-exceeded'], ...Array(20).fill(noQuorum), [200, '']),
+    countRequests(null, [504, 'deadline-exceeded'], [503, 'deadline-exceeded'], noQuorum, [200, '']),
     countRequests(noQuorum),
     countRequests(null),
   ])
@@ -106,7 +106,7 @@ test('the client closes an idle connection before the server does', async () => 
 
 test('closing the client ends an open request with an error that says so', async () => {
   const server = createServer(() => nodes.close())
-  const nodes = new Nodes([await listen(server)], { answerMs: 60_000 })
+  const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000 })
   const request = { method: 'DELETE', path: '/keys/a' } as const
   const error = await nodes.ask(() => request).catch((each) => each)
   match(error.message, /^The client was closed$/)
@@ -114,10 +114,10 @@ test('closing the client ends an open request with an error that says so', async
 })
 
 test("only a node's own 503 proves that a request was not applied", async () => {
-  const bodies = { unknown: 'upstream reset', unapplied: '{"error": {"code": "NoQuorum", "message": ""}}' }
+  const bodies = { unknown: 'upstream reset', unapplied: '{"error": {"code": "no-quorum", "message": ""}}' }
   for (const [outcome, body] of Object.entries(bodies)) {
     const server = createServer((_, response) => response.writeHead(503).end(body))
-    const nodes = new Nodes([await listen(server)], { answerMs: 60_000, deadlineMs: 0 })
+    const nodes = new Nodes([await listen(server)], { responseTimeoutMs: 60_000, deadlineMs: 0 })
     is(await nodes.ask(() => ({ method: 'POST', path: '/' })).catch((error) => error.outcome), outcome)
     nodes.close()
     server.close()
@@ -129,7 +129,12 @@ test('a client retries with new credentials, and gives up if there are none', as
   const server = createServer(({ headers }, response) =>
     response.writeHead(headers.authorization === `Bearer ${valid}` ? 200 : 401).end('{}'),
   )
-  const options = { token: 'old', reload: () => ({ token: inFile }), answerMs: 60_000, deadlineMs: 0 }
+  const options = {
+    token: 'old',
+    reload: () => ({ token: inFile }),
+    responseTimeoutMs: 60_000,
+    deadlineMs: 0,
+  }
   const nodes = new Nodes([await listen(server)], options)
   const ask = async (): Promise<number> => (await nodes.ask(() => ({ method: 'GET', path: '/' }))).status
   is(await ask(), 200)

@@ -6,20 +6,20 @@ import { allowManyListeners } from '@quorate/lease'
 import { SendAlone } from './batches.ts'
 import { checkDuration } from './encode.ts'
 import { describe, errorOf, failureOf, isFromService, ServiceError } from './errors.ts'
-import { type Answer, dayMs, Node, type NodeOptions, type NodeRequest } from './node.ts'
-import { NoAnswer } from './transport.ts'
+import { dayMs, Node, type NodeOptions, type NodeRequest, type NodeResponse } from './node.ts'
+import { NoResponse } from './transport.ts'
 
 export interface Request
   extends Pick<NodeRequest, 'method' | 'path' | 'headers' | 'body' | 'stays' | 'batchable'> {
   /** How long the service may delay the response while there is no news. Default: not at all. */
   readonly holdMs?: number
-  /** How long to wait for the response of a node, in milliseconds. Default: `Nodes.answerMs`. */
-  readonly answerMs?: number
+  /** How long to wait for the response of a node, in milliseconds. Default: `Nodes.responseTimeoutMs`. */
+  readonly responseTimeoutMs?: number
   /** Called after an attempt without a response, if the node may have applied the request or may still apply it. */
-  unanswered?(): void
+  onNoResponse?(): void
 }
 
-export interface Patience {
+export interface RetryOptions {
   /** Aborts the attempts. The call then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /**
@@ -40,24 +40,24 @@ interface Choice {
 const pauseMs = { first: 50, most: 1_000 }
 
 /**
- * Longest time for an attempt, as a multiple of `answerMs`. At first, an attempt may take one `answerMs`. After each
+ * Longest time for an attempt, as a multiple of `responseTimeoutMs`. At first, an attempt may take one `responseTimeoutMs`. After each
  * pause, it may take one more.
  */
-const patienceMax = 5
+const timeoutFactorMax = 5
 
 /** Time that a group gets after a stall to find its majority again, in milliseconds. */
 const handshakeMs = 5_000
 
 export interface NodesOptions extends NodeOptions {
   /** How long to wait for a node before the next one is asked, in milliseconds. Default: 2,000. */
-  readonly answerMs?: number
+  readonly responseTimeoutMs?: number
   /** How long to try all nodes while none responds, in milliseconds. Default: 10,000. */
   readonly deadlineMs?: number
   /**
    * Replaces `deadlineMs` while a node says that its group is stalled, as it does until Corosync has excluded a dead
    * host. In milliseconds. Default: 60,000, or `deadlineMs` if that is given.
    */
-  readonly standstillMs?: number
+  readonly outageDeadlineMs?: number
   /**
    * Reads the credentials again. It is called when a node rejects them or does not respond. If they have changed, the
    * client retries with the new ones.
@@ -84,7 +84,7 @@ export interface ClientOptions extends NodesOptions {
 }
 
 export class Nodes {
-  readonly answerMs: number
+  readonly responseTimeoutMs: number
   readonly deadlineMs: number
   /** Time by which a stall extends the deadline of a request, in milliseconds. */
   readonly #extensionMs: number
@@ -96,20 +96,20 @@ export class Nodes {
   #isClosed = false
 
   /**
-   * @param defaultDeadlineMs the default of `deadlineMs`. Unlike the option, it does not change that of `standstillMs`
+   * @param defaultDeadlineMs the default of `deadlineMs`. Unlike the option, it does not change that of `outageDeadlineMs`
    * @throws {TypeError} the list is empty, or an entry is not a URL
    * @throws {ServiceError} `bad-request`: a duration is out of range
    */
   constructor(urls: readonly string[], options: NodesOptions, defaultDeadlineMs = 10_000) {
-    const { answerMs = 2_000, deadlineMs = defaultDeadlineMs } = options
-    const { standstillMs = options.deadlineMs ?? 60_000 } = options
+    const { responseTimeoutMs = 2_000, deadlineMs = defaultDeadlineMs } = options
+    const { outageDeadlineMs = options.deadlineMs ?? 60_000 } = options
     if (urls.length === 0) throw new TypeError('Give the URL of at least one node')
-    checkDuration('answerMs', answerMs, 1, dayMs)
+    checkDuration('responseTimeoutMs', responseTimeoutMs, 1, dayMs)
     checkDuration('deadlineMs', deadlineMs)
-    checkDuration('standstillMs', standstillMs)
-    this.answerMs = answerMs
+    checkDuration('outageDeadlineMs', outageDeadlineMs)
+    this.responseTimeoutMs = responseTimeoutMs
     this.deadlineMs = deadlineMs
-    this.#extensionMs = standstillMs > deadlineMs ? standstillMs - deadlineMs : 0
+    this.#extensionMs = outageDeadlineMs > deadlineMs ? outageDeadlineMs - deadlineMs : 0
     this.#options = options
     this.#given = urls.map((url) => new Node(url, options))
   }
@@ -127,9 +127,9 @@ export class Nodes {
    * @throws {ServiceError} `unavailable`: no node could respond, or the client was closed. If a node has said why it
    * cannot serve the request, such as for lack of a majority, its rejection is the `cause`
    */
-  ask(next: () => Request, patience?: Patience): Promise<Answer> {
+  ask(next: () => Request, retry?: RetryOptions): Promise<NodeResponse> {
     const { onWait } = this.#options
-    if (onWait === undefined) return this.#ask(next, patience)
+    if (onWait === undefined) return this.#ask(next, retry)
     let timer: ReturnType<typeof setTimeout> | undefined
     const report = (): void =>
       onWait(`Waiting for ${this.problems ? `a node. ${this.problems}` : this.current.url}`)
@@ -138,43 +138,45 @@ export class Nodes {
       timer ??= setTimeout(report, (request.holdMs ?? 0) + longWaitMs)
       return request
     }
-    return this.#ask(timed, patience).finally(() => clearTimeout(timer))
+    return this.#ask(timed, retry).finally(() => clearTimeout(timer))
   }
 
   async #ask(
     next: () => Request,
-    { signal, untilMs = performance.now() + this.deadlineMs }: Patience = {},
-  ): Promise<Answer> {
-    let mayBeDone = false
-    let refusal: ServiceError | undefined
+    { signal, untilMs = performance.now() + this.deadlineMs }: RetryOptions = {},
+  ): Promise<NodeResponse> {
+    let mayHaveApplied = false
+    let rejection: ServiceError | undefined
     // The nodes that seem to be stalled, with the time of the last sign of it.
     const waiting = new Map<Node, number>()
     for (let failures = 1, isFirst = true; ; isFirst = false) {
       signal?.throwIfAborted()
-      if (this.#isClosed) throw unavailable('The client was closed', mayBeDone)
+      if (this.#isClosed) throw unavailable('The client was closed', mayHaveApplied)
       const request = next()
       const node = this.current
       // If all nodes are slow, each gets more time when it is asked again.
-      const patience = Math.min(Math.ceil(failures / this.all.length), patienceMax)
-      const answerMs = (request.answerMs ?? this.answerMs) * patience
+      const timeoutFactor = Math.min(Math.ceil(failures / this.all.length), timeoutFactorMax)
+      const responseTimeoutMs = (request.responseTimeoutMs ?? this.responseTimeoutMs) * timeoutFactor
       // A call that is repeated goes alone, so that nothing else in a batch can make it fail again.
       const batchable = isFirst && request.batchable
-      const answer = await this.attempt(node, { ...request, answerMs, batchable }, signal)
-      if (!(answer instanceof NoAnswer)) return answer
-      if (answer.mayBeDone) request.unanswered?.()
+      const response = await this.attempt(node, { ...request, responseTimeoutMs, batchable }, signal)
+      if (!(response instanceof NoResponse)) return response
+      if (response.mayHaveApplied) request.onNoResponse?.()
       // An attempt that this client has aborted says nothing about the node.
       signal?.throwIfAborted()
-      mayBeDone ||= answer.mayBeDone
-      if (answer instanceof SendAlone) continue
-      if (answer instanceof Unavailable) refusal ??= errorOf(answer.answer)
-      this.leave(node, answer.message)
+      mayHaveApplied ||= response.mayHaveApplied
+      if (response instanceof SendAlone) continue
+      if (response instanceof Unavailable) rejection ??= errorOf(response.response)
+      this.leave(node, response.message)
       // A first attempt may end before the node can say why it waits. A node that stays silent hangs.
-      if (answer instanceof Unavailable ? answer.isStandstill : answer.mayBeDone && patience === 1)
+      if (
+        response instanceof Unavailable ? response.isStalled : response.mayHaveApplied && timeoutFactor === 1
+      )
         waiting.set(node, performance.now())
-      else if (!mayBeHandshake(answer, waiting.get(node))) waiting.delete(node)
+      else if (!mayBeHandshake(response, waiting.get(node))) waiting.delete(node)
       const endMs = untilMs + (waiting.size > 0 ? this.#extensionMs : 0)
       if (failures >= this.all.length && performance.now() >= endMs)
-        throw unavailable(`No node could respond. ${this.problems}`, mayBeDone, refusal)
+        throw unavailable(`No node could respond. ${this.problems}`, mayHaveApplied, rejection)
       const rounds = failures++ / this.all.length
       if (Number.isInteger(rounds))
         await pause(Math.min(pauseMs.first * 2 ** (rounds - 1), pauseMs.most), signal)
@@ -185,17 +187,21 @@ export class Nodes {
    * Opens an event stream. If the current node rejects it with `too-many-streams` or a code in `tryOthersOn`, asks the
    * others. If none serves it, returns the first rejection. The client's other requests stay with the current node.
    */
-  async openStream(next: () => Request, patience: Patience, { last, tryOthersOn }: Choice): Promise<Answer> {
-    const refusal = await this.ask(next, patience)
-    const code = failureOf(refusal)?.code ?? ''
-    if (code !== 'too-many-streams' && !tryOthersOn.includes(code)) return refusal
-    const first = this.all.indexOf(last ?? refusal.node) + 1
+  async openStream(
+    next: () => Request,
+    retry: RetryOptions,
+    { last, tryOthersOn }: Choice,
+  ): Promise<NodeResponse> {
+    const rejection = await this.ask(next, retry)
+    const code = failureOf(rejection)?.code ?? ''
+    if (code !== 'too-many-streams' && !tryOthersOn.includes(code)) return rejection
+    const first = this.all.indexOf(last ?? rejection.node) + 1
     for (const node of [...this.all.slice(first), ...this.all.slice(0, first)]) {
-      const answer = await this.attempt(node, next(), patience.signal)
-      patience.signal?.throwIfAborted()
-      if (!(answer instanceof NoAnswer) && failureOf(answer) === null) return answer
+      const response = await this.attempt(node, next(), retry.signal)
+      retry.signal?.throwIfAborted()
+      if (!(response instanceof NoResponse) && failureOf(response) === null) return response
     }
-    return refusal
+    return rejection
   }
 
   /** The node that is asked at present. */
@@ -204,23 +210,29 @@ export class Nodes {
     return all[this.#place % all.length] as Node
   }
 
-  /** Makes one attempt. A response after which another node should be asked also counts as `NoAnswer`. */
-  async attempt(node: Node, request: Request, signal?: AbortSignal): Promise<Answer | NoAnswer> {
-    if (this.#isClosed) return new NoAnswer('the client was closed', false)
-    const { path, holdMs = 0, answerMs = this.answerMs, ...rest } = request
+  /** Makes one attempt. A response after which another node should be asked also counts as `NoResponse`. */
+  async attempt(node: Node, request: Request, signal?: AbortSignal): Promise<NodeResponse | NoResponse> {
+    if (this.#isClosed) return new NoResponse('the client was closed', false)
+    const { path, holdMs = 0, responseTimeoutMs = this.responseTimeoutMs, ...rest } = request
     const held = holdMs === 0 ? path : `${path}${path.includes('?') ? '&' : '?'}holdMs=${holdMs}`
-    const answer = await node.attempt({ ...rest, path: held, signal, answerMs: holdMs + answerMs })
-    if (answer instanceof NoAnswer || answer.status === 401) {
+    const response = await node.attempt({
+      ...rest,
+      path: held,
+      signal,
+      responseTimeoutMs: holdMs + responseTimeoutMs,
+    })
+    if (response instanceof NoResponse || response.status === 401) {
       this.#reload()
-      if (!this.all.includes(node)) return new SendAlone(answer instanceof NoAnswer && answer.mayBeDone)
-      if (answer instanceof NoAnswer) return answer
+      if (!this.all.includes(node))
+        return new SendAlone(response instanceof NoResponse && response.mayHaveApplied)
+      if (response instanceof NoResponse) return response
     }
     // The credential of a fallback may expire, or permit less. That is no reason to give up the other nodes.
-    if ([401, 403].includes(answer.status) && !this.#given.includes(node))
-      return new NoAnswer(describe(answer), false)
-    if (isUnavailable(answer)) return new Unavailable(answer)
+    if ([401, 403].includes(response.status) && !this.#given.includes(node))
+      return new NoResponse(describe(response), false)
+    if (isUnavailable(response)) return new Unavailable(response)
     this.#problems.delete(node)
-    return answer
+    return response
   }
 
   /** Replaces all connections if the credentials have changed. */
@@ -261,37 +273,37 @@ export class Nodes {
   }
 }
 
-const unavailable = (message: string, mayBeDone: boolean, cause?: ServiceError): ServiceError =>
+const unavailable = (message: string, mayHaveApplied: boolean, cause?: ServiceError): ServiceError =>
   new ServiceError('unavailable', message, {
-    outcome: mayBeDone ? 'unknown' : 'unapplied',
+    outcome: mayHaveApplied ? 'unknown' : 'unapplied',
     ...(cause && { cause }),
   })
 
 /** A response after which another node is asked. Only a node's own 503 proves that the request was not applied. */
-class Unavailable extends NoAnswer {
-  readonly answer: Answer
+class Unavailable extends NoResponse {
+  readonly response: NodeResponse
 
-  constructor(answer: Answer) {
+  constructor(response: NodeResponse) {
     // A proxy may return 503 after it has passed the request on.
-    super(describe(answer), answer.status !== 503 || !isFromService(answer))
-    this.answer = answer
+    super(describe(response), response.status !== 503 || !isFromService(response))
+    this.response = response
   }
 
   /**
    * True if the node has waited for its group in vain. A node without a majority rejects requests immediately instead.
    */
-  get isStandstill(): boolean {
-    return this.answer.status === 504 || failureOf(this.answer)?.code === 'Deadline'
+  get isStalled(): boolean {
+    return this.response.status === 504 || failureOf(this.response)?.code === 'deadline-exceeded'
   }
 }
 
 /** A stall ends with a new view. Until the members have ended their handshake, no node has a majority. */
-const mayBeHandshake = (answer: NoAnswer, standstillAtMs = Number.NEGATIVE_INFINITY): boolean =>
-  answer instanceof Unavailable &&
-  failureOf(answer.answer)?.code === 'NoQuorum' &&
-  performance.now() < standstillAtMs + handshakeMs
+const mayBeHandshake = (response: NoResponse, stalledAtMs = Number.NEGATIVE_INFINITY): boolean =>
+  response instanceof Unavailable &&
+  failureOf(response.response)?.code === 'no-quorum' &&
+  performance.now() < stalledAtMs + handshakeMs
 
-const isUnavailable = ({ status }: Answer): boolean => [502, 503, 504].includes(status)
+const isUnavailable = ({ status }: NodeResponse): boolean => [502, 503, 504].includes(status)
 
 /** Resolves after `ms`, or earlier when the signal fires. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {

@@ -8,10 +8,10 @@ import { equal, instance, is, throws } from 'uvu/assert'
 import * as withFetch from './fetch-transport.ts'
 import * as withNode from './node-transport.ts'
 import { listen } from './stand-in.test-support.ts'
-import { type Message, NoAnswer, type Reply, type Transport } from './transport.ts'
+import { type Message, NoResponse, type Reply, type Transport } from './transport.ts'
 
 const get: Message = { method: 'GET', path: '/keys/a', headers: {}, body: undefined }
-const read = (reply: Reply | NoAnswer): Promise<string> => (reply as Reply).readText(() => {})
+const read = (reply: Reply | NoResponse): Promise<string> => (reply as Reply).readText(() => {})
 
 for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node:http': withNode })) {
   const testWith = (
@@ -68,7 +68,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
   testWith(
     'a request whose connection breaks may have been applied',
     ({ socket }) => void socket.destroy(),
-    async (transport) => is(((await transport.send(get).reply) as NoAnswer).mayBeDone, true),
+    async (transport) => is(((await transport.send(get).reply) as NoResponse).mayHaveApplied, true),
   )
 
   let closed: Promise<unknown>
@@ -94,7 +94,7 @@ for (const [name, { openTransport }] of Object.entries({ fetch: withFetch, 'node
       const exchange = transport.send(get)
       exchange.abort(new Error('enough'))
       const reply = await exchange.reply
-      is(reply instanceof NoAnswer && reply.message, 'enough')
+      is(reply instanceof NoResponse && reply.message, 'enough')
     },
   )
 }

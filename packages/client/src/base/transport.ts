@@ -28,7 +28,7 @@ export interface Message {
 /** A request in flight. */
 export interface Exchange {
   /** Resolves when the response starts, or the request fails. */
-  readonly reply: Promise<Reply | NoAnswer>
+  readonly reply: Promise<Reply | NoResponse>
   /** Aborts the request, and the reading of its reply. */
   abort(reason: Error): void
 }
@@ -44,16 +44,16 @@ export interface Reply {
 }
 
 /** The outcome of an attempt that has ended without a response. */
-export class NoAnswer {
+export class NoResponse {
   readonly message: string
   /** Whether the node may have received the request. */
-  readonly mayBeDone: boolean
+  readonly mayHaveApplied: boolean
   /** Whether the host has refused the connection, because the node does not run. */
   readonly isRefused: boolean
 
-  constructor(message: string, mayBeDone: boolean, isRefused = false) {
+  constructor(message: string, mayHaveApplied: boolean, isRefused = false) {
     this.message = message
-    this.mayBeDone = mayBeDone
+    this.mayHaveApplied = mayHaveApplied
     this.isRefused = isRefused
   }
 }

@@ -14,25 +14,27 @@ import { performWork, type Work } from './work.ts'
 interface Run {
   greet(work: Work): unknown
   /** Answers a request about the run. `events` is the stream by which the node has handed it over. */
-  answer(request: IncomingMessage, response: ServerResponse, events: ServerResponse): unknown
+  respond(request: IncomingMessage, response: ServerResponse, events: ServerResponse): unknown
   /** Ends the application. */
   readonly stop: AbortController
-  readonly answerMs?: number
+  readonly responseTimeoutMs?: number
 }
 
 const formatLease = (leaseMs: number, isStopped = false): string =>
   JSON.stringify({ result: { leaseMs, isStopped } })
 
 /** Lets an application perform one run, whose handler is `greet`, until `stop` ends the application. */
-async function perform({ greet, answer, stop, answerMs = 2_000 }: Run): Promise<void> {
+async function perform({ greet, respond, stop, responseTimeoutMs = 2_000 }: Run): Promise<void> {
   let events: ServerResponse
   const server = createServer((request, response) => {
-    if (request.url !== '/watches/jobs/attempts') return void answer(request, response, events)
+    if (request.url !== '/watches/jobs/attempts') return void respond(request, response, events)
     events = response.writeHead(200, { 'content-type': 'text/event-stream' })
     events.write('event: item\ndata: {"type":"run","run":{"run":1,"token":5,"handler":"greet"}}\n\n')
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  const nodes = new Nodes([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], { answerMs })
+  const nodes = new Nodes([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], {
+    responseTimeoutMs,
+  })
   await performWork(new ServiceCalls(nodes, 'jobs'), { greet }, stop.signal)
   nodes.close()
   server.closeAllConnections()
@@ -49,7 +51,7 @@ test('output is sent only once, even if the handler ends while its lease is bein
       log('Hello')
       await once(renewal, 'begin')
     },
-    async answer(request, response) {
+    async respond(request, response) {
       outputs.push(JSON.parse(await text(request)).output)
       if (outputs.length === 2) {
         renewal.dispatchEvent(new Event('begin'))
@@ -75,7 +77,7 @@ test('the signal of a handler that was blocked beyond its lease has fired, befor
       performance.now = now
       stop.abort()
     },
-    answer: (_, response) => response.end(formatLease(200000)),
+    respond: (_, response) => response.end(formatLease(200000)),
   })
   equal(seen, [false, true])
 })
@@ -86,9 +88,9 @@ test('an application waits for its first lease as long as the node answers', asy
   let [requests, calls] = [0, 0]
   await perform({
     stop,
-    answerMs: 60_000,
+    responseTimeoutMs: 60_000,
     greet: () => void calls++,
-    answer(_, response) {
+    respond(_, response) {
       // The group stands still for a minute.
       const passedMs = Math.min(++requests, 12) * 5_000
       performance.now = () => now.call(performance) + passedMs
@@ -112,7 +114,7 @@ test('only the end of a long output is sent, and a request without an answer is 
         isSilent = false
       }, 1_000)
     },
-    async answer(request, response) {
+    async respond(request, response) {
       const { output } = JSON.parse(await text(request))
       sizes.push(output.length)
       if (sizes.length > 1 && isSilent) request.socket.destroy()
@@ -137,7 +139,7 @@ test('after a stop, the whole output is sent, and an outcome without an answer i
       log(written)
       stop.abort()
     },
-    async answer(request, response, events) {
+    async respond(request, response, events) {
       stopRun = () => events.write('event: item\ndata: {"type":"stop","run":1}\n\n')
       const body = JSON.parse(await text(request))
       if (request.url?.endsWith('endAttempt') && ++outcomes === 1) {
@@ -158,12 +160,12 @@ test('a run begins even if its node answers only the second request for a lease'
   let hasBegun = false
   await perform({
     stop,
-    answerMs: 100,
+    responseTimeoutMs: 100,
     greet() {
       hasBegun = true
       stop.abort()
     },
-    answer(_, response) {
+    respond(_, response) {
       if (++requests > 1) response.end(formatLease(5000))
     },
   })
@@ -181,7 +183,7 @@ test('if a lease has ended before the answer of the node arrives, the handler wa
       requestsBefore = requests
       stop.abort()
     },
-    async answer(_, response) {
+    async respond(_, response) {
       const isLate = ++requests === 1
       if (isLate) await sleep(200)
       response.end(formatLease(isLate ? 100 : 5_000))
@@ -195,13 +197,13 @@ test('no outcome is sent for a handler that was aborted because its node was sil
   const paths: (string | undefined)[] = []
   await perform({
     stop,
-    answerMs: 100,
+    responseTimeoutMs: 100,
     async greet({ signal }) {
       await once(signal, 'abort')
       stop.abort()
       signal.throwIfAborted()
     },
-    answer({ url }, response) {
+    respond({ url }, response) {
       paths.push(url)
       // The node answers only the first request in time.
       if (paths.length === 1) response.end(formatLease(1000))

@@ -9,7 +9,7 @@ import type { ServiceCalls } from '../base/calls.ts'
 import { errorOf, hasResult } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
 import { pause } from '../base/nodes.ts'
-import { NoAnswer } from '../base/transport.ts'
+import { NoResponse } from '../base/transport.ts'
 import type { HandlerRun, JobsOperations, RunLease } from '../types.ts'
 import { Output } from './output.ts'
 
@@ -54,23 +54,23 @@ export async function performWork(
   signal: AbortSignal,
 ): Promise<void> {
   const input = { handlers: Object.keys(handlers) }
-  const patience = { untilMs: Number.POSITIVE_INFINITY }
-  const performers = new Set<Performer>()
+  const retry = { untilMs: Number.POSITIVE_INFINITY }
+  const workers = new Set<RunWorker>()
   try {
-    for await (const { value, node } of calls.stream('attempts', () => input, signal, patience)) {
+    for await (const { value, node } of calls.stream('attempts', () => input, signal, retry)) {
       if (value?.type === 'stop')
-        for (const performer of performers)
-          if (performer.run.run === value.run) performer.abort(new Error('The run was stopped'))
+        for (const worker of workers)
+          if (worker.run.run === value.run) worker.abort(new Error('The run was stopped'))
       if (value?.type !== 'run') continue
       const { run } = value
-      const performer = new Performer(calls, node, run)
-      performers.add(performer)
-      void performer.perform(handlers[run.handler] as Handler).finally(() => performers.delete(performer))
+      const worker = new RunWorker(calls, node, run)
+      workers.add(worker)
+      void worker.perform(handlers[run.handler] as Handler).finally(() => workers.delete(worker))
     }
   } catch (error) {
     if (!signal.aborted) throw error
   } finally {
-    await Promise.all([...performers].map(({ ended }) => ended))
+    await Promise.all([...workers].map(({ ended }) => ended))
   }
 }
 
@@ -79,7 +79,7 @@ type Outcome = { readonly ok: boolean; readonly message?: string }
 const nodeLost = (): Error => new Error('The node that sent this run does not respond')
 
 /** Performs one run. */
-class Performer {
+class RunWorker {
   readonly run: HandlerRun
   readonly ended: Promise<void>
   readonly #calls: JobCalls
@@ -150,16 +150,16 @@ class Performer {
 
   async #renew(): Promise<void> {
     const sentAtMs = performance.now()
-    const answer = await this.#send()
-    if (answer instanceof NoAnswer) {
+    const response = await this.#send()
+    if (response instanceof NoResponse) {
       // If the node was shut down, the connection is refused. The run can then start elsewhere before the lease ends.
-      if (answer.isRefused) (this.#lease ?? this.#wanted).end(nodeLost())
+      if (response.isRefused) (this.#lease ?? this.#wanted).end(nodeLost())
       // Otherwise, the lease ends soon, unless the next request succeeds.
       return
     }
     this.#heardAtMs = performance.now()
-    if (!hasResult(answer)) return this.abort(errorOf(answer))
-    const { leaseMs, isStopped } = this.#calls.read<RunLease>(answer)
+    if (!hasResult(response)) return this.abort(errorOf(response))
+    const { leaseMs, isStopped } = this.#calls.read<RunLease>(response)
     if (isStopped) this.abort(new Error('The run was stopped'))
     const expiresAtMs = sentAtMs + leaseMs
     // The lease has already ended if the response is late, for example because this process was suspended.
@@ -174,24 +174,24 @@ class Performer {
     await this.#last
     // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest first.
     while ((this.#unconfirmed !== '' || this.#output.length > outputMax) && !lost.aborted) await this.#renew()
-    let answer = await this.#send(outcome)
-    while (answer instanceof NoAnswer && !lost.aborted) answer = await this.#send(outcome)
+    let response = await this.#send(outcome)
+    while (response instanceof NoResponse && !lost.aborted) response = await this.#send(outcome)
   }
 
   /** Reports the outcome, or renews the lease if there is none. */
   #send(outcome?: Outcome) {
-    const answer = this.#last.then(() => this.#attempt(outcome))
-    this.#last = answer
-    return answer
+    const response = this.#last.then(() => this.#attempt(outcome))
+    this.#last = response
+    return response
   }
 
   async #attempt(outcome: Outcome | undefined) {
     this.#unconfirmed ||= this.#output.take(outputMax)
     const input = { run: this.run.run, token: this.run.token, output: this.#unconfirmed, ...outcome }
     const request = this.#calls.request('commands', outcome ? 'endAttempt' : 'renewAttempt', input)
-    const answer = await this.#calls.nodes.attempt(this.#node, { ...request, stays: true })
-    if (answer instanceof NoAnswer) await pause(retryMs)
+    const response = await this.#calls.nodes.attempt(this.#node, { ...request, stays: true })
+    if (response instanceof NoResponse) await pause(retryMs)
     else this.#unconfirmed = ''
-    return answer
+    return response
   }
 }

@@ -29,7 +29,7 @@ const warnProcess = (message: string): void =>
  * - `released-by-operator`: an operator took the lock away. The session continues.
  * - `deadlock`: the request would cause a deadlock; `details.cycle` shows who would wait for whom. Release what the
  *   `owner` of this request holds, and start over.
- * - `upgrade-refused`: an owner that shares a lock has asked for it exclusively. Release the shared lock first.
+ * - `upgrade-rejected`: an owner that shares a lock has asked for it exclusively. Release the shared lock first.
  * - `permits-differ`: the name is in use for another kind of lock, or with another number of permits.
  * - `not-holder`: this request no longer holds the lock.
  * - `no-lock`: nobody holds the lock.
@@ -98,7 +98,7 @@ export class LockClient implements AsyncDisposable {
   }
 
   /** Returns who holds a lock and who waits for it. Works also for a lock that nobody uses. */
-  look(lock: string): Promise<LockInfo> {
+  get(lock: string): Promise<LockInfo> {
     return this.#calls.query('get', { lock })
   }
 

@@ -5,7 +5,7 @@
 
 import { allowManyListeners, type RenewableLease } from '@quorate/lease'
 import { type InputOf, type ResultOf, type ServiceCalls, ServiceRejection } from '../base/calls.ts'
-import { type Patience, pause, type Request } from '../base/nodes.ts'
+import { pause, type Request, type RetryOptions } from '../base/nodes.ts'
 import type { LocksOperations, RequestStatus } from '../types.ts'
 
 export type LockCalls = ServiceCalls<LocksOperations>
@@ -45,20 +45,20 @@ export class Commands {
   async send<Name extends 'acquire' | 'release' | 'proclaim' | 'setValue'>(
     name: Name,
     fields: () => Omit<InputOf<All[Name]>, 'session' | 'generation'>,
-    { holdMs = 0, ...patience }: Patience & Pick<Request, 'holdMs'> = this.patience(),
+    { holdMs = 0, ...retry }: RetryOptions & Pick<Request, 'holdMs'> = this.retryOptions(),
   ): Promise<ResultOf<All[Name]>> {
     const { calls, session } = this
     const next = (): Request => {
       const generation = this.#generation
-      const unanswered = (): void => {
+      const onNoResponse = (): void => {
         if (this.#generation === generation) this.#generation += 1
       }
       const input = { ...fields(), session, generation } as InputOf<All[Name]>
-      return { ...calls.request('commands', name, input), holdMs, batchable: holdMs === 0, unanswered }
+      return { ...calls.request('commands', name, input), holdMs, batchable: holdMs === 0, onNoResponse }
     }
     for (;;)
       try {
-        return calls.read(await calls.nodes.ask(next, patience))
+        return calls.read(await calls.nodes.ask(next, retry))
       } catch (error) {
         if (!(error instanceof ServiceRejection) || error.code !== 'superseded') throw this.#noteEnd(error)
         this.#generation = Math.max(this.#generation, error.details['generation'] as number)
@@ -66,21 +66,27 @@ export class Commands {
   }
 
   /** Returns what became of a lock request. */
-  status(id: string, options: Patience & Pick<Request, 'holdMs'> = this.patience()): Promise<RequestStatus> {
+  status(
+    id: string,
+    options: RetryOptions & Pick<Request, 'holdMs'> = this.retryOptions(),
+  ): Promise<RequestStatus> {
     return this.calls.query('request', { session: this.session, id }, options).catch((error) => {
       throw this.#noteEnd(error)
     })
   }
 
   /** Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to respond. */
-  patience(signal: AbortSignal = this.lease.signal, waitMs: number = Number.POSITIVE_INFINITY): Patience {
+  retryOptions(
+    signal: AbortSignal = this.lease.signal,
+    waitMs: number = Number.POSITIVE_INFINITY,
+  ): RetryOptions {
     return { signal, untilMs: performance.now() + waitMs + this.calls.nodes.deadlineMs }
   }
 
   /** Cancels a lock request, whether it waits or was granted. */
-  async takeBack(id: string, patience?: Patience): Promise<void> {
+  async cancel(id: string, retry?: RetryOptions): Promise<void> {
     try {
-      await this.send('release', () => ({ id }), patience)
+      await this.send('release', () => ({ id }), retry)
     } catch (error) {
       // The end of the session also ends its requests.
       if (!this.lease.signal.aborted) throw error
@@ -93,7 +99,7 @@ export class Commands {
    */
   async withdraw(id: string): Promise<void> {
     try {
-      await this.takeBack(id, this.patience(this.lease.signal, 0))
+      await this.cancel(id, this.retryOptions(this.lease.signal, 0))
     } catch {
       void pause(retryMs, this.lease.signal).then(() => this.withdraw(id))
     }

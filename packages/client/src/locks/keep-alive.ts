@@ -3,9 +3,9 @@
 import { ServiceError } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
 import { pause } from '../base/nodes.ts'
-import { NoAnswer } from '../base/transport.ts'
+import { NoResponse } from '../base/transport.ts'
 import type { Commands } from './commands.ts'
-import { renewalPart } from './lifetimes.ts'
+import { renewalPart } from './session-ttl.ts'
 
 /** A session that the service has just opened. */
 export interface Opening {
@@ -16,7 +16,7 @@ export interface Opening {
 }
 
 /** Longest wait for a response, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
-const answerPart = 1 / 5
+const responsePart = 1 / 5
 /** Pause before a retry, as a part of the usable time, and its maximum in milliseconds. */
 const retry = { part: 1 / 20, msMax: 500 }
 
@@ -50,10 +50,10 @@ export class KeepAlive {
     // If this loop renewed an ended lease, the locks would stay blocked for longer, although nobody uses them.
     while (!signal.aborted) {
       const { current: node } = nodes
-      const answerMs = Math.min(nodes.answerMs, this.#safeMs * answerPart)
-      const isConfirmed = await Promise.race([this.#confirm(node), pause(answerMs, signal)])
+      const responseTimeoutMs = Math.min(nodes.responseTimeoutMs, this.#safeMs * responsePart)
+      const isConfirmed = await Promise.race([this.#confirm(node), pause(responseTimeoutMs, signal)])
       if (isConfirmed === undefined && !signal.aborted)
-        nodes.leave(node, `no response in ${Math.round(answerMs)} ms`)
+        nodes.leave(node, `no response in ${Math.round(responseTimeoutMs)} ms`)
       const retryMs = Math.min(this.#safeMs * retry.part, retry.msMax)
       await pause(isConfirmed === true ? this.#safeMs * renewalPart : retryMs, signal)
     }
@@ -65,19 +65,19 @@ export class KeepAlive {
     const sentAtMs = performance.now()
     const request = {
       ...calls.request('commands', 'keepAlive', { session }),
-      answerMs: this.#safeMs,
+      responseTimeoutMs: this.#safeMs,
       stays: true,
     }
     try {
-      const answer = await calls.nodes.attempt(node, request, lease.signal)
-      if (answer instanceof NoAnswer) throw answer
-      this.ttlMs = calls.read<{ readonly ttlMs: number }>(answer).ttlMs
+      const response = await calls.nodes.attempt(node, request, lease.signal)
+      if (response instanceof NoResponse) throw response
+      this.ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
       lease.extend(sentAtMs + this.ttlMs)
       return true
     } catch (error) {
       if (error instanceof ServiceError && error.code === 'session-ended') lease.end(error)
       // Another node may accept a token that this node rejects, for example because its clock is wrong.
-      else if (!lease.signal.aborted) calls.nodes.leave(node, (error as Error | NoAnswer).message)
+      else if (!lease.signal.aborted) calls.nodes.leave(node, (error as Error | NoResponse).message)
       return false
     }
   }

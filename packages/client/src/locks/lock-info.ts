@@ -26,17 +26,16 @@ export async function* watch(
 ): AsyncGenerator<LockInfo> {
   const seen = new Set<string>()
   // A watch that has started survives a dead host.
-  const patience = { signal, untilMs: Number.POSITIVE_INFINITY }
+  const retry = { signal, untilMs: Number.POSITIVE_INFINITY }
   async function* readNames(end: AbortSignal): AsyncGenerator<string | null> {
     for await (const { value } of calls.stream('changes', () => ({ prefix }), end)) yield* value ?? [null]
   }
   for await (const changed of readAhead(readNames, (name) => name, signal)) {
-    if (changed === null)
-      for await (const { lock } of calls.list('list', { prefix }, patience)) seen.add(lock)
+    if (changed === null) for await (const { lock } of calls.list('list', { prefix }, retry)) seen.add(lock)
     else seen.add(changed)
     // If events were missed, also yield the locks that were in use before: they may be free now.
     for (const lock of changed === null ? [...seen] : [changed]) {
-      const view = await calls.query('get', { lock }, patience)
+      const view = await calls.query('get', { lock }, retry)
       if (isUnused(view)) seen.delete(lock)
       yield view
     }

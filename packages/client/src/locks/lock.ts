@@ -33,7 +33,7 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal
   /**
    * Name of the task that acquires the lock. If this owner would wait for itself, the call fails with `deadlock` or
-   * `upgrade-refused`. Default: each call has its own owner, so calls of one session wait for each other.
+   * `upgrade-rejected`. Default: each call has its own owner, so calls of one session wait for each other.
    */
   readonly owner?: string
   /** Whether an owner may acquire again what it already holds. Default: false. */
@@ -71,18 +71,18 @@ export async function acquire(
   signal?.throwIfAborted()
   const endMs = performance.now() + waitMs
   using either = signal && new Either(commands.lease.signal, signal)
-  const patience = commands.patience(either?.signal, waitMs)
-  const hold = { ...patience, holdMs: waitMs === 0 ? 0 : holdMs }
+  const retry = commands.retryOptions(either?.signal, waitMs)
+  const hold = { ...retry, holdMs: waitMs === 0 ? 0 : holdMs }
   const fields = () => {
     const leftMs = isEndless ? null : Math.max(0, Math.round(endMs - performance.now()))
     return { id, owner, waitMs: leftMs, wants: wantsOf(wants), ...rest }
   }
   let isAccepted = false
-  let answer: RequestStatus
+  let response: RequestStatus
   try {
-    answer = await commands.send('acquire', fields, hold)
+    response = await commands.send('acquire', fields, hold)
     isAccepted = true
-    while (answer.status === 'waiting') answer = await commands.status(id, hold)
+    while (response.status === 'waiting') response = await commands.status(id, hold)
   } catch (error) {
     // A rejected request need not be withdrawn, unless a node may still apply an earlier attempt of it. That is
     // possible if a command got no response, which increases `generation`.
@@ -92,9 +92,9 @@ export async function acquire(
   }
   // If this process was paused before it could read the response, others may have got the locks since.
   commands.lease.signal.throwIfAborted()
-  if (answer.status === 'none' && isEndless)
+  if (response.status === 'none' && isEndless)
     throw new ServiceError('released-by-operator', 'An operator took the lock away as soon as it was granted')
-  return answer.status === 'granted' ? { id, tokens: answer.tokens } : null
+  return response.status === 'granted' ? { id, tokens: response.tokens } : null
 }
 
 /** A lock that a session holds, or several locks that it acquired with one request. */
@@ -182,7 +182,7 @@ export class Lock implements HeldLease, AsyncDisposable, Disposable {
       const { signal } = this.#commands.lease
       if (signal.aborted) this.lose(signal.reason)
       this.#lease?.[Symbol.dispose]()
-      this.#releasing = this.#commands.takeBack(this.#id).catch((error) => {
+      this.#releasing = this.#commands.cancel(this.#id).catch((error) => {
         this.#releasing = undefined
         throw error
       })

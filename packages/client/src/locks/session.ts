@@ -1,7 +1,7 @@
 // A session holds locks, and waits for others. The client keeps the session alive until it is closed.
 
 import { RenewableLease } from '@quorate/lease'
-import { describeProgram } from '#transport'
+import { describeApplication } from '#transport'
 import type { ResultOf } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
@@ -9,9 +9,9 @@ import { randomId } from '../base/random-id.ts'
 import type { LocksOperations } from '../types.ts'
 import { Commands, type LockCalls } from './commands.ts'
 import { KeepAlive, type Opening } from './keep-alive.ts'
-import { defaultGraceMs, shortSessionWarning } from './lifetimes.ts'
 import { type AcquireOptions, acquire, Lock, type Want, wantsOf } from './lock.ts'
-import { Losses } from './losses.ts'
+import { LossWatcher } from './loss-watcher.ts'
+import { defaultGraceMs, shortSessionWarning } from './session-ttl.ts'
 
 export interface SessionOptions {
   /**
@@ -30,7 +30,7 @@ export interface SessionOptions {
    * Names the holder to people, in at most 200 characters. Default: the script, host and process id, as in
    * `backup.js on web1 (pid 42)`. In a browser, there is no default.
    */
-  readonly program?: string | undefined
+  readonly application?: string | undefined
   /**
    * Aborts the attempts to open the session. The call then throws the signal's reason. Has no effect on an open
    * session.
@@ -61,7 +61,7 @@ export class Session implements AsyncDisposable {
   readonly graceMs: number
   readonly #keepAlive: KeepAlive
   readonly #commands: Commands
-  readonly #losses: Losses
+  readonly #lossWatcher: LossWatcher
   #lastId = 0
   /** Settles when `close` has ended the session at the service. */
   #closed = Promise.resolve()
@@ -72,19 +72,19 @@ export class Session implements AsyncDisposable {
     options: SessionOptions,
     warn: (message: string) => void,
   ): Promise<Session> {
-    const { graceMs: _, signal, program = describeProgram(), ...body } = options
+    const { graceMs: _, signal, application = describeApplication(), ...body } = options
     checkDuration('graceMs', options.graceMs ?? 0)
     let id = ''
     let openedAtMs = Number.NEGATIVE_INFINITY
-    const answer = await calls.nodes.ask(
+    const response = await calls.nodes.ask(
       () => {
         const nowMs = performance.now()
         if (nowMs - openedAtMs > sameIdMs(options)) [id, openedAtMs] = [randomId(), nowMs]
-        return calls.request('commands', 'openSession', { ...body, program, id })
+        return calls.request('commands', 'openSession', { ...body, application, id })
       },
       { signal },
     )
-    const opened = calls.read<Opened>(answer)
+    const opened = calls.read<Opened>(response)
     const { session, ttlMs } = opened
     const { graceMs = defaultGraceMs(ttlMs) } = options
     if (!(graceMs < ttlMs))
@@ -105,7 +105,7 @@ export class Session implements AsyncDisposable {
     this.id = id
     this.graceMs = graceMs
     this.#commands = new Commands(calls, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)
-    this.#losses = new Losses(this.#commands)
+    this.#lossWatcher = new LossWatcher(this.#commands)
     this.#keepAlive = new KeepAlive(this.#commands, opening)
   }
 
@@ -138,7 +138,7 @@ export class Session implements AsyncDisposable {
    * await using both = await session.acquire(['a', shared('b')])
    * ```
    *
-   * @throws {ServiceError} `timeout`, `session-ended`, `deadlock`, `upgrade-refused`, `permits-differ`, …
+   * @throws {ServiceError} `timeout`, `session-ended`, `deadlock`, `upgrade-rejected`, `permits-differ`, …
    * @throws the signal's reason
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
@@ -197,8 +197,8 @@ export class Session implements AsyncDisposable {
     const grant = await acquire(this.#commands, id, wants, options)
     if (grant === null) return null
     const [{ lock: first } = { lock: '' }] = wantsOf(wants)
-    const lock = new Lock(this.#commands, grant, first, () => this.#losses.delete(id))
-    this.#losses.add(id, lock)
+    const lock = new Lock(this.#commands, grant, first, () => this.#lossWatcher.delete(id))
+    this.#lossWatcher.add(id, lock)
     return lock
   }
 }

@@ -21,8 +21,8 @@ export interface PutOptions extends ChangeOptions {
  *
  * ```ts
  * await using client = new StoreClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
- * const version = await client.put('app/size', '10')
- * await client.put('app/size', '20', { condition: version })
+ * const revision = await client.put('app/size', '10')
+ * await client.put('app/size', '20', { condition: revision })
  * ```
  */
 export class StoreClient implements AsyncDisposable {
@@ -59,22 +59,22 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Sets the value of a key to a string or to bytes. Returns its new version.
+   * Sets the value of a key to a string or to bytes. Returns its new revision.
    *
-   * @throws {ServiceError} `version-mismatch`: the condition does not hold. `full`: the store is full
+   * @throws {ServiceError} `revision-mismatch`: the condition does not hold. `full`: the store is full
    */
   async put(key: string, value: string | Uint8Array, { condition, ttlMs }: PutOptions = {}): Promise<number> {
-    return (await this.#calls.submit('put', { key, ...encodeValue(value), condition, ttlMs })).version
+    return (await this.#calls.submit('put', { key, ...encodeValue(value), condition, ttlMs })).revision
   }
 
   /**
-   * Sets the values of several keys in one transaction, without a TTL. Returns their new version.
+   * Sets the values of several keys in one transaction, without a TTL. Returns their new revision.
    *
    * @throws {ServiceError} `too-large`: one request may not have so many keys or bytes. `full`: the store is full
    */
   async putAll(contents: readonly KeyContent[]): Promise<number> {
     const keys = contents.map(({ key, keyBase64, value, encoding }) => ({ key, keyBase64, value, encoding }))
-    return (await this.#calls.submit('putAll', { keys })).version
+    return (await this.#calls.submit('putAll', { keys })).revision
   }
 
   /**
@@ -82,7 +82,7 @@ export class StoreClient implements AsyncDisposable {
    * the etcd's. All history counts as compacted afterwards. Only an operator without restrictions may do this.
    *
    * @param part its `leases` must include the new leases of its `keys`
-   * @throws {ServiceError} `version-mismatch`: a key exists. `bad-request`: the owner does not. `too-large`, `full`
+   * @throws {ServiceError} `revision-mismatch`: a key exists. `bad-request`: the owner does not. `too-large`, `full`
    */
   async import(part: Parameters<StoreOperations['commands']['import']>[0]): Promise<number> {
     return (await this.#calls.submit('import', part)).revision
@@ -91,7 +91,7 @@ export class StoreClient implements AsyncDisposable {
   /**
    * Deletes a key. Returns false if it did not exist.
    *
-   * @throws {ServiceError} `version-mismatch`: the condition does not hold
+   * @throws {ServiceError} `revision-mismatch`: the condition does not hold
    */
   async delete(key: string, { condition }: ChangeOptions = {}): Promise<boolean> {
     return (await orNull(() => this.#calls.submit('delete', { key, condition }))) !== null

@@ -23,24 +23,24 @@ export async function* watchKeys(
 ): AsyncGenerator<KeyChange> {
   /** The keys that exist, as far as the caller knows. */
   const known = new Map<string, KeyName>()
-  const patience: { signal: AbortSignal; untilMs?: number } = { signal }
+  const retry: { signal: AbortSignal; untilMs?: number } = { signal }
 
   async function* startOver(): AsyncGenerator<KeyChange> {
     const gone = new Map(known)
     let after = 0
-    for await (const { revision, items } of calls.pages('list', { prefix, limit: keysPerPage }, patience)) {
-      patience.untilMs = Number.POSITIVE_INFINITY
+    for await (const { revision, items } of calls.pages('list', { prefix, limit: keysPerPage }, retry)) {
+      retry.untilMs = Number.POSITIVE_INFINITY
       after = revision
       for (const { expiresAtMs: _, ...found } of items) {
         gone.delete(identify(found))
         yield { type: 'put', ...found }
       }
     }
-    for (const name of gone.values()) yield { type: 'delete', ...name, version: after }
+    for (const name of gone.values()) yield { type: 'delete', ...name, revision: after }
     // A value has only whole transactions, so the next stream can start exactly after its last change.
-    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), signal, patience))
+    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), signal, retry))
       for (const change of value ?? []) {
-        after = change.type === 'current' ? change.revision : change.version
+        after = change.revision
         yield change
       }
   }

@@ -1,7 +1,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util'
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/spec'
 import leven, { closestMatch } from 'leven'
-import type { Refusals } from './schema.ts'
+import type { Rejections } from './schema.ts'
 
 /** A key whose value is not used, or a section that the schema refuses as a whole. */
 export interface ConfigProblem {
@@ -61,16 +61,16 @@ interface JsonSchema {
 export function spellChecker(
   schema: StandardSchemaV1,
   separator = '.',
-): (paths: Iterable<string>) => Refusals {
+): (paths: Iterable<string>) => Rejections {
   const known = jsonSchemaOf(schema)
   return (paths) => {
-    const refusals = new Map<string, string>()
+    const rejections = new Map<string, string>()
     for (const path of paths) {
       const meant = meantBy(path.split(separator), [known])
       if (meant !== undefined)
-        refusals.set(path, `there is no such key. Did you mean ${meant.join(separator)}?`)
+        rejections.set(path, `there is no such key. Did you mean ${meant.join(separator)}?`)
     }
-    return refusals
+    return rejections
   }
 }
 

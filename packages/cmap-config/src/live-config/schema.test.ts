@@ -10,12 +10,16 @@ import { accept, firstReading, levelsOf, nest, otherReadings, type Readings } fr
 const readings = (entries: Record<string, unknown>): Readings => new Map(Object.entries(entries))
 
 async function read<T>(schema: z.ZodType<T>, found: Record<string, unknown>, last?: Record<string, unknown>) {
-  const { accepted, refusals } = await accept(
+  const { accepted, rejections } = await accept(
     schema,
     readings(found),
     last === undefined ? null : readings(last),
   )
-  return { value: accepted?.value ?? null, refused: [...refusals.keys()], reasons: [...refusals.values()] }
+  return {
+    value: accepted?.value ?? null,
+    refused: [...rejections.keys()],
+    reasons: [...rejections.values()],
+  }
 }
 
 const service = z.object({

@@ -16,13 +16,12 @@ export type Read<T> = (value: unknown, place: Place) => T
 export type Fields<T> = { readonly [Name in keyof T]: readonly [key: string, read: Read<T[Name]>] }
 
 export const whole: Read<number> = (value, place) =>
-  Number.isSafeInteger(value) && (value as number) >= 0 ? (value as number) : refuse(place, 'a whole number')
+  Number.isSafeInteger(value) && (value as number) >= 0 ? (value as number) : fail(place, 'a whole number')
 
-export const text: Read<string> = (value, place) =>
-  typeof value === 'string' ? value : refuse(place, 'text')
+export const text: Read<string> = (value, place) => (typeof value === 'string' ? value : fail(place, 'text'))
 
 export const yesOrNo: Read<boolean> = (value, place) =>
-  typeof value === 'boolean' ? value : refuse(place, 'yes or no')
+  typeof value === 'boolean' ? value : fail(place, 'yes or no')
 
 export function optional<T>(read: Read<T>): Read<T | undefined> {
   return (value, place) => (value === undefined ? undefined : read(value, place))
@@ -55,14 +54,14 @@ function level<T>(
   readAll: (inner: <U>(key: string, read: Read<U>) => U, keys: readonly string[]) => T,
 ): Read<T> {
   return (value = {}, place) => {
-    if (typeof value !== 'object' || value === null) return refuse(place, 'a section')
+    if (typeof value !== 'object' || value === null) return fail(place, 'a section')
     const { path, issues } = place
     const values: Readonly<Record<string, unknown>> = { ...value }
     return readAll((key, read) => read(values[key], { path: [...path, key], issues }), Object.keys(values))
   }
 }
 
-function refuse({ path, issues }: Place, expected: string): never {
+function fail({ path, issues }: Place, expected: string): never {
   issues.push({ message: `expected ${expected}`, path })
   return undefined as never
 }

@@ -88,8 +88,8 @@ export async function joinAsContractMember(transport: Transport, group: string):
     self: channel.self,
     messageBytesMax: channel.messageBytesMax,
     send: async (messages) => {
-      const refused = messages.findIndex((bytes) => !channel.send(bytes))
-      return refused === -1 ? messages.length : refused
+      const rejected = messages.findIndex((bytes) => !channel.send(bytes))
+      return rejected === -1 ? messages.length : rejected
     },
     events: async (from) => events.slice(from),
     close: () => channel.close(),

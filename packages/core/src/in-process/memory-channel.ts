@@ -65,7 +65,7 @@ export class MemoryChannel implements Channel, Client {
   #handedOver = false
   #dispatching = false
   /** True if a `send` was refused and no `drain` has followed. */
-  #refused = false
+  #rejected = false
   /** Number of messages that were accepted and are not ordered yet. */
   #queued = 0
   /**
@@ -120,7 +120,7 @@ export class MemoryChannel implements Channel, Client {
       )
     }
     if (this.#state !== 'up' || this.#queued >= this.#options.queueMessagesMax) {
-      this.#refused = true
+      this.#rejected = true
       return false
     }
     this.#queued += 1
@@ -210,7 +210,7 @@ export class MemoryChannel implements Channel, Client {
     if (this.#state !== 'up') return
     this.#state = 'down'
     // If a `drain` is among the lost events, deliver another one later.
-    if (this.#drainPosition >= Math.max(this.#firstViewEnd, this.#events.start)) this.#refused = true
+    if (this.#drainPosition >= Math.max(this.#firstViewEnd, this.#events.start)) this.#rejected = true
     this.#events.dropFrom(this.#firstViewEnd)
     this.#events.push({ type: 'down', error })
     this.#members = []
@@ -278,8 +278,8 @@ export class MemoryChannel implements Channel, Client {
   }
 
   #drainIfRoom(): void {
-    if (!this.#refused || this.#state !== 'up') return
-    this.#refused = false
+    if (!this.#rejected || this.#state !== 'up') return
+    this.#rejected = false
     this.#drainPosition = this.#events.end
     this.#events.push({ type: 'drain' })
   }

@@ -2,7 +2,7 @@
 // Corosync in daemon.ts.
 
 import { inspect } from 'node:util'
-import { checkChoice, nodeListProblem, refuseProblem, unknownName } from '../check-options.ts'
+import { checkChoice, failOnProblem, nodeListProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import { checkGroupName } from '../model/group.ts'
 import { sameMember } from '../model/identity.ts'
@@ -172,7 +172,7 @@ export class MemoryNetwork {
    * agreed on the groups' members. Then no process is notified, and nothing is sent until the next ring forms.
    */
   reform(nodeids: readonly number[], options: { readonly aborted?: boolean } = {}): void {
-    refuseProblem('reform: the list of nodes ', nodeListProblem(nodeids))
+    failOnProblem('reform: the list of nodes ', nodeListProblem(nodeids))
     const nodes = nodeids.map((nodeid) => this.#node(nodeid))
     const down = nodes.find(({ daemon }) => !daemon.alive)
     if (down !== undefined) badOption(`Node ${down.daemon.nodeid} is down; restart it before it joins a ring`)
@@ -403,8 +403,8 @@ function completeNetworkOptions(options: MemoryNetworkOptions) {
   const { nodes, votes = {}, schedule = 'automatic', choose, quorum = 'after', mergeLoss = 0 } = options
   const { queueMessagesMax = 1024, messageBytesMax = 16 * 1024 * 1024 } = options
   const complete = { nodes, votes, schedule, choose, quorum, mergeLoss, queueMessagesMax, messageBytesMax }
-  refuseProblem('MemoryNetwork: ', unknownName(Object.keys(options), Object.keys(complete), 'option '))
-  refuseProblem('MemoryNetwork: nodes ', nodeListProblem(nodes))
+  failOnProblem('MemoryNetwork: ', unknownName(Object.keys(options), Object.keys(complete), 'option '))
+  failOnProblem('MemoryNetwork: nodes ', nodeListProblem(nodes))
   if (typeof votes !== 'object' || votes === null)
     bad(`votes must be an object with a number for each node id (got ${inspect(votes)})`)
   for (const [nodeid, count] of Object.entries(votes)) checkNumber(`votes[${nodeid}]`, count, 0)

@@ -13,16 +13,22 @@
 
 import { enableMapSet, freeze, Immer, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../errors.ts'
-import { type Answer, failedAnswer, notCalled, rejectedAnswer, resultAnswer } from './answers.ts'
 import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
 import type { Machine } from './define-machine.ts'
 import { failOnViolation, isGuarded } from './determinism/guard.ts'
-import { refuseWrites, registerMutables } from './determinism/mutable-values.ts'
+import { forbidWrites, registerMutables } from './determinism/mutable-values.ts'
 import type { Placement } from './effects/effects.ts'
 import { fingerprintOf } from './fingerprint.ts'
 import { isDeterministic, type Phase, readable } from './machine-failure.ts'
 import { ownCommands } from './own-commands.ts'
+import {
+  type CommandResponse,
+  failedResponse,
+  notCalled,
+  rejectedResponse,
+  resultResponse,
+} from './responses.ts'
 import type { MembershipChange } from './sessions.ts'
 import { canServeAnotherCommand, checkDraft, checkState } from './state-check.ts'
 import { StateTables } from './tables/state-tables.ts'
@@ -56,7 +62,7 @@ export interface MachineFunctions {
 interface Batch {
   readonly commands: CommandSource
   readonly context: EntryContext
-  readonly answers: Answer[]
+  readonly responses: CommandResponse[]
 }
 
 export class ApplicationState {
@@ -94,11 +100,11 @@ export class ApplicationState {
    *
    * @throws an error that other replicas might not get (see `isDeterministic`). The caller must then `rollback`
    */
-  apply(commands: CommandSource, context: EntryContext): readonly Answer[] {
-    const batch: Batch = { commands, context, answers: [] }
+  apply(commands: CommandSource, context: EntryContext): readonly CommandResponse[] {
+    const batch: Batch = { commands, context, responses: [] }
     for (let place = 0; place < commands.count; )
       place = this.#applyWithOneDraft(batch, place, commands.count)
-    return batch.answers
+    return batch.responses
   }
 
   /** Calls `onMembership`. If it throws, its changes are undone, and `context` has the failure. */
@@ -178,7 +184,7 @@ export class ApplicationState {
     let haveAllRun = false
     const run = (): number => {
       const draft = immer.createDraft(this.#state)
-      do batch.answers[place] = this.#run(draft, place, batch)
+      do batch.responses[place] = this.#run(draft, place, batch)
       while (++place < end && canServeAnotherCommand(draft))
       haveAllRun = true
       this.#accept(finish(draft))
@@ -198,7 +204,7 @@ export class ApplicationState {
   #applyWithout(batch: Batch, start: number, failed: number, error: unknown): number {
     const { failures } = batch.context
     const failuresBefore = failures.length
-    batch.answers[failed] = this.#answerTo(error, batch)
+    batch.responses[failed] = this.#responseTo(error, batch)
     const ownFailures = failures.length - failuresBefore
     for (let each = start; each < failed; ) each = this.#applyWithOneDraft(batch, each, failed)
     if (failures.length === failuresBefore + ownFailures) return failed + 1
@@ -224,32 +230,32 @@ export class ApplicationState {
     }
   }
 
-  #answerTo(error: unknown, { commands, context }: Batch): Answer {
+  #responseTo(error: unknown, { commands, context }: Batch): CommandResponse {
     let failure = error
     // Timers and `done` have no caller who could receive a rejection, so it counts as a failure.
     if (error instanceof Rejection && context.phase === 'commands')
       try {
-        return rejectedAnswer(error, String(commands.name))
+        return rejectedResponse(error, String(commands.name))
       } catch (unserializable) {
         failure = unserializable
       }
     context.fail(failure)
-    return failedAnswer
+    return failedResponse
   }
 
-  #run(draft: object, place: number, { commands, context }: Batch): Answer {
+  #run(draft: object, place: number, { commands, context }: Batch): CommandResponse {
     commands.read(place)
     const { name } = commands
     if (name === null) return notCalled
     context.beginCall(place, name, commands.dueMs, commands.caller)
     const reducer = this.#reducer(name, context.phase)
     if (reducer === undefined) throw unknownReducer(name, this.#machine, context)
-    const answer = resultAnswer(
+    const response = resultResponse(
       this.#guarded(() => reducer(draft, commands.input, context)),
       name,
     )
     context.endCall()
-    return answer
+    return response
   }
 
   #reducer(name: string, phase: Phase): ReducerFunction | undefined {
@@ -268,7 +274,7 @@ export class ApplicationState {
 
   #guarded<T>(run: () => T, mayMakeTables = false): T {
     const journaled = () => this.#tables.journal.run(run, mayMakeTables)
-    return isGuarded() ? failOnViolation(() => refuseWrites(journaled)) : journaled()
+    return isGuarded() ? failOnViolation(() => forbidWrites(journaled)) : journaled()
   }
 
   /** Checks the state that commands or `onMembership` made, and makes it the current one. */

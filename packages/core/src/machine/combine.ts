@@ -4,7 +4,7 @@
 // of the part as a prefix, as in `locks/acquire`. So do the keys of timers and effects. The functions of a part do not
 // see this prefix.
 
-import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
+import { failOnProblem, namesOf, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import {
   ApplicationState,
@@ -182,7 +182,7 @@ function combineFunctions(parts: readonly Part[], before: Parts): MachineFunctio
   }
 }
 
-function refuse(problem: string): never {
+function fail(problem: string): never {
   badOption(`combine: ${problem}`)
 }
 
@@ -190,21 +190,21 @@ const optionNames = namesOf<Combination<Parts>>({ name: true, version: true, pre
 
 function checkCombination(combination: Combination<Parts, Machine | undefined>): void {
   const { name, version, previous, parts } = combination
-  refuseProblem('combine: ', unknownName(Object.keys(combination), optionNames, 'option '))
+  failOnProblem('combine: ', unknownName(Object.keys(combination), optionNames, 'option '))
   checkVersions(name, version, previous)
   const names = Object.keys(parts ?? {})
-  if (names.length === 0) refuse('parts must have at least one machine, as in { locks, jobs }')
+  if (names.length === 0) fail('parts must have at least one machine, as in { locks, jobs }')
   for (const part of names) checkPart(part, parts[part])
   if (previous === undefined) return
-  if (!('parts' in previous)) refuse('previous must be a machine made by combine')
+  if (!('parts' in previous)) fail('previous must be a machine made by combine')
   for (const [part, before] of Object.entries(partsOf(previous))) checkSuccessor(part, before, parts[part])
 }
 
 function checkSuccessor(part: string, before: Machine, now: Machine | undefined): void {
-  if (now === undefined) refuse(`the part '${part}' of previous is missing. A part can never be removed`)
+  if (now === undefined) fail(`the part '${part}' of previous is missing. A part can never be removed`)
   const isBefore = (each?: Machine): boolean => each?.name === before.name && each.version === before.version
   if (!isBefore(now) && !isBefore(now.previous))
-    refuse(
+    fail(
       `the part '${part}' must be version ${before.version} of machine '${before.name}', as in previous, or have ` +
         `that version as its own previous (got version ${now.version} of '${now.name}')`,
     )
@@ -214,9 +214,9 @@ function checkPart(name: string, machine: unknown): void {
   // Each part is a property of the state. So a part cannot have a name that already has a meaning on every object:
   // `await` looks up `then`, and objects inherit names such as `constructor`.
   if (!/^[a-z][\w-]*$/i.test(name) || name === 'then' || name in {})
-    refuse(`a part cannot have the name '${name}'. Use letters, digits, - and _, with a letter in front`)
-  if (!isMachine(machine)) refuse(`the part '${name}' must be a machine made by defineMachine`)
-  if ('parts' in machine) refuse(`the part '${name}' is a combined machine. Name its parts here instead`)
+    fail(`a part cannot have the name '${name}'. Use letters, digits, - and _, with a letter in front`)
+  if (!isMachine(machine)) fail(`the part '${name}' must be a machine made by defineMachine`)
+  if ('parts' in machine) fail(`the part '${name}' is a combined machine. Name its parts here instead`)
 }
 
 /** Returns the highest value of each limit, but the lowest `timersPerEntryMax`, which keeps entries short. */

@@ -1,11 +1,11 @@
 import { inspect } from 'node:util'
 import type { Draft, Immutable } from 'immer'
-import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
+import { failOnProblem, namesOf, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import { ApplicationState, type MachineFunctions, type ReducerFunction } from './application-state.ts'
 import type { AnyEffects, AnyTimers, Context, InputOf } from './context.ts'
 import { checkEvents, type EventDeclaration } from './declare-events.ts'
-import { refuseReturnedState } from './determinism/returned-state.ts'
+import { forbidReturnedState } from './determinism/returned-state.ts'
 import {
   type EffectDefinition,
   type EffectRules,
@@ -15,7 +15,7 @@ import {
 } from './effects/definitions.ts'
 import { isReserved } from './effects/effects.ts'
 import { type GivenInput, inputParser, type ParsedInput, type Schema } from './input-schemas.ts'
-import { checkRejections, type ReservedRejectionCode, refuseUndeclaredCodes } from './rejections.ts'
+import { checkRejections, forbidUndeclaredCodes, type ReservedRejectionCode } from './rejections.ts'
 import type { MembershipChange } from './sessions.ts'
 import type { MigratedState, Reusable, SuccessorRules } from './successor.ts'
 import type { ReadonlyTable, Table } from './tables/table.ts'
@@ -77,7 +77,7 @@ export function defineMachine<
 ): DefinedMachine<State, All, Timers, Inputs, Effects, Event, Code, NoInfer<Previous>, Membership> {
   if (typeof definition !== 'object' || definition === null)
     badOption('defineMachine needs a definition with at least name, version, initial and reducers')
-  refuseProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
+  failOnProblem('defineMachine: ', unknownName(Object.keys(definition), definitionNames, 'option '))
   const { version, previous, migrate, ...reusable } = definition
   const { name, limits = {}, inputs = {}, timers = {}, effects = {} } = reusable
   checkVersions(name, version, previous)
@@ -480,7 +480,7 @@ const reducerMap = (
   new Map(
     Object.entries(reducers).map(([name, reducer]) => [
       name,
-      refuseUndeclaredCodes(name, refuseReturnedState(name, reducer), rejections),
+      forbidUndeclaredCodes(name, forbidReturnedState(name, reducer), rejections),
     ]),
   )
 
@@ -493,7 +493,7 @@ function checkReducer(what: string, reducer: unknown): void {
 function completeLimits(limits: Partial<MachineLimits>): MachineLimits {
   if (typeof limits !== 'object' || limits === null)
     badOption(`limits must be an object such as { timersMax: 1000 } (got ${inspect(limits)})`)
-  refuseProblem('', unknownName(Object.keys(limits), limitNames, 'limits.'))
+  failOnProblem('', unknownName(Object.keys(limits), limitNames, 'limits.'))
   const complete = { ...defaultMachineLimits, ...limits }
   for (const [name, value] of Object.entries(complete))
     if (!Number.isSafeInteger(value) || value < 1)

@@ -5,13 +5,13 @@ import type { Index, VoterClock } from '../model/entry.ts'
 import type { GroupId } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { type AgreedVersions, noVersions } from '../model/versions.ts'
-import { type Answer, failedAnswer, notCalled, RejectedAnswer } from './answers.ts'
 import type { ApplicationState } from './application-state.ts'
 import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { defaultMachineLimits, type Machine, type MachineLimits } from './define-machine.ts'
 import { Effects, type SavedEffects } from './effects/effects.ts'
 import { IdempotencyKeys } from './idempotency.ts'
 import { MetadataRecords } from './metadata.ts'
+import { type CommandResponse, failedResponse, notCalled, RejectedResponse } from './responses.ts'
 import { type GroupMember, Session, SessionTable } from './sessions.ts'
 import type { TableTree } from './tables/table-tree.ts'
 import { restoreTimer, type SavedTimer, saveTimer, Timers } from './timers.ts'
@@ -71,7 +71,7 @@ type SavedSession = readonly [
   index: Index,
   absentSinceMs: number | null,
   lowest: number,
-  results: readonly Answer[],
+  results: readonly CommandResponse[],
   rejections: readonly SavedRejection[],
   /** Places of the failed commands in `results`. */
   failures: readonly number[],
@@ -178,16 +178,17 @@ export function checkVersion(machine: Machine, needed: number, what: string): vo
     )
 }
 
-function saveSession({ process, index, absentSinceMs, lowest, answers }: Session): SavedSession {
+function saveSession({ process, index, absentSinceMs, lowest, responses }: Session): SavedSession {
   const { nodeid, pid, incarnation } = process
-  const results = answers.map((answer) =>
-    answer instanceof RejectedAnswer || typeof answer === 'symbol' ? undefined : answer,
+  const results = responses.map((response) =>
+    response instanceof RejectedResponse || typeof response === 'symbol' ? undefined : response,
   )
-  const rejections = answers.flatMap((answer, place): SavedRejection[] =>
-    answer instanceof RejectedAnswer ? [[place, answer.code, answer.message, answer.data]] : [],
+  const rejections = responses.flatMap((response, place): SavedRejection[] =>
+    response instanceof RejectedResponse ? [[place, response.code, response.message, response.data]] : [],
   )
-  const placesOf = (kind: symbol) => answers.flatMap((answer, place) => (answer === kind ? [place] : []))
-  const [failures, uncalled] = [placesOf(failedAnswer), placesOf(notCalled)]
+  const placesOf = (kind: symbol) =>
+    responses.flatMap((response, place) => (response === kind ? [place] : []))
+  const [failures, uncalled] = [placesOf(failedResponse), placesOf(notCalled)]
   const saved = [
     nodeid,
     pid,
@@ -227,12 +228,12 @@ function restoreSession(saved: SavedSession): Session {
     failures,
     uncalled = [],
   ] = saved
-  const answers = [...results]
+  const responses = [...results]
   for (const [place, code, message, data] of rejections)
-    answers[place] = new RejectedAnswer(code, message, data)
-  for (const place of failures) answers[place] = failedAnswer
-  for (const place of uncalled) answers[place] = notCalled
-  const session = new Session({ nodeid, pid, incarnation }, index, lowest, answers)
+    responses[place] = new RejectedResponse(code, message, data)
+  for (const place of failures) responses[place] = failedResponse
+  for (const place of uncalled) responses[place] = notCalled
+  const session = new Session({ nodeid, pid, incarnation }, index, lowest, responses)
   session.absentSinceMs = absentSinceMs
   return session
 }

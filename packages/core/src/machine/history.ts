@@ -8,7 +8,6 @@ import { digestOf } from '../digest.ts'
 import type { Index } from '../model/entry.ts'
 import type { GroupId } from '../model/group.ts'
 import type { Process } from '../model/identity.ts'
-import { type Answer, notCalled, RejectedAnswer } from './answers.ts'
 import { commandsOf } from './commands.ts'
 import type { EntryContext } from './context.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
@@ -16,6 +15,7 @@ import { isReserved } from './effects/effects.ts'
 import { explain, type Phase } from './machine-failure.ts'
 import type { MachineView } from './machine-view.ts'
 import type { ReplicatedState } from './replicated-state.ts'
+import { type CommandResponse, notCalled, RejectedResponse } from './responses.ts'
 import { internalsOf, Table } from './tables/table.ts'
 
 /** Limits of `replica.history`. When one is reached, the oldest entries are dropped. */
@@ -228,7 +228,7 @@ export class History<State> {
 interface Calls extends Pick<EntryContext, 'phase' | 'origin'> {
   /** The functions' names and inputs, encoded as commands. */
   readonly commands: Uint8Array
-  readonly answers: readonly Answer[]
+  readonly responses: readonly CommandResponse[]
   /** Errors that the functions threw. `errors[i]` belongs to `answers[i]`. */
   readonly errors: readonly string[]
 }
@@ -297,15 +297,15 @@ export class HistoryLog {
   called(
     { phase, origin, failures }: EntryContext,
     commands: Uint8Array,
-    answers: readonly Answer[] = [undefined],
+    responses: readonly CommandResponse[] = [undefined],
   ): void {
     const errors: string[] = []
     // In a combined machine, `onMembership` runs for each part, but all these calls share one record. If several of
     // them fail, the record keeps the last error.
     for (const { phase: failed, place, error } of failures)
-      if (failed === phase) errors[Math.min(place, answers.length - 1)] = explain(error)
+      if (failed === phase) errors[Math.min(place, responses.length - 1)] = explain(error)
     // Without the copy, the whole message or file that contains the commands would stay in memory.
-    this.#calls.push({ phase, origin, commands: new Uint8Array(commands), answers, errors })
+    this.#calls.push({ phase, origin, commands: new Uint8Array(commands), responses, errors })
   }
 
   /** Records the applied entry, unless it did nothing. */
@@ -325,15 +325,15 @@ export class HistoryLog {
 
   /** Returns what an entry did, without the commands of Quorate itself. */
   recordsOf(calls: readonly Calls[], version: number): HistoryRecord[] {
-    return calls.flatMap(({ phase, origin, commands, answers, errors }) =>
-      [...commandsOf({ commands, count: answers.length }, version)].flatMap(
+    return calls.flatMap(({ phase, origin, commands, responses, errors }) =>
+      [...commandsOf({ commands, count: responses.length }, version)].flatMap(
         ({ name: fullName, input }, place) => {
-          const answer = answers[place]
-          if (answer === notCalled || isReserved(fullName)) return []
+          const response = responses[place]
+          if (response === notCalled || isReserved(fullName)) return []
           const end = this.#hasParts ? fullName.indexOf('/') : -1
           const [part, name] = [end < 0 ? null : fullName.slice(0, end), fullName.slice(end + 1)]
           return [
-            { kind: kinds[phase], part, name, input, origin, outcome: outcomeOf(answer, errors[place]) },
+            { kind: kinds[phase], part, name, input, origin, outcome: outcomeOf(response, errors[place]) },
           ]
         },
       ),
@@ -416,10 +416,11 @@ const kinds: Readonly<Record<Phase, HistoryRecord['kind']>> = {
 }
 
 /** A Date or Uint8Array in an answer cannot be frozen. Without a copy, a reader could change the replicated state. */
-function outcomeOf(answer: Answer, error: string | undefined): RecordOutcome {
+function outcomeOf(response: CommandResponse, error: string | undefined): RecordOutcome {
   if (error !== undefined) return { status: 'failed', error }
-  if (!(answer instanceof RejectedAnswer)) return { status: 'done', result: frozenCopy(answer, 'A result') }
-  const { code, message, data } = answer
+  if (!(response instanceof RejectedResponse))
+    return { status: 'done', result: frozenCopy(response, 'A result') }
+  const { code, message, data } = response
   return { status: 'rejected', code, message, data: frozenCopy(data, 'The data of a Rejection') }
 }
 

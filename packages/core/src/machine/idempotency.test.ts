@@ -4,7 +4,7 @@ import { Rejection } from '../errors.ts'
 import { depthMax } from './data/format.ts'
 import { defineMachine } from './define-machine.ts'
 import { HistoryLog } from './history.ts'
-import { refusalError } from './idempotency.ts'
+import { rejectionError } from './idempotency.ts'
 import { commands, incarnation, process, type Submitted, tick, view } from './machine.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
 
@@ -53,10 +53,10 @@ class Group {
     const { outcomes } = this.replicated.apply(this.replicated.index + 1, body, incarnation(origin))
     return outcomes.map((outcome) => {
       if (outcome.type !== 'rejected') return outcome.type === 'result' ? outcome.result : outcome.type
-      const refusal = refusalError(outcome.rejection)
-      return refusal === null
+      const rejection = rejectionError(outcome.rejection)
+      return rejection === null
         ? [outcome.rejection.code, outcome.rejection.data]
-        : `${refusal.code} ${refusal.outcome}`
+        : `${rejection.code} ${rejection.outcome}`
     })
   }
 
@@ -112,10 +112,10 @@ test('with a deadline, no copy is applied as new, however late it comes', () => 
     keyed('b', 'add', 1, { notAfterMs: 5000 }),
   ]
   assert.equal(group.send([applied], { timeMs: 5000 }), [1])
-  assert.equal(group.send([applied, lost], { timeMs: 5001 }), [1, 'TooLate unapplied'])
-  assert.equal(group.send([applied, lost], { timeMs: 15_000 }), [1, 'TooLate unapplied'])
-  assert.equal(group.send([applied, lost], { timeMs: 15_001 }), [1, 'TooLate unknown'])
-  assert.equal(group.send([applied], { timeMs: 15_001 }), ['TooLate unknown'])
+  assert.equal(group.send([applied, lost], { timeMs: 5001 }), [1, 'CommandExpired unapplied'])
+  assert.equal(group.send([applied, lost], { timeMs: 15_000 }), [1, 'CommandExpired unapplied'])
+  assert.equal(group.send([applied, lost], { timeMs: 15_001 }), [1, 'CommandExpired unknown'])
+  assert.equal(group.send([applied], { timeMs: 15_001 }), ['CommandExpired unknown'])
   assert.equal(group.send([keyed('c', 'add', 1, { notAfterMs: 1e12 })]), ['InvalidInput unapplied'])
   assert.is(group.replicated.state.sum, 1)
 })

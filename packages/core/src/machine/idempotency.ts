@@ -3,13 +3,13 @@
 // of its command, and answers every copy with this outcome.
 
 import { QuorateError, type Rejection } from '../errors.ts'
-import { type Answer, failedAnswer, RejectedAnswer } from './answers.ts'
 import { type Caller, readCaller } from './caller.ts'
 import type { Command, CommandSource } from './commands.ts'
 import { Reader, read } from './data/decode.ts'
 import { encodeAll } from './data/encode.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineLimits } from './define-machine.ts'
+import { type CommandResponse, failedResponse, RejectedResponse } from './responses.ts'
 import { encodeEntry, TableTree } from './tables/table-tree.ts'
 
 /** Makes a command take effect only once, however often it is submitted, and through whichever replicas. */
@@ -59,7 +59,7 @@ const sweepDelayMs = 10_000
 const sweptPerEntry = 1_000
 
 /** `answer` has one character for each byte. A Uint8Array would double the memory of a key. */
-type Remembered = readonly [expiresAtMs: number, digest: number, answer: string]
+type Remembered = readonly [expiresAtMs: number, digest: number, response: string]
 
 const byExpiry = { expiry: (value: unknown) => (value as Remembered)[0] }
 const everything = { from: undefined, below: undefined, reverse: false }
@@ -74,7 +74,8 @@ function clientOf(id: string): string {
   return id.slice(start, start + Number.parseInt(id, 10))
 }
 
-const bytesOf = (id: string, [, , answer]: Remembered): number => overheadBytes + id.length + answer.length
+const bytesOf = (id: string, [, , response]: Remembered): number =>
+  overheadBytes + id.length + response.length
 
 /** The keys that the group remembers. */
 export class IdempotencyKeys {
@@ -150,7 +151,7 @@ interface FirstCopy {
 }
 
 /** The fate of a command with a key: it runs, it gets the answer of another command of its entry, or it gets `answer`. */
-type Verdict = 'runs' | { readonly copyOf: number } | { readonly answer: Answer }
+type Verdict = 'runs' | { readonly copyOf: number } | { readonly response: CommandResponse }
 
 /**
  * The commands of an entry, as the machine sees them. It gets a command with a key like any other, but only the first
@@ -196,37 +197,37 @@ export class KeyedCommands implements CommandSource {
   }
 
   /** Remembers the new keys with the machine's `answers`. Returns the answers to all commands. */
-  finish(answers: readonly Answer[]): readonly Answer[] {
-    if (this.#verdicts.size === 0) return answers
+  finish(responses: readonly CommandResponse[]): readonly CommandResponse[] {
+    if (this.#verdicts.size === 0) return responses
     for (const [id, { place, digest, expiresAtMs }] of this.#firstCopies)
       this.#keys.add(
         id,
-        [expiresAtMs, digest, Buffer.from(encodeAnswer(answers[place])).toString('latin1')],
+        [expiresAtMs, digest, Buffer.from(encodeResponse(responses[place])).toString('latin1')],
         this.#nowMs,
       )
-    return answers.map((answer, place) => {
+    return responses.map((response, place) => {
       const verdict = this.#verdicts.get(place) ?? 'runs'
-      if (verdict === 'runs') return answer
-      return 'copyOf' in verdict ? answers[verdict.copyOf] : verdict.answer
+      if (verdict === 'runs') return response
+      return 'copyOf' in verdict ? responses[verdict.copyOf] : verdict.response
     })
   }
 
   #judge(place: number, input: unknown): Verdict {
-    if (!isKeyedInput(input)) return { answer: failedAnswer }
+    if (!isKeyedInput(input)) return { response: failedResponse }
     const [client, key, notAfterMs, digest] = input
     const id = idOf(client, key)
     const remembered = this.#keys.get(id)
     if (remembered !== undefined)
       return remembered[1] === digest
-        ? { answer: decodeAnswer(Buffer.from(remembered[2], 'latin1')) }
-        : refuse('$reused')
+        ? { response: decodeResponse(Buffer.from(remembered[2], 'latin1')) }
+        : reject('$reused')
     const first = this.#firstCopies.get(id)
-    if (first !== undefined) return first.digest === digest ? { copyOf: first.place } : refuse('$reused')
+    if (first !== undefined) return first.digest === digest ? { copyOf: first.place } : reject('$reused')
     const lateMs = this.#nowMs - (notAfterMs ?? this.#nowMs)
-    if (lateMs > 0) return refuse(lateMs > graceMs ? '$forgotten' : '$late')
-    if (-lateMs > aheadMsMax) return refuse('$early')
+    if (lateMs > 0) return reject(lateMs > graceMs ? '$forgotten' : '$late')
+    if (-lateMs > aheadMsMax) return reject('$early')
     // Keys count from the next entry on, because the sizes of their outcomes are not known yet.
-    if (this.#keys.bytesOf(client) >= this.#limits.idempotencyBytesMax) return refuse('$full')
+    if (this.#keys.bytesOf(client) >= this.#limits.idempotencyBytesMax) return reject('$full')
     const expiresAtMs =
       notAfterMs === null ? this.#nowMs + this.#limits.idempotencyKeyMs : notAfterMs + graceMs
     this.#firstCopies.set(id, { place, digest, expiresAtMs })
@@ -253,35 +254,35 @@ function isKeyedInput(input: unknown): input is KeyedInput {
 }
 
 /** Writes the values side by side. In an array, a value of the highest permitted depth would be too deep. */
-function encodeAnswer(answer: Answer): Uint8Array {
-  if (answer === failedAnswer) return encodeAll(['failed'])
-  if (answer instanceof RejectedAnswer)
-    return encodeAll(['rejected', answer.code, answer.message, answer.data])
-  return encodeAll(['result', answer])
+function encodeResponse(response: CommandResponse): Uint8Array {
+  if (response === failedResponse) return encodeAll(['failed'])
+  if (response instanceof RejectedResponse)
+    return encodeAll(['rejected', response.code, response.message, response.data])
+  return encodeAll(['result', response])
 }
 
-function decodeAnswer(bytes: Uint8Array): Answer {
+function decodeResponse(bytes: Uint8Array): CommandResponse {
   const reader = new Reader(bytes)
   const kind = read(reader)
   const next = (): unknown => frozenCopy(read(reader), 'A remembered answer')
-  if (kind === 'failed') return failedAnswer
-  return kind === 'result' ? next() : new RejectedAnswer(`${next()}`, `${next()}`, next())
+  if (kind === 'failed') return failedResponse
+  return kind === 'result' ? next() : new RejectedResponse(`${next()}`, `${next()}`, next())
 }
 
 /** The group's refusals. Sessions keep them as rejections with these codes. */
-const refusals = {
+const rejections = {
   $reused: [
     'KeyReused',
     'unapplied',
     'This idempotency key was already used for another command or input. Use a new key for each command',
   ],
   $late: [
-    'TooLate',
+    'CommandExpired',
     'unapplied',
     'The deadline of the command has passed. It was not applied, and never will be',
   ],
   $forgotten: [
-    'TooLate',
+    'CommandExpired',
     'unknown',
     'The deadline of the command passed long ago. The group no longer knows whether it applied an earlier copy',
   ],
@@ -297,11 +298,13 @@ const refusals = {
   ],
 } as const
 
-const refuse = (code: keyof typeof refusals): Verdict => ({ answer: new RejectedAnswer(code, '', undefined) })
+const reject = (code: keyof typeof rejections): Verdict => ({
+  response: new RejectedResponse(code, '', undefined),
+})
 
 /** Returns the error for the caller if a rejection stands for a refusal of the group; otherwise `null`. */
-export function refusalError({ code }: Rejection): QuorateError | null {
-  if (!Object.hasOwn(refusals, code)) return null
-  const [errorCode, outcome, message] = refusals[code as keyof typeof refusals]
+export function rejectionError({ code }: Rejection): QuorateError | null {
+  if (!Object.hasOwn(rejections, code)) return null
+  const [errorCode, outcome, message] = rejections[code as keyof typeof rejections]
   return new QuorateError(errorCode, message, { outcome })
 }

@@ -18,7 +18,7 @@ export interface ParsedCommand {
   readonly given: unknown
   readonly variants: readonly InputVariant[]
   /** Returns the error if the group's version is not among those of `variants`. `null` if that cannot happen. */
-  readonly refusal: ((groupVersion: number) => unknown) | null
+  readonly rejection: ((groupVersion: number) => unknown) | null
 }
 
 /** In all methods, `groupVersion` is the version of the whole machine that the group runs, or 0 if it is unknown. */
@@ -31,24 +31,24 @@ export class MachineView {
   /** Views of the parts. Empty unless `machine` is a combined one. */
   readonly parts: ReadonlyMap<string, MachineView>
   /** The newest version of the whole machine that the program has. */
-  readonly #program: Machine
+  readonly #latest: Machine
   /** Made only once, because `subscribe` would report a new object as a change. */
   #initial: unknown
   readonly #combinedStates = new WeakMap<object, unknown>()
 
-  constructor(program: Machine, machine: Machine = program, part: string | null = null) {
-    this.#program = program
+  constructor(latest: Machine, machine: Machine = latest, part: string | null = null) {
+    this.#latest = latest
     this.machine = machine
     this.part = part
     this.prefix = part === null ? '' : partPrefix(part)
     this.parts = new Map(
-      Object.entries(partsOf(machine)).map(([name, each]) => [name, new MachineView(program, each, name)]),
+      Object.entries(partsOf(machine)).map(([name, each]) => [name, new MachineView(latest, each, name)]),
     )
   }
 
   get previous(): MachineView | undefined {
     const { previous } = this.machine
-    return previous && new MachineView(this.#program, previous, this.part)
+    return previous && new MachineView(this.#latest, previous, this.part)
   }
 
   get initial(): unknown {
@@ -91,11 +91,11 @@ export class MachineView {
    * Returns why `select` does not show the group's state; `null` if it does. The initial state is the true state of a
    * part that the group does not have yet.
    */
-  readRefusal(groupVersion: number): QuorateError | null {
+  readRejection(groupVersion: number): QuorateError | null {
     if (this.parts.size > 0 && !this.isOutdated(groupVersion))
-      return [...this.parts.values()].map((part) => part.readRefusal(groupVersion)).find(Boolean) ?? null
+      return [...this.parts.values()].map((part) => part.readRejection(groupVersion)).find(Boolean) ?? null
     const running = this.#running(groupVersion)
-    return running === undefined || this.#fits(running) ? null : this.#refusal('This read', groupVersion)
+    return running === undefined || this.#fits(running) ? null : this.#rejection('This read', groupVersion)
   }
 
   hasCommand(name: string): boolean {
@@ -110,12 +110,12 @@ export class MachineView {
    */
   parse(command: string, given: unknown, groupVersion: number, isCurrent: boolean): ParsedCommand {
     const name = this.prefix + command
-    if (this.#program.previous === undefined && this.machine === this.#running(0))
-      return { name, given, variants: [{ input: this.#program.parseInput(name, given) }], refusal: null }
+    if (this.#latest.previous === undefined && this.machine === this.#running(0))
+      return { name, given, variants: [{ input: this.#latest.parseInput(name, given) }], rejection: null }
     const errors = new Map<number, unknown>()
-    const refusal = (version: number): unknown =>
-      errors.get(version) ?? this.#commandRefusal(command, version)
-    const takers = listVersions(this.#program).filter(
+    const rejection = (version: number): unknown =>
+      errors.get(version) ?? this.#commandRejection(command, version)
+    const takers = listVersions(this.#latest).filter(
       ({ version }) => version >= groupVersion && this.#takes(command, version),
     )
     const variants: { readonly input: unknown; readonly versions: number[] }[] = []
@@ -129,13 +129,13 @@ export class MachineView {
         errors.set(version, error)
       }
     const expected = isCurrent ? groupVersion : (takers.at(-1)?.version ?? groupVersion)
-    if (!variants.some(({ versions }) => versions.includes(expected))) throw refusal(expected)
-    return { name, given, variants, refusal }
+    if (!variants.some(({ versions }) => versions.includes(expected))) throw rejection(expected)
+    return { name, given, variants, rejection }
   }
 
   /** Returns the definition of this machine or part that the group runs; `undefined` if the group lacks the part. */
   #running(groupVersion: number): Machine | undefined {
-    const whole = findVersion(this.#program, groupVersion)
+    const whole = findVersion(this.#latest, groupVersion)
     return this.part === null ? whole : partsOf(whole)[this.part]
   }
 
@@ -159,9 +159,9 @@ export class MachineView {
     return view.#fits(running) && running.functions.reducers.has(own)
   }
 
-  #commandRefusal(command: string, groupVersion: number): QuorateError {
+  #commandRejection(command: string, groupVersion: number): QuorateError {
     const [view] = this.#ownerOf(command, groupVersion)
-    return view.#refusal(`The command '${this.prefix}${command}'`, groupVersion)
+    return view.#rejection(`The command '${this.prefix}${command}'`, groupVersion)
   }
 
   /** Returns the view whose version decides on a command, and the command's name there. */
@@ -171,7 +171,7 @@ export class MachineView {
     return part === undefined ? [this, command] : [part, command.slice(part.prefix.length)]
   }
 
-  #refusal(what: string, groupVersion: number): QuorateError {
+  #rejection(what: string, groupVersion: number): QuorateError {
     const { name, version } = this.machine
     const running = this.version(groupVersion)
     const runs = running === 0 ? 'does not run this part yet' : `runs version ${running}`

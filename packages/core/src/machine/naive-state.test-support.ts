@@ -29,7 +29,7 @@ interface NaiveSession {
   readonly index: number
   lowest: number
   awaySinceMs: number | null
-  readonly answers: Map<number, string>
+  readonly responses: Map<number, string>
 }
 
 export class NaiveState<State> {
@@ -82,7 +82,7 @@ export class NaiveState<State> {
       session.awaySinceMs = isThere(session) ? null : (session.awaySinceMs ?? this.timeMs)
     for (const { nodeid, pid, incarnation: origin } of participants)
       if (!this.sessions.some((session) => session.origin === origin))
-        this.sessions.push({ origin, nodeid, pid, index, lowest: 1, awaySinceMs: null, answers: new Map() })
+        this.sessions.push({ origin, nodeid, pid, index, lowest: 1, awaySinceMs: null, responses: new Map() })
   }
 
   #command(body: CommandsBody, command: Submitted, place: number): string {
@@ -92,14 +92,14 @@ export class NaiveState<State> {
     )
     if (session === undefined) return `${number} expired`
     session.lowest = Math.max(session.lowest, body.lowest)
-    for (const answered of session.answers.keys())
-      if (answered < session.lowest) session.answers.delete(answered)
+    for (const responded of session.responses.keys())
+      if (responded < session.lowest) session.responses.delete(responded)
     if (number < session.lowest) return `${number} ignored`
     for (let lower = session.lowest; lower < number; lower++)
-      if (!session.answers.has(lower)) return `${number} passed-over`
-    const answer = session.answers.get(number) ?? this.#run(command)
-    session.answers.set(number, answer)
-    return `${number} ${answer}`
+      if (!session.responses.has(lower)) return `${number} passed-over`
+    const response = session.responses.get(number) ?? this.#run(command)
+    session.responses.set(number, response)
+    return `${number} ${response}`
   }
 
   /** Runs a command on copies, which replace the originals if it succeeds. */

@@ -71,7 +71,7 @@ function assertIgnored(name: string, inputs: readonly unknown[]): void {
   group.replicated.apply(group.replicated.index + 1, tick(11_000), process(1).incarnation)
   group.submit('$offer', offer)
   assert.is(group.replicated.state.ended, 1)
-  assert.is(group.replicated.effects.get('waiting')?.performer, 1)
+  assert.is(group.replicated.effects.get('waiting')?.worker, 1)
 }
 
 test('a malformed offer changes nothing', () => {

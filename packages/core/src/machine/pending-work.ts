@@ -69,7 +69,7 @@ export function* listEffects(
   { effects, timeOfDayOffsetMs }: ReplicatedState,
   prefix: string,
 ): Generator<PendingEffect, undefined> {
-  for (const { key, name, input, labels, attempt, lastError, performer, waitsUntilMs } of effects.values()) {
+  for (const { key, name, input, labels, attempt, lastError, worker, waitsUntilMs } of effects.values()) {
     if (isReserved(name) || !key.startsWith(prefix)) continue
     yield {
       key: key.slice(prefix.length),
@@ -80,7 +80,7 @@ export function* listEffects(
       labels: [...labels],
       attempt,
       lastError,
-      nodeid: performer === null ? null : (effects.performer(performer)?.nodeid ?? null),
+      nodeid: worker === null ? null : (effects.worker(worker)?.nodeid ?? null),
       dueMs: waitsUntilMs === null ? null : waitsUntilMs + timeOfDayOffsetMs,
     }
   }

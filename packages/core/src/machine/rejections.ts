@@ -2,7 +2,7 @@
 // function throws. So each reducer is also checked when it runs.
 
 import { inspect } from 'node:util'
-import { refuseProblem, unknownName } from '../check-options.ts'
+import { failOnProblem, unknownName } from '../check-options.ts'
 import { badOption, QuorateError, Rejection } from '../errors.ts'
 import type { ReducerFunction } from './application-state.ts'
 import type { Machine } from './define-machine.ts'
@@ -35,7 +35,7 @@ export function isRejection<M extends Machine, Code extends RejectionCodeOf<M> =
   code?: Code,
 ): error is Rejection<Code> {
   if (code !== undefined && rejections !== null)
-    refuseProblem('isRejection: ', unknownName([code], rejections, 'code '))
+    failOnProblem('isRejection: ', unknownName([code], rejections, 'code '))
   const codes: readonly string[] | null = code === undefined ? rejections : [code]
   return error instanceof Rejection && (codes?.includes(error.code) ?? true)
 }
@@ -49,7 +49,7 @@ export function checkRejections(declared: unknown): readonly string[] | null {
 }
 
 /** Returns a reducer that fails if it rejects a command with a code that is not in `codes`. */
-export function refuseUndeclaredCodes(
+export function forbidUndeclaredCodes(
   name: string,
   reducer: ReducerFunction,
   codes: readonly string[] | null,

@@ -7,7 +7,6 @@ import { Rejection } from '../errors.ts'
 import type { EntryBody } from '../model/entry.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { choiceFrom } from '../seeded-random.test-support.ts'
-import type { CommandOutcome } from './answers.ts'
 import type { Context } from './context.ts'
 import { defineMachine, type StateOf } from './define-machine.ts'
 import { commands, incarnation, process, type Submitted, tick, view } from './machine.test-support.ts'
@@ -19,6 +18,7 @@ import {
   NaiveState,
 } from './naive-state.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
+import type { CommandOutcome } from './responses.ts'
 
 const runs = globalThis.process.env['QUORATE_TEST_ALL'] === '1' ? 500 : 100
 const entriesPerRun = 40

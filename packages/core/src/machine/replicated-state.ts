@@ -11,7 +11,6 @@ import { type GroupId, sameGroup } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { clocksAfter, timeOfDayOffset } from '../model/time-of-day.ts'
 import type { AgreedVersions } from '../model/versions.ts'
-import { type Answer, type CommandOutcome, outcomesOf } from './answers.ts'
 import type { ApplicationState } from './application-state.ts'
 import { CommandBatch, type CommandSource, encodeCommand } from './commands.ts'
 import { EntryContext, type EntryContextOptions } from './context.ts'
@@ -33,6 +32,7 @@ import type { HistoryLog } from './history.ts'
 import { KeyedCommands } from './idempotency.ts'
 import { explain, type MachineFailure } from './machine-failure.ts'
 import { type Migration, migrate } from './migration.ts'
+import { type CommandOutcome, type CommandResponse, outcomesOf } from './responses.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
 import { type CronTimer, DueTimers, type Timers } from './timers.ts'
 import { callInitial, findVersion } from './versions.ts'
@@ -182,7 +182,7 @@ export class ReplicatedState<State = unknown> {
   storedOutcomes(incarnation: Incarnation): readonly CommandOutcome[] {
     const session = this.#group.sessions.get(incarnation)
     if (session === undefined) return none
-    return outcomesOf(session, { first: session.lowest, count: session.answers.length }, new Map())
+    return outcomesOf(session, { first: session.lowest, count: session.responses.length }, new Map())
   }
 
   /**
@@ -353,10 +353,10 @@ export class ReplicatedState<State = unknown> {
     due.finish()
   }
 
-  #call(commands: CommandSource, context: EntryContext): readonly Answer[] {
-    const answers = this.#application.apply(commands, context)
-    this.#history?.called(context, commands.encoded(), answers)
-    return answers
+  #call(commands: CommandSource, context: EntryContext): readonly CommandResponse[] {
+    const responses = this.#application.apply(commands, context)
+    this.#history?.called(context, commands.encoded(), responses)
+    return responses
   }
 
   /** Runs `done` for effects that have ended, and assigns those that wait. */
@@ -375,11 +375,11 @@ export class ReplicatedState<State = unknown> {
     const last = this.#group.sessions.get(body.origin)
     const session = last?.index === body.session ? last : undefined
     const due = session === undefined ? null : this.#dueCommands(session, body, context)
-    const answers = due === null ? none : this.#call(due, context)
+    const responses = due === null ? none : this.#call(due, context)
     return (own) => {
       session?.confirm(body.lowest)
       const first = session?.next ?? 0
-      session?.add(due?.finish(answers) ?? none)
+      session?.add(due?.finish(responses) ?? none)
       if (body.origin !== own) return none
       const failed = context.failures.filter(({ phase }) => phase === 'commands')
       return outcomesOf(session, body, new Map(failed.map((failure) => [first + failure.place, failure])))

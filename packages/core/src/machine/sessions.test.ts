@@ -41,12 +41,12 @@ test('a session keeps answers until they are confirmed, and an old message confi
   opened.confirm(2)
   assert.equal(
     [1, 2, 3, 4].map((number) => opened.statusOf(number)),
-    ['ignored', 'ignored', 'answered', 'passed-over'],
+    ['ignored', 'ignored', 'completed', 'passed-over'],
   )
-  assert.is(opened.answer(3), 'c')
+  assert.is(opened.respond(3), 'c')
   opened.confirm(9)
   assert.is(opened.next, 9)
-  assert.equal(opened.answers, [])
+  assert.equal(opened.responses, [])
 })
 
 /** A naive session, which decides about one command at a time (R10.5). */
@@ -86,7 +86,7 @@ test('a session and a naive model apply the same commands of random proposals', 
         naive.propose(first, count, lowest),
         Array.from({ length: to - from }, (_, place) => from + place),
       )
-      for (let number = ours.lowest; number < ours.next; number++) assert.is(ours.answer(number), number)
+      for (let number = ours.lowest; number < ours.next; number++) assert.is(ours.respond(number), number)
     }
   }
 })

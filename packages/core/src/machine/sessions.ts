@@ -13,8 +13,8 @@ import {
   type Process,
   type Role,
 } from '../model/identity.ts'
-import type { Answer } from './answers.ts'
 import type { MachineLimits } from './define-machine.ts'
+import type { CommandResponse } from './responses.ts'
 
 /** A process that takes part in the group. */
 export interface GroupMember extends Process {
@@ -100,24 +100,24 @@ export class Session {
   /** Number of the first command whose answer the process has not confirmed. */
   lowest: number
   /** Answers to the commands from `lowest` on. */
-  readonly answers: Answer[]
+  readonly responses: CommandResponse[]
 
-  constructor(process: Process, index: Index, lowest = 1, answers: readonly Answer[] = []) {
+  constructor(process: Process, index: Index, lowest = 1, responses: readonly CommandResponse[] = []) {
     this.process = Object.freeze(process)
     this.index = index
     this.lowest = lowest
-    this.answers = [...answers]
+    this.responses = [...responses]
   }
 
   /** Number of the command to be applied next. */
   get next(): number {
-    return this.lowest + this.answers.length
+    return this.lowest + this.responses.length
   }
 
   /** Drops the answers to commands below `lowest`. Does nothing if an earlier call had a higher number. */
   confirm(lowest: number): void {
     if (lowest <= this.lowest) return
-    this.answers.splice(0, lowest - this.lowest)
+    this.responses.splice(0, lowest - this.lowest)
     this.lowest = lowest
   }
 
@@ -139,17 +139,17 @@ export class Session {
    * `'ignored'`: the answer was confirmed already. `'passed-over'`: the command was not applied, and must be sent again
    * (R10.5).
    */
-  statusOf(number: number): 'ignored' | 'answered' | 'passed-over' {
+  statusOf(number: number): 'ignored' | 'completed' | 'passed-over' {
     if (number < this.lowest) return 'ignored'
-    return number < this.next ? 'answered' : 'passed-over'
+    return number < this.next ? 'completed' : 'passed-over'
   }
 
-  answer(number: number): Answer {
-    return this.answers[number - this.lowest]
+  respond(number: number): CommandResponse {
+    return this.responses[number - this.lowest]
   }
 
-  add(answers: readonly Answer[]): void {
-    for (const answer of answers) this.answers.push(answer)
+  add(responses: readonly CommandResponse[]): void {
+    for (const response of responses) this.responses.push(response)
   }
 }
 

@@ -101,15 +101,15 @@ export function checkState(state: unknown, before: object, hasParts: boolean = f
 
 function check(value: unknown, before: unknown): void {
   if (typeof value === 'object' && value !== null) checkObject(value, before)
-  else if (typeof value === 'function' || typeof value === 'symbol') refuse(`it is a ${typeof value}`)
+  else if (typeof value === 'function' || typeof value === 'symbol') fail(`it is a ${typeof value}`)
 }
 
 function checkObject(value: object, before: unknown): void {
   // If each command wraps the old value in a new object, the state gets ever deeper. `checkDraft` does not notice.
-  if (path.length >= depthMax) refuse(`it nests deeper than ${depthMax} levels, perhaps in a circle`)
+  if (path.length >= depthMax) fail(`it nests deeper than ${depthMax} levels, perhaps in a circle`)
   const prototype = localPrototype(value)
   if (!adopt(value) && prototype !== Array.prototype && prototype !== Object.prototype)
-    refuse('it is a frozen object of another realm. Do not freeze it')
+    fail('it is a frozen object of another realm. Do not freeze it')
   if (prototype === Array.prototype) checkArray(value as unknown[], before)
   else if (prototype === Map.prototype) checkMap(value as Map<unknown, unknown>, before)
   else if (prototype === Set.prototype) checkSet(value as Set<unknown>)
@@ -118,17 +118,17 @@ function checkObject(value: object, before: unknown): void {
   else if (prototype === Object.prototype || prototype === null) checkPlainObject(value, before)
   // `StateTables.checkPlaces` has already checked the tables at this depth.
   else if (!(value instanceof Table && path.length === tableDepth))
-    refuse(`it is ${describeInstance(prototype)}`)
+    fail(`it is ${describeInstance(prototype)}`)
 }
 
 function checkArray(value: readonly unknown[], before: unknown): void {
   // Arrays can have properties that are not items. In development, immer refuses most of them, but not `-1`. In
   // production, it refuses none.
-  if (Object.keys(value).length !== value.length) refuse(notDense)
+  if (Object.keys(value).length !== value.length) fail(notDense)
   const partsBefore = Array.isArray(before) ? before : []
   for (let at = 0; at < value.length; at++) {
     // With one hole and one named property, the number of keys equals the length, too.
-    if (value[at] === undefined && !Object.hasOwn(value, at)) refuse(notDense)
+    if (value[at] === undefined && !Object.hasOwn(value, at)) fail(notDense)
     checkPart(at, value[at], partsBefore[at])
   }
 }
@@ -151,7 +151,7 @@ function checkSet(value: ReadonlySet<unknown>): void {
 }
 
 function checkPlainObject(value: object, before: unknown): void {
-  if (Object.getOwnPropertySymbols(value).length > 0) refuse('it has symbols as keys')
+  if (Object.getOwnPropertySymbols(value).length > 0) fail('it has symbols as keys')
   const partsBefore = typeof before === 'object' && before !== null ? before : {}
   for (const key of Object.keys(value)) checkPart(key, ownProperty(value, key), ownProperty(partsBefore, key))
 }
@@ -173,18 +173,18 @@ function checkPart(key: unknown, value: unknown, before: unknown): void {
  * entry after a snapshot was restored.
  */
 function checkKey(key: unknown, what: string): void {
-  if (typeof key === 'object' && key !== null) refuse(`it is ${what}. Use a string instead of the object`)
+  if (typeof key === 'object' && key !== null) fail(`it is ${what}. Use a string instead of the object`)
   check(key, undefined)
 }
 
 function checkNoProperties(value: object): void {
-  if (Object.keys(value).length > 0) refuse('it has additional properties, which a snapshot does not contain')
+  if (Object.keys(value).length > 0) fail('it has additional properties, which a snapshot does not contain')
 }
 
 const ownProperty = (value: object, key: string): unknown =>
   Object.hasOwn(value, key) ? (value as Record<string, unknown>)[key] : undefined
 
-function refuse(why: string): never {
+function fail(why: string): never {
   throw new QuorateError(
     'Unserializable',
     `state${describePath(path)} cannot be restored from a snapshot unchanged, so replicas would diverge: ${why}`,

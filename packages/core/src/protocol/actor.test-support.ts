@@ -250,7 +250,7 @@ export class ModelMachine {
 
   /** Applies entries. Returns the report for the engine of the process `own`. */
   apply(first: Index, bodies: readonly EntryBody[], own: Incarnation): AppliedInput {
-    const answered: number[] = []
+    const completed: number[] = []
     let firstPassedOver = 0
     for (const [i, body] of bodies.entries()) {
       this.index = first + i
@@ -261,12 +261,12 @@ export class ModelMachine {
       const lost = this.#takeCommands(body)
       if (body.origin !== own) continue
       if (lost > 0) firstPassedOver = firstPassedOver === 0 ? lost : Math.min(firstPassedOver, lost)
-      else for (let number = body.first; number < body.first + body.count; number++) answered.push(number)
+      else for (let number = body.first; number < body.first + body.count; number++) completed.push(number)
     }
-    return this.report(own, answered, firstPassedOver)
+    return this.report(own, completed, firstPassedOver)
   }
 
-  report(own: Incarnation, answered: readonly number[] = [], firstPassedOver = 0): AppliedInput {
+  report(own: Incarnation, completed: readonly number[] = [], firstPassedOver = 0): AppliedInput {
     const session = this.sessions.get(own)?.index ?? 0
     const { index } = this
     const timeMs = this.#timeMs
@@ -275,7 +275,7 @@ export class ModelMachine {
       type: 'applied',
       index,
       session,
-      answered,
+      completed,
       firstPassedOver,
       openCommandsMax,
       timeMs,

@@ -36,7 +36,7 @@ export function onDigest(state: State, from: Process, message: DigestMessage): v
   if (message.format !== digestFormat) return // R13.7
   // After a forced round, other members may be in another generation (R13.2).
   if (!sameGroup(group, state.group)) return
-  answer(state, index, digest)
+  respond(state, index, digest)
   if (!voterParticipants(state).some((participant) => sameProcess(participant, from))) return
   note(state, index, from.incarnation, { digest, source })
   compare(state, index)
@@ -49,7 +49,7 @@ function sendDigest(state: State, index: Index, digest: number): void {
 }
 
 /** Repeats this replica's digest once when a different one arrives: its sender may have missed ours (R13.1). */
-function answer(state: State, index: Index, digest: number): void {
+function respond(state: State, index: Index, digest: number): void {
   const own = state.digests.get(index)?.get(state.self.incarnation)?.digest
   if (own === undefined || own === digest || state.digestsRepeated.has(index)) return
   state.digestsRepeated.add(index)

@@ -210,7 +210,7 @@ function onApplied(state: State, applied: AppliedInput): void {
 function onFenced(state: State, { nodeid, agoMs }: InputOf<'fenced'>): void {
   const isOutdated = state.nowMs - agoMs < (state.epochKnownMs ?? state.nowMs)
   if (isOutdated || state.view?.members.some((member) => member.nodeid === nodeid)) {
-    notify(state, { notice: 'fencing-refused', fenced: nodeid })
+    notify(state, { notice: 'fencing-rejected', fenced: nodeid })
     return
   }
   for (const participant of state.epoch.participants) {

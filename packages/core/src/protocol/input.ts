@@ -83,7 +83,7 @@ export interface AppliedInput {
   /** Index of the VIEW entry that opened this process's session, or 0 if it has none. */
   readonly session: Index
   /** Numbers of this process's commands whose outcome has become known. */
-  readonly answered: readonly number[]
+  readonly completed: readonly number[]
   /**
    * Number of this process's first command that was passed over since the last `applied`; 0 if none was. A command that
    * is passed over has no effect, and must be sent again (R10.5).

@@ -107,7 +107,7 @@ export type Notice =
       readonly text: string
     }
   /** A fencing report named a node that is in the view, or is older than the last epoch. It came too late, or is wrong. */
-  | { readonly notice: 'fencing-refused'; readonly fenced: number }
+  | { readonly notice: 'fencing-rejected'; readonly fenced: number }
   /** This replica's state differs from that of a majority at `index`. The last agreement was at `after`. */
   | { readonly notice: 'diverged'; readonly after: Index; readonly index: Index }
   /**

@@ -197,9 +197,9 @@ export function noteCommitted(state: State, entries: readonly Entry[]): void {
 
 /** Learns from the machine which of this replica's commands have an outcome, and which session is open. */
 export function noteSession(state: State, applied: AppliedInput): void {
-  const { session, answered, firstPassedOver } = applied
+  const { session, completed, firstPassedOver } = applied
   state.openCommandsMax = applied.openCommandsMax
-  for (const number of answered) state.open.delete(number)
+  for (const number of completed) state.open.delete(number)
   if (session !== state.session) endSession(state, session)
   if (firstPassedOver > 0) sendFrom(state, firstPassedOver)
 }

@@ -26,15 +26,15 @@ test('a read waits for no disk and leaves nothing in the log', () => {
 })
 
 test('a learner can read once a majority of the voters has answered', () => {
-  for (const { hung, answered } of [
-    { hung: [1, 2], answered: [] },
-    { hung: [1], answered: [7] },
+  for (const { hung, completed } of [
+    { hung: [1, 2], completed: [] },
+    { hung: [1], completed: [7] },
   ]) {
     const ensemble = Ensemble.running({ voters: all }, 1, 2, 3, 4)
     for (const id of hung) ensemble.actor(id).hung = true
     read(ensemble, 4, 7)
     ensemble.deliver()
-    assert.equal(readable(ensemble, 4), answered)
+    assert.equal(readable(ensemble, 4), completed)
   }
 })
 

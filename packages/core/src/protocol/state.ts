@@ -54,7 +54,7 @@ export interface PromiseState {
 }
 
 /** A PROMISE that a coordinator has received. */
-export interface Answer {
+export interface PrepareResponse {
   readonly from: Process
   readonly promise: PromiseMessage
   /** When the PROMISE was delivered here. */
@@ -66,7 +66,7 @@ export interface RoundState {
   readonly ballot: Ballot
   readonly beganMs: number
   /** PROMISEs and REFUSEs, by member key. */
-  readonly promises: Map<string, Answer>
+  readonly promises: Map<string, PrepareResponse>
   readonly refusals: Map<
     string,
     { readonly from: Process; readonly stranger: boolean; readonly showsGroup: boolean }

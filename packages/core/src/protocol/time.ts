@@ -13,7 +13,7 @@ import { notify } from './output.ts'
 import { highestEpoch } from './round/choose-log.ts'
 import { votingIn } from './round/primary.ts'
 import { rankOf } from './round/takeover.ts'
-import type { Answer, InstalledState, ProbeState, State } from './state.ts'
+import type { InstalledState, PrepareResponse, ProbeState, State } from './state.ts'
 
 // Cluster time
 
@@ -100,16 +100,18 @@ export function tickDueMs(state: State): number | null {
 }
 
 /** Returns the cluster time with which a new group begins: the median of the voters' wall clocks (R11.3). */
-export const firstTime = (state: State, voters: VoterSet, answers: readonly Answer[]): number =>
-  highMedian(votersOf(voters, answers).map((answer) => answer.promise.wallMs + sinceMs(state, answer)))
+export const firstTime = (state: State, voters: VoterSet, responses: readonly PrepareResponse[]): number =>
+  highMedian(
+    votersOf(voters, responses).map((response) => response.promise.wallMs + sinceMs(state, response)),
+  )
 
 /** Returns the cluster time with which the next epoch begins; 0 if no member knows it (R11.3, R11.8). */
-export function newestTime(state: State, voters: VoterSet, answers: readonly Answer[]): number {
-  const known = answers.filter(({ promise }) => promise.timeMs > 0)
+export function newestTime(state: State, voters: VoterSet, responses: readonly PrepareResponse[]): number {
+  const known = responses.filter(({ promise }) => promise.timeMs > 0)
   const newest = highestEpoch(votersOf(voters, known))?.ballot ?? noBallot
   const ofNewest = known.filter(({ promise }) => sameBallot(promise.epoch.ballot, newest))
-  const timesOf = (some: readonly Answer[]): number[] =>
-    some.map((answer) => answer.promise.timeMs + sinceMs(state, answer))
+  const timesOf = (some: readonly PrepareResponse[]): number[] =>
+    some.map((response) => response.promise.timeMs + sinceMs(state, response))
   const lasting = timesOf(ofNewest.filter(hasLasted))
   if (lasting.length > 0) return highMedian(lasting)
   // All members of the newest epoch have restarted, so their estimates depend on their wall clocks. If a member of an
@@ -118,15 +120,15 @@ export function newestTime(state: State, voters: VoterSet, answers: readonly Ans
 }
 
 /** Returns the answers of the voters; all answers if no voter has answered. */
-function votersOf(voters: VoterSet, answers: readonly Answer[]): readonly Answer[] {
-  const voting = votingIn(voters, answers)
-  return voting.length > 0 ? voting : answers
+function votersOf(voters: VoterSet, responses: readonly PrepareResponse[]): readonly PrepareResponse[] {
+  const voting = votingIn(voters, responses)
+  return voting.length > 0 ? voting : responses
 }
 
 /** True if the member has kept running since it adopted its epoch. A blank member has adopted none. */
-const hasLasted = ({ promise }: Answer): boolean => promise.adoptedHere && !promise.blank
+const hasLasted = ({ promise }: PrepareResponse): boolean => promise.adoptedHere && !promise.blank
 
-const sinceMs = ({ nowMs }: State, { atMs }: Answer): number => nowMs - atMs
+const sinceMs = ({ nowMs }: State, { atMs }: PrepareResponse): number => nowMs - atMs
 
 /** Returns the median. If there are two middle values, returns the lower one; if there are no times, 0. */
 const lowMedian = (times: readonly number[]): number =>
@@ -146,14 +148,14 @@ export function wallAhead({ clusterOffsetMs, wallOffsetMs }: State): number | nu
 export function shownClocks(
   state: State,
   voters: VoterSet,
-  answers: readonly Answer[],
+  responses: readonly PrepareResponse[],
   timeMs: number,
 ): VoterClock[] {
-  const voting = votingIn(voters, answers)
+  const voting = votingIn(voters, responses)
   return allVoters(voters).map((nodeid) => {
-    const answer = voting.find(({ from }) => from.nodeid === nodeid)
-    if (answer === undefined || timeMs === 0) return { nodeid, aheadMs: null }
-    return { nodeid, aheadMs: toMessageTime(answer.promise.wallMs + sinceMs(state, answer)) - timeMs }
+    const response = voting.find(({ from }) => from.nodeid === nodeid)
+    if (response === undefined || timeMs === 0) return { nodeid, aheadMs: null }
+    return { nodeid, aheadMs: toMessageTime(response.promise.wallMs + sinceMs(state, response)) - timeMs }
   })
 }
 

@@ -1,8 +1,8 @@
 // Applies committed log entries to the machine's state. After a restart, `replay` applies the stored ones.
 
 import { setImmediate as turn } from 'node:timers/promises'
-import type { CommandOutcome } from '../machine/answers.ts'
 import type { Applied, ReplicatedState } from '../machine/replicated-state.ts'
+import type { CommandOutcome } from '../machine/responses.ts'
 import type { Entry, EntryBody, Index } from '../model/entry.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { digestFormat } from '../model/storage-record.ts'
@@ -19,7 +19,7 @@ export class Applier {
   readonly digests: InputOf<'digest'>[] = []
   readonly #replicated: ReplicatedState
   readonly #own: Incarnation
-  readonly #answered: number[] = []
+  readonly #completed: number[] = []
   /** Lowest number of a command that was passed over, and so must be sent again (R10.5); 0 if there is none. */
   #firstPassedOver = 0
 
@@ -50,7 +50,7 @@ export class Applier {
       type: 'applied',
       index,
       session: this.#replicated.session(this.#own),
-      answered: this.#answered,
+      completed: this.#completed,
       firstPassedOver: this.#firstPassedOver,
       openCommandsMax,
       timeMs,
@@ -63,7 +63,7 @@ export class Applier {
     const { number, type } = outcome
     if (type === 'passed-over') this.#firstPassedOver = Math.min(this.#firstPassedOver || number, number)
     else if (type !== 'expired') {
-      this.#answered.push(number)
+      this.#completed.push(number)
       this.outcomes.push(outcome)
     }
   }

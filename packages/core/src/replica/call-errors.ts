@@ -116,7 +116,7 @@ export function notAFunction(what: string, given: unknown, example: string): Quo
 
 /** @param when end of the message, such as `before the read was answered` */
 export function givenUp(reason: GiveUpReason, cause: unknown, when: string, outcome?: Outcome): QuorateError {
-  const why = reason === 'Deadline' ? 'The deadline passed' : 'The signal fired'
+  const why = reason === 'DeadlineExceeded' ? 'The deadline passed' : 'The signal fired'
   return new QuorateError(reason, `${why} ${when}`, { cause, outcome })
 }
 
@@ -138,10 +138,10 @@ export function withCommandName(rejection: Rejection, command: string): Rejectio
  * call, and delays each answer a little, so the caller's next command can miss a batch. Therefore it is used only with
  * the option `guard`.
  */
-export function withCallerStack<T>(answer: Promise<T>): Promise<T> {
+export function withCallerStack<T>(result: Promise<T>): Promise<T> {
   const call: { stack?: string } = {}
   Error.captureStackTrace(call, withCallerStack)
-  return answer.catch((error) => {
+  return result.catch((error) => {
     if (error instanceof QuorateError || error instanceof Rejection)
       error.stack = `${headOf(error)}${call.stack?.slice(headOf(call).length)}`
     throw error
@@ -155,7 +155,7 @@ export function copyOf({ code, message, cause }: QuorateError, outcome?: Outcome
 
 export function needlessForce(): QuorateError {
   return new QuorateError(
-    'Refused',
+    'Rejected',
     'Nothing is forced, because the group has a majority. To change its voters, use replica.changeVoters',
   )
 }

@@ -24,7 +24,7 @@ export interface SubmitOptions extends CallOptions {
 }
 
 /** Why a call was given up. This is also the code of the call's error. */
-export type GiveUpReason = 'Deadline' | 'Aborted'
+export type GiveUpReason = 'DeadlineExceeded' | 'Aborted'
 
 const nothing = (): void => {}
 
@@ -41,7 +41,7 @@ export function onGiveUp(
     giveUp(reason, reason === 'Aborted' ? signal?.reason : undefined)
   }
   const isEndless = deadlineMs === undefined || deadlineMs === Number.POSITIVE_INFINITY
-  const cancel = isEndless ? nothing : clock.setTimer(deadlineMs, () => stop('Deadline'))
+  const cancel = isEndless ? nothing : clock.setTimer(deadlineMs, () => stop('DeadlineExceeded'))
   const unlisten = signal === undefined ? nothing : onAbort(signal, () => stop('Aborted'))
   const end = (): void => {
     cancel()

@@ -1,7 +1,7 @@
 // Checks the limits and timeouts of a replica, together called its bounds, and changes them while the replica runs.
 
 import { inspect } from 'node:util'
-import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
+import { failOnProblem, namesOf, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import {
@@ -57,7 +57,7 @@ export function completeNumbers<T extends { readonly [Name in keyof T]: number }
 ): T {
   if (typeof given !== 'object' || given === null)
     badOption(`${what} must be an object (got ${inspect(given)})`)
-  refuseProblem('', unknownName(Object.keys(given), Object.keys(current), `${what}.`))
+  failOnProblem('', unknownName(Object.keys(given), Object.keys(current), `${what}.`))
   const complete = { ...current }
   for (const [name, value = defaults[name as keyof T]] of Object.entries(given)) {
     if (!Number.isSafeInteger(value) || (value as number) < 1)
@@ -124,7 +124,7 @@ export function tuneBounds(
 ): ReplicaBounds {
   if (typeof changes !== 'object' || changes === null)
     badOption(`replica.tune needs an object with limits or timeouts (got ${inspect(changes)})`)
-  refuseProblem('replica.tune: ', unknownName(Object.keys(changes), tunableNames, 'option '))
+  failOnProblem('replica.tune: ', unknownName(Object.keys(changes), tunableNames, 'option '))
   const tuned = changeBounds(changes, machine, voters, current, opened)
   const fixed = fixedLimits.find((name) => tuned.limits[name] !== current.limits[name])
   if (fixed !== undefined)

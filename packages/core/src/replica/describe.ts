@@ -102,7 +102,7 @@ const warningTexts: WarningTexts = {
     `${describeNames(names)}. Start the same program on all nodes.`,
   'slow-disk': ({ entries, bytes }) =>
     `The disk is ${entries} entries (${bytes} bytes) behind the group. This replica takes no part until the disk has caught up.`,
-  'fencing-refused': ({ fenced }) =>
+  'fencing-rejected': ({ fenced }) =>
     `Node ${fenced} was reported as fenced, but it is in the view, or an epoch has begun since the fencing. The report was late or wrong, and is ignored.`,
   diverged: ({ after, index }) =>
     `The state of this replica has differed from that of a majority since an entry between ${after + 1} and ${index}, so the replica ` +

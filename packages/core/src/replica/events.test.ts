@@ -290,7 +290,7 @@ test(
     warning.subscribe(note)
     replica.reportFenced(2)
     warning.unsubscribe(note)
-    assert.equal(published, [{ group: 'test', nodeid: 1, notice: 'fencing-refused', fenced: 2 }])
+    assert.equal(published, [{ group: 'test', nodeid: 1, notice: 'fencing-rejected', fenced: 2 }])
   }),
 )
 

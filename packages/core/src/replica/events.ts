@@ -3,7 +3,7 @@
 
 import { channel } from 'node:diagnostics_channel'
 import { inspect } from 'node:util'
-import { namesOf, refuseProblem, unknownName } from '../check-options.ts'
+import { failOnProblem, namesOf, unknownName } from '../check-options.ts'
 import { badOption, isolated, QuorateError } from '../errors.ts'
 import type { DrainEnd } from '../machine/nodes.ts'
 import { type ReadonlyTable, Table, type TableChange } from '../machine/tables/table.ts'
@@ -243,7 +243,7 @@ export class ReplicaEvents {
   }
 
   on<Name extends ReplicaEventName>(name: Name, listener: Listener<Name>): () => void {
-    refuseProblem('replica: ', unknownName([String(name)], eventNames, 'event '))
+    failOnProblem('replica: ', unknownName([String(name)], eventNames, 'event '))
     if (typeof listener !== 'function') throw notAFunction('replica.on: listener', listener, '(event) => {}')
     const listeners = this.#listenersTo(name)
     // The same function may be registered several times.

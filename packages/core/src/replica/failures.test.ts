@@ -68,17 +68,17 @@ test(
   'commands in flight when the ring breaks are applied once, in order',
   onCluster(async (cluster) => {
     const [first, second, third] = (await cluster.openAll()) as Three
-    const answers: Promise<number>[] = []
+    const responses: Promise<number>[] = []
     for (let round = 0; round < 6; round++) {
-      for (let i = 0; i < 40; i++) answers.push(first.submit.add(1))
+      for (let i = 0; i < 40; i++) responses.push(first.submit.add(1))
       await second.submit.add(0)
       cluster.network.partition(round % 2 === 0 ? [[1, 2], [3]] : [[1], [2, 3]])
-      for (let i = 0; i < 40; i++) answers.push(first.submit.add(1))
+      for (let i = 0; i < 40; i++) responses.push(first.submit.add(1))
       await new Promise((resolve) => setTimeout(resolve, 3))
       cluster.network.heal()
     }
     assert.equal(
-      await Promise.all(answers),
+      await Promise.all(responses),
       Array.from({ length: 480 }, (_, i) => i + 1),
     )
     assert.is(await third.read((state) => state.value), 480)

@@ -1,11 +1,11 @@
 // The event loop around the protocol engine. It turns events into inputs of the engine, and carries out the engine's
 // outputs in order. The loop is synchronous and has no clock of its own, so it also runs in the simulator.
 
-import type { CommandOutcome } from '../machine/answers.ts'
 import { isReadable } from '../machine/commands.ts'
 import type { ChunkDecoder } from '../machine/data/chunk-decoder.ts'
 import type { MachineFailure } from '../machine/machine-failure.ts'
 import type { ReplicatedState } from '../machine/replicated-state.ts'
+import type { CommandOutcome } from '../machine/responses.ts'
 import type { Chain, EntryBody, Index } from '../model/entry.ts'
 import type { Member } from '../model/identity.ts'
 import { digestFormat } from '../model/storage-record.ts'

@@ -50,7 +50,7 @@ export class Metadata {
    * await replica.metadata.update('owner', (owner) => owner ?? 'ann')
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`; `MetadataFull`: the records would exceed their limit
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`; `MetadataFull`: the records would exceed their limit
    * @throws any error of `change`. The record then stays as it is
    */
   async update<T>(key: string, change: (value: unknown) => T, call: CallOptions = {}): Promise<T> {

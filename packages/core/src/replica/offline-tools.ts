@@ -1,6 +1,6 @@
 // Functions for stored data without a running replica: they compute the state at an index, and start a new group.
 
-import { nodeListProblem, refuseProblem } from '../check-options.ts'
+import { failOnProblem, nodeListProblem } from '../check-options.ts'
 import { random53 } from '../digest.ts'
 import { badOption, QuorateError } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
@@ -138,7 +138,7 @@ function voterSet(before: VoterSet, { voters, policy = before.policy }: NewGroup
   if (policy !== 'majority' && policy !== 'votequorum')
     bad(`policy must be 'majority' or 'votequorum' (got ${policy})`)
   if (voters === undefined) return { nodeids: before.next ?? before.nodeids, policy }
-  refuseProblem('The group cannot be restored: voters ', nodeListProblem(voters))
+  failOnProblem('The group cannot be restored: voters ', nodeListProblem(voters))
   return { nodeids: [...voters].sort((a, b) => a - b), policy }
 }
 

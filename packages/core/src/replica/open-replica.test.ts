@@ -55,11 +55,11 @@ test('a storage cannot be given to two replicas, not even after the first was cl
   const storage = new MemoryDisk().open()
   const open = (group: string) => openReplica({ machine, group, transport, voters: [1], storage })
   const replica = await open('first')
-  const refusal = (): Promise<string> => open('second').then(String, String)
-  assert.match(await refusal(), /storage was already given to a replica/)
+  const rejection = (): Promise<string> => open('second').then(String, String)
+  assert.match(await rejection(), /storage was already given to a replica/)
   assert.is(await replica.submit.add(1), 1)
   await replica.close()
-  assert.match(await refusal(), /Open a new storage for each call/)
+  assert.match(await rejection(), /Open a new storage for each call/)
 })
 
 test('an opening that fails leaves no timer behind', async () => {

@@ -12,13 +12,7 @@ import { replay } from './apply.ts'
 import { historyChanged } from './call-errors.ts'
 import { onAbort } from './call-options.ts'
 import type { LoopStorage } from './loop.ts'
-import {
-  type CompleteOptions,
-  checkOptions,
-  completeOptions,
-  type ReplicaOptions,
-  refuse,
-} from './options.ts'
+import { type CompleteOptions, checkOptions, completeOptions, fail, type ReplicaOptions } from './options.ts'
 import { Replica } from './replica.ts'
 import { ReplicaRuntime, type RuntimeOptions } from './runtime.ts'
 import { checkOwner, checkStoredVersions, loadSnapshot, logAfterSnapshot, withOwner } from './stored-state.ts'
@@ -72,7 +66,7 @@ const takenStorages = new WeakSet<object>()
 function takeStorage(storage: Storage | undefined): void {
   if (typeof storage !== 'object' || storage === null) return
   if (takenStorages.has(storage))
-    refuse(
+    fail(
       'this storage was already given to a replica, which uses it or has closed it. Open a new storage for each call of openReplica',
     )
   takenStorages.add(storage)
@@ -173,7 +167,7 @@ function startError(ended: QuorateError): QuorateError {
 function checkPolicy({ voters: { policy } }: CompleteOptions, opened: LoopStorage | null): void {
   const record = opened?.stored?.record
   if (!record?.group || record.voters.policy === policy) return
-  refuse(
+  fail(
     `the stored group has the policy ${record.voters.policy}, but this replica would use the policy ${policy}. ` +
       'Give the policy of the stored group',
   )

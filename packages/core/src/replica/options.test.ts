@@ -217,7 +217,7 @@ function differences(replica: CounterReplica): VotersDiffer[] {
   return warnings
 }
 
-async function refusal(opening: Promise<unknown>): Promise<string> {
+async function rejection(opening: Promise<unknown>): Promise<string> {
   const error = await opening.catch((thrown: unknown) => thrown)
   assert.instance(error, QuorateError)
   assert.is((error as QuorateError).code, 'BadOption')
@@ -246,14 +246,14 @@ test('openReplica needs voters if the transport does not know the nodes', async 
   assert.type(configuredNodes, 'function')
   const disk = new MemoryDisk()
   const opening = openReplica({ machine: counter, group: 'voters', transport, storage: disk.open() })
-  assert.match(await refusal(opening), /voters is missing, and this transport does not know/)
+  assert.match(await rejection(opening), /voters is missing, and this transport does not know/)
   await reopened(disk).close()
 })
 
 test('openReplica needs voters if the cluster has no node list', async () => {
   const disk = new MemoryDisk()
   const opening = open(new MemoryNetwork({ nodes: [1] }), [], { storage: disk.open() })
-  assert.match(await refusal(opening), /voters is missing, and the cluster has no node list \(nodelist /)
+  assert.match(await rejection(opening), /voters is missing, and the cluster has no node list \(nodelist /)
   await reopened(disk).close()
 })
 
@@ -284,7 +284,7 @@ test('after the node list was edited, a replica keeps its voters and warns once.
   assert.equal(warnings, [{ notice: 'voters-differ', voters: [1], configured: [1, 2] }])
   await again.close()
   const other = open(network, [1], { storage: disk.open(), policy: 'votequorum' })
-  assert.match(await refusal(other), /has the policy majority, but this .* the policy votequorum/)
+  assert.match(await rejection(other), /has the policy majority, but this .* the policy votequorum/)
 })
 
 for (const voters of [undefined, [1, 2]])
@@ -344,7 +344,7 @@ test(
       const last = await open(3)
       await Promise.all([first.submit.add(1), last.submit.add(1)])
       assert.equal([last.status.role, last.status.voters.nodeids, warnings], ['standby', [1, 2], []])
-      assert.match(await refusal(cluster.open(3, { votersMax: 0 })), /votersMax must be/)
+      assert.match(await rejection(cluster.open(3, { votersMax: 0 })), /votersMax must be/)
     },
     [1, 2, 3],
   ),

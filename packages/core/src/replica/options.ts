@@ -3,10 +3,10 @@
 import { inspect } from 'node:util'
 import {
   checkChoice,
+  failOnProblem,
   namesOf,
   nodeidsProblem,
   nodeListProblem,
-  refuseProblem,
   unknownName,
 } from '../check-options.ts'
 import { badOption } from '../errors.ts'
@@ -160,14 +160,14 @@ function historyOf({ history, machine }: ReplicaOptions): HistoryLog | null {
   return new HistoryLog(completeNumbers('history', defaultHistoryLimits, history), 'parts' in machine)
 }
 
-export function refuse(message: string): never {
+export function fail(message: string): never {
   badOption(`openReplica: ${message}`)
 }
 
 export function checkOptions(options: ReplicaOptions): void {
   if (typeof options !== 'object' || options === null)
-    refuse(`pass an object with at least machine, group and transport (got ${inspect(options)})`)
-  refuseProblem('openReplica: ', unknownName(Object.keys(options), optionNames, 'option '))
+    fail(`pass an object with at least machine, group and transport (got ${inspect(options)})`)
+  failOnProblem('openReplica: ', unknownName(Object.keys(options), optionNames, 'option '))
   checkPorts(options)
   const { role = 'voter', policy = 'majority', overload = 'wait', guard = true } = options
   checkChoice('openReplica: role', role, ['voter', 'learner'])
@@ -178,15 +178,15 @@ export function checkOptions(options: ReplicaOptions): void {
   for (const name of ['votersMax', 'acceptHistory'] as const) {
     const { [name]: value = 1 } = options
     if (!Number.isSafeInteger(value) || value < 1)
-      refuse(`${name} must be a whole number of at least 1 (got ${inspect(value)})`)
+      fail(`${name} must be a whole number of at least 1 (got ${inspect(value)})`)
   }
 }
 
 function voterSet(voters: readonly number[], { policy = 'majority', storage }: ReplicaOptions): VoterSet {
   const problem = nodeListProblem(voters)
-  if (problem !== null) refuse(`voters ${problem}; give every node the same list`)
+  if (problem !== null) fail(`voters ${problem}; give every node the same list`)
   if (policy === 'votequorum' && (storage ?? null) === null)
-    refuse("policy 'votequorum' needs a storage. Otherwise, a node loses its log when it is fenced")
+    fail("policy 'votequorum' needs a storage. Otherwise, a node loses its log when it is fenced")
   return { nodeids: [...voters].sort((a, b) => a - b), policy }
 }
 
@@ -198,7 +198,7 @@ async function votersOfNodeList(transport: Transport): Promise<readonly number[]
     nodeids === undefined
       ? 'this transport does not know the nodes of the cluster'
       : 'the cluster has no node list (nodelist { node { … } } in corosync.conf)'
-  refuse(`voters is missing, and ${why}. Give the ids of the nodes that vote, the same on every node`)
+  fail(`voters is missing, and ${why}. Give the ids of the nodes that vote, the same on every node`)
 }
 
 /** An option that must be an object with certain methods. */
@@ -232,9 +232,9 @@ function checkPorts(options: ReplicaOptions): void {
   for (const [name, { methods, give, optional }] of Object.entries<Port>(ports)) {
     const given = options[name as keyof typeof ports] as Record<string, unknown> | null | undefined
     if (given == null && optional) continue
-    if (given == null) refuse(`${name} is missing: ${give}`)
+    if (given == null) fail(`${name} is missing: ${give}`)
     const missing = methods.find((method) => typeof given[method] !== 'function')
-    if (missing !== undefined) refuse(`${name} has no method ${missing}(): ${give}`)
+    if (missing !== undefined) fail(`${name} has no method ${missing}(): ${give}`)
   }
 }
 
@@ -259,11 +259,11 @@ const orderNames = namesOf<ForceOrder>({ missing: true, logOf: true, voters: tru
 export function completeForce(order: ForceOrder, { policy }: VoterSet): Force {
   if (typeof order !== 'object' || order === null)
     badOption(`replica.force needs an order, such as { missing: [3] } or {} (got ${inspect(order)})`)
-  refuseProblem('replica.force: ', unknownName(Object.keys(order), orderNames, 'option '))
+  failOnProblem('replica.force: ', unknownName(Object.keys(order), orderNames, 'option '))
   const { missing = [], logOf, voters } = order
-  refuseProblem('replica.force: missing ', nodeidsProblem(missing))
-  if (logOf !== undefined) refuseProblem('replica.force: logOf ', nodeidsProblem([logOf]))
+  failOnProblem('replica.force: missing ', nodeidsProblem(missing))
+  if (logOf !== undefined) failOnProblem('replica.force: logOf ', nodeidsProblem([logOf]))
   if (voters === undefined) return { missing, logOf: logOf ?? null, voters: null }
-  refuseProblem('replica.force: voters ', nodeListProblem(voters))
+  failOnProblem('replica.force: voters ', nodeListProblem(voters))
   return { missing, logOf: logOf ?? null, voters: { nodeids: [...voters].sort((a, b) => a - b), policy } }
 }

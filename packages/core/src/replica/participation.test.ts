@@ -11,7 +11,7 @@ import { systemClock } from './clock.ts'
 import { counter } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import { Participation } from './participation.ts'
-import { standstillMs } from './runtime.ts'
+import { outageWarningMs } from './runtime.ts'
 
 const test = suite('participation')
 
@@ -187,7 +187,7 @@ async function openAlone() {
     monotonicMs: () => systemClock.monotonicMs(),
     wallMs: () => systemClock.wallMs(),
     setTimer(delayMs, fire) {
-      if (delayMs !== standstillMs) return systemClock.setTimer(delayMs, fire)
+      if (delayMs !== outageWarningMs) return systemClock.setTimer(delayMs, fire)
       setWarning(fire)
       return () => {}
     },

@@ -68,16 +68,16 @@ export class Participation {
   ready(call: CallOptions): Promise<void> {
     return new Promise((resolve, reject) => {
       throwIfAborted(call)
-      const answer = (error?: QuorateError): void => {
+      const settle = (error?: QuorateError): void => {
         disarm()
-        this.#waiters.delete(answer)
+        this.#waiters.delete(settle)
         if (error === undefined) resolve()
         else reject(error)
       }
       const disarm = onGiveUp(this.#options.clock, call, (reason, cause) =>
-        answer(givenUp(reason, cause, `before the replica was ready: ${whyNotPrimary(this)}`)),
+        settle(givenUp(reason, cause, `before the replica was ready: ${whyNotPrimary(this)}`)),
       )
-      this.#waiters.add(answer)
+      this.#waiters.add(settle)
     })
   }
 
@@ -153,7 +153,7 @@ export class Participation {
     if (this.#behind) this.#options.publish('current', { index, snapshot: this.#snapshot })
     this.#behind = false
     this.#snapshot = null
-    if (this.isReady) for (const answer of this.#waiters) answer()
+    if (this.isReady) for (const settle of this.#waiters) settle()
     this.#options.quorumFound()
   }
 
@@ -170,7 +170,7 @@ export class Participation {
   end(reason: QuorateError): void {
     this.#stopGrace()
     this.primary = false
-    for (const answer of this.#waiters) answer(copyOf(reason))
+    for (const settle of this.#waiters) settle(copyOf(reason))
   }
 
   #fetchedSince(start: Pick<Fetched, 'bytes'>): Fetched {

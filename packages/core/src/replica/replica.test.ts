@@ -114,7 +114,7 @@ test(
       await until(() => two?.status.primary === true, 'nodes 2 and 3 have a quorum')
       assert.is(
         await failureOf((learner as CounterReplica).with({ deadlineMs: 300 }).submit.add(1)),
-        'Deadline unapplied',
+        'DeadlineExceeded unapplied',
       )
     },
     [1, 2, 3, 4],

@@ -1,6 +1,6 @@
 // The class that applications use. The runtime (runtime.ts) does the work.
 
-import { nodeidsProblem, refuseProblem, unknownName } from '../check-options.ts'
+import { failOnProblem, nodeidsProblem, unknownName } from '../check-options.ts'
 import { badOption, QuorateError } from '../errors.ts'
 import type { Parts } from '../machine/combine.ts'
 import type { Commands, EventOf, Machine, StateOf } from '../machine/define-machine.ts'
@@ -50,7 +50,7 @@ export interface BoundReplica<M extends Machine> {
    * const total = await replica.read((state) => state.total)
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`; `VersionTooOld`, `VersionTooNew`: see
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`; `VersionTooOld`, `VersionTooNew`: see
    * {@link Replica.previous}
    */
   read<T>(select: Selector<M, T>, call?: CallOptions): Promise<T>
@@ -126,7 +126,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   part<Name extends PartNames<M>>(name: Name): Replica<PartOf<M, Name>> {
     const { parts } = this.#view
     if (parts.size === 0) badOption('replica.part: only a machine made by combine has parts')
-    refuseProblem('replica.part: ', unknownName([name], [...parts.keys()], 'part '))
+    failOnProblem('replica.part: ', unknownName([name], [...parts.keys()], 'part '))
     return new Replica<PartOf<M, Name>>(this.#runtime, parts.get(name) as MachineView)
   }
 
@@ -226,7 +226,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    *
    * With `idempotency`, it is safe to submit such a command again, through any replica. Each copy gets the outcome of
-   * the first one. The command can then also fail with `KeyReused`, `TooManyKeys` or `TooLate`.
+   * the first one. The command can then also fail with `KeyReused`, `TooManyKeys` or `CommandExpired`.
    *
    * ```ts
    * await replica.with({ idempotency: { client: 'ann', key: order.id } }).submit.add(5)
@@ -243,8 +243,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     if (typeof select !== 'function')
       return Promise.reject(notAFunction('replica.read: select', select, '(state) => state'))
     return this.#runtime.read(() => {
-      const refusal = this.#view.readRefusal(this.#runtime.version)
-      if (refusal !== null) throw refusal
+      const rejection = this.#view.readRejection(this.#runtime.version)
+      if (rejection !== null) throw rejection
       return select(this.state)
     }, call)
   }
@@ -253,7 +253,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * Waits until this replica has applied every write that was confirmed before this call. Unlike `read`, it works
    * whichever version the group runs.
    *
-   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */
   barrier(call: CallOptions = {}): Promise<void> {
     return this.#runtime.read(() => undefined, call)
@@ -264,7 +264,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * direct channel, and so can succeed while Corosync hangs. It also corrects `status.nowMs` after a leap of this
    * node's clock (R12.9).
    *
-   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */
   probe(call: CallOptions = {}): Promise<void> {
     return this.#runtime.read(() => undefined, call, true)
@@ -369,7 +369,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   perform(handlers: EffectHandlers<M>, options: PerformOptions = {}): () => Promise<void> {
     this.#runtime.checkOpen()
     const work = workOf(handlers, options, this.#view.machine, this.#view.prefix)
-    return this.#runtime.performer.add(work)
+    return this.#runtime.worker.add(work)
   }
 
   /**
@@ -385,7 +385,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    */
   setLabels(labels: readonly string[]): void {
     this.#runtime.checkOpen()
-    this.#runtime.performer.setLabels(checkLabels(labels, 'replica.setLabels'))
+    this.#runtime.worker.setLabels(checkLabels(labels, 'replica.setLabels'))
   }
 
   /**
@@ -431,7 +431,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * An effect waits if only draining nodes can perform it. If all nodes are draining, nobody leads.
    *
-   * @throws {QuorateError} `Deadline`, `Aborted`: the wait has ended, which does not end the drain. The code is also
+   * @throws {QuorateError} `DeadlineExceeded`, `Aborted`: the wait has ended, which does not end the drain. The code is also
    * `Aborted` if somebody resumes the node first
    */
   drain(options: DrainOptions = {}): Promise<void> {
@@ -442,7 +442,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * Ends the drain of a node, so that it gets effects again. If the node has stopped after a drain, `ctx.isDraining`
    * becomes false for it. The call has no effect on a replica that drains until its restart and still runs.
    *
-   * @throws {QuorateError} `Deadline`, `Aborted`
+   * @throws {QuorateError} `DeadlineExceeded`, `Aborted`
    */
   resume(options: ResumeOptions = {}): Promise<void> {
     return this.#runtime.drains.resume(options)
@@ -479,7 +479,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * Waits until this replica is up to date and the group can commit its commands. If its start lets the group switch
    * to a new version of the machine, also waits until the migration has succeeded or failed.
    *
-   * @throws {QuorateError} `Deadline`, `Aborted`
+   * @throws {QuorateError} `DeadlineExceeded`, `Aborted`
    */
   ready(call: CallOptions = {}): Promise<void> {
     return this.#runtime.ready(call)
@@ -510,7 +510,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * Returns a snapshot for a backup, while commands continue. It has every write that was confirmed before this call,
    * whichever version the group runs. The chunks of the snapshot are encoded one by one, when they are read.
    *
-   * @throws {QuorateError} `NoQuorum`, `Deadline`, `Aborted`, `Overloaded`
+   * @throws {QuorateError} `NoQuorum`, `DeadlineExceeded`, `Aborted`, `Overloaded`
    */
   capture(call: CallOptions = {}): Promise<Stored> {
     const runtime = this.#runtime
@@ -523,7 +523,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   /**
    * Confirms that a node was fenced: all processes that had run there by then have ended. The report may come late, and
-   * more than once. It is ignored with the warning `fencing-refused` if the node is in the view, or if this replica has
+   * more than once. It is ignored with the warning `fencing-rejected` if the node is in the view, or if this replica has
    * entered an epoch since the fencing. **A false report can lose confirmed commands** (R5.22).
    *
    * @param atMs time at which the fencing was confirmed, by this host's clock, in milliseconds since 1970. Default: now
@@ -531,10 +531,10 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    */
   reportFenced(nodeid: number, atMs?: number): void {
     this.#runtime.checkOpen()
-    refuseProblem('replica.reportFenced ', nodeidsProblem([nodeid]))
+    failOnProblem('replica.reportFenced ', nodeidsProblem([nodeid]))
     const agoMs = atMs === undefined ? 0 : this.#runtime.options.clock.wallMs() - atMs
     if (!(agoMs >= 0))
-      refuseProblem('replica.reportFenced ', `needs a time that is not in the future (got ${atMs})`)
+      failOnProblem('replica.reportFenced ', `needs a time that is not in the future (got ${atMs})`)
     this.#runtime.loop.input({ type: 'fenced', nodeid, agoMs })
   }
 
@@ -553,8 +553,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * For a moment, the group needs a majority of the old voters and one of the new voters. `status.voters.next` and the
    * event `voters` show this. See "Changing the voters" in docs/protocol.md (R5.36 to R5.41).
    *
-   * @throws {QuorateError} `Refused`: a new node is absent or runs only a learner, the new voters would have no
-   * majority, or the policy is `votequorum`; `NoQuorum`: the present voters have no majority; `Deadline`, `Aborted`:
+   * @throws {QuorateError} `Rejected`: a new node is absent or runs only a learner, the new voters would have no
+   * majority, or the policy is `votequorum`; `NoQuorum`: the present voters have no majority; `DeadlineExceeded`, `Aborted`:
    * the change is cancelled if the error's outcome is `unapplied`. Otherwise the group may still complete it
    */
   changeVoters(options: ChangeVotersOptions): Promise<VoterPlan> {
@@ -583,7 +583,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * await replica.ready()
    * ```
    *
-   * @throws {QuorateError} `NoQuorum`: the local daemon is down; `Refused`: the group has a majority even without the
+   * @throws {QuorateError} `NoQuorum`: the local daemon is down; `Rejected`: the group has a majority even without the
    * nodes in `missing`
    */
   force(order: ForceOrder): void {

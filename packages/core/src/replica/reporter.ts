@@ -35,13 +35,13 @@ export class Reporter {
     if (report.failureDetectionMs === last.failureDetectionMs && report.isStopping === last.isStopping) return
     this.#cancelPause()
     this.#inFlight = report
-    const answered = (): void => {
+    const onResponse = (): void => {
       if (this.#inFlight !== report) return
       this.#inFlight = null
       this.update()
     }
-    submit('$report', report).then(answered, () => {
-      if (!this.#ended && this.#inFlight === report) this.#cancelPause = clock.setTimer(pauseMs, answered)
+    submit('$report', report).then(onResponse, () => {
+      if (!this.#ended && this.#inFlight === report) this.#cancelPause = clock.setTimer(pauseMs, onResponse)
     })
   }
 

@@ -40,7 +40,7 @@ import { changeBounds, changedNames, engineBounds, type Tunables, tuneBounds } f
 import { CronSearch } from './cron/search.ts'
 import { Drains } from './drains.ts'
 import { Leadership, leaderIn } from './effects/leadership.ts'
-import { EffectPerformer } from './effects/performer.ts'
+import { EffectWorker } from './effects/worker.ts'
 import { type Leader, MachineEvents, ReplicaEvents, StateSubscriptions, type Warning } from './events.ts'
 import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop.ts'
 import { Metadata } from './metadata.ts'
@@ -76,7 +76,7 @@ export class ReplicaRuntime {
   readonly subscriptions: StateSubscriptions = new StateSubscriptions()
   readonly submissions: Submissions
   readonly reads: Reads
-  readonly performer: EffectPerformer
+  readonly worker: EffectWorker
   readonly drains: Drains
   readonly voterChanges: VoterChanges
   readonly metadata: Metadata
@@ -90,7 +90,7 @@ export class ReplicaRuntime {
   /** Id of the node when the replica was opened. The vote and the storage belong to this node. */
   readonly nodeid: number
   readonly #diskWatch: DiskWatch
-  #cancelStandstillWarning: CancelTimer = () => {}
+  #cancelOutageWarning: CancelTimer = () => {}
   /** The voters at the last event `voters`; `null` before the replica's first epoch. */
   #reportedVoters: VoterSet | null = null
   #reportedVersion = 0
@@ -146,11 +146,11 @@ export class ReplicaRuntime {
       self,
       voters: () => allVoters(this.loop.engine.state.voters),
       submit: (command, order, call) => this.submissions.submitOwn(command, order, call),
-      finished: () => this.performer.finished(),
+      finished: () => this.worker.finished(),
       changed: (until) => {
         // The report comes first, so that the group does not assign again what the performer gives back.
         this.reporter.update()
-        this.performer.drainChanged()
+        this.worker.drainChanged()
         this.events.publish('drain', { until })
       },
     })
@@ -173,7 +173,7 @@ export class ReplicaRuntime {
       },
     })
     this.#reportedMetadata = this.loop.replicated.metadata
-    this.performer = new EffectPerformer({
+    this.worker = new EffectWorker({
       clock,
       effects,
       self: () => self().incarnation,
@@ -201,7 +201,7 @@ export class ReplicaRuntime {
     })
     this.leadership = new Leadership({
       clock,
-      performer: this.performer,
+      worker: this.worker,
       leader: () => this.leader,
       changed: (event) => this.events.publish('leader', event),
       failed: warn,
@@ -216,11 +216,11 @@ export class ReplicaRuntime {
       isUpgrading: () => isUpgradeImminent(this.loop.engine.state),
       quorumLost: () => {
         this.reads.fail(noQuorum(this.participation))
-        this.#cancelStandstillWarning()
-        this.#cancelStandstillWarning = clock.setTimer(standstillMs, () => this.#warnOfStandstill())
+        this.#cancelOutageWarning()
+        this.#cancelOutageWarning = clock.setTimer(outageWarningMs, () => this.#warnOfOutage())
       },
       quorumFound: () => {
-        this.#cancelStandstillWarning()
+        this.#cancelOutageWarning()
         this.#reportVoters()
         this.voterChanges.update()
       },
@@ -265,20 +265,20 @@ export class ReplicaRuntime {
 
   submit(view: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
     forbidInMachine('replica.submit', 'each replica would submit a command of its own. Use ctx.schedule')
-    return this.#answer(this.#submit(view, name, input, call))
+    return this.#respond(this.#submit(view, name, input, call))
   }
 
   read<T>(select: () => T, call: CallOptions, viaRing = false): Promise<T> {
     forbidInMachine('replica.read', 'it is answered later. Use the state that the reducer gets')
-    return this.#answer(this.#read(select, call, viaRing))
+    return this.#respond(this.#read(select, call, viaRing))
   }
 
   ready(call: CallOptions): Promise<void> {
-    return this.#answer(this.#ready(call))
+    return this.#respond(this.#ready(call))
   }
 
-  #answer<T>(answer: Promise<T>): Promise<T> {
-    return this.options.guard ? withCallerStack(answer) : answer
+  #respond<T>(result: Promise<T>): Promise<T> {
+    return this.options.guard ? withCallerStack(result) : result
   }
 
   #submit(view: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
@@ -339,7 +339,7 @@ export class ReplicaRuntime {
   }
 
   async #close(): Promise<void> {
-    if (this.ended === null && this.performer.isActive) await this.performer.leave()
+    if (this.ended === null && this.worker.isActive) await this.worker.leave()
     try {
       this.loop.save()
     } catch {
@@ -390,7 +390,7 @@ export class ReplicaRuntime {
 
   #groupStateChanged(): void {
     this.reporter.update()
-    this.performer.applied()
+    this.worker.applied()
     this.drains.update()
     const { metadata } = this.loop.replicated
     if (metadata === this.#reportedMetadata) return
@@ -403,7 +403,7 @@ export class ReplicaRuntime {
     if (notice.notice === 'adopted') this.#reportEpoch()
     this.participation.notice(notice)
     this.leadership.reportLeader()
-    if (!this.participation.primary) this.performer.cutOff()
+    if (!this.participation.primary) this.worker.cutOff()
     if (notice.notice === 'archived') {
       this.machineEvents.startAfter(0)
       this.subscriptions.startAfter(0)
@@ -475,7 +475,7 @@ export class ReplicaRuntime {
    * Warns that the replica waits for a quorum. Otherwise, somebody who starts the first replica of a group by hand
    * would not know why nothing happens.
    */
-  #warnOfStandstill(): void {
+  #warnOfOutage(): void {
     if (this.events.hasListeners('no-quorum')) return
     const message = `${this.#name} waits. ${noQuorum(this.participation).message}`
     process.emitWarning(message, { code: 'QUORATE_NO_QUORUM' })
@@ -554,10 +554,10 @@ export class ReplicaRuntime {
     this.ended = reason
     this.loop.stop()
     this.participation.end(reason)
-    this.#cancelStandstillWarning()
+    this.#cancelOutageWarning()
     this.consumerWatch.end()
     this.#diskWatch.end()
-    this.performer.end(reason)
+    this.worker.end(reason)
     this.drains.end(reason)
     this.voterChanges.end(reason)
     this.reporter.end()
@@ -590,7 +590,7 @@ export class ReplicaRuntime {
 }
 
 /** Time from `quorumLost` to the warning `QUORATE_NO_QUORUM`. Until then, the other replicas may still be starting. */
-export const standstillMs = 5000
+export const outageWarningMs = 5000
 
 /** Warns that the replica has stopped, because the service may not notice that its state is outdated. */
 function warnProcess(message: string): void {

@@ -191,7 +191,7 @@ async function content(disk: MemoryDisk): Promise<Stored | null> {
 }
 
 /** Returns code and message of the error with which an opening fails. */
-async function refusalOf(opening: Promise<CounterReplica>): Promise<string> {
+async function denialOf(opening: Promise<CounterReplica>): Promise<string> {
   const error = await opening.catch((thrown: unknown) => thrown)
   assert.instance(error, QuorateError)
   return `${(error as QuorateError).code} ${(error as QuorateError).message}`
@@ -233,7 +233,7 @@ for (const [what, change] of gaps) {
     const disk = await ownedDisk()
     const transport = new MemoryNetwork({ nodes: [1] }).node(1)
     const storage = changed(disk, change)
-    const message = await refusalOf(
+    const message = await denialOf(
       openReplica({ machine: counter, group: 'owned', transport, voters: [1], storage }),
     )
     assert.match(message, /^Malformed The storage has the state at index 0.*is damaged/)
@@ -254,7 +254,7 @@ for (const [what, identity, expected] of wrongReplicas) {
   test(`a replica of ${what} cannot open the storage, and does not change it`, async () => {
     const disk = await ownedDisk()
     const before = await content(disk)
-    const message = await refusalOf(openAs(disk, identity))
+    const message = await denialOf(openAs(disk, identity))
     assert.match(
       message,
       /^BadOption openReplica: the storage belongs to the replica of group 'owned' on node 1/,

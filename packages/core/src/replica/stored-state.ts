@@ -14,7 +14,7 @@ import type { StoredState } from '../protocol/state.ts'
 import { isView } from '../wire/entry-bytes.ts'
 import type { MachineVersions } from '../wire/messages.ts'
 import type { LoadedState, LoopStorage } from './loop.ts'
-import { refuse } from './options.ts'
+import { fail } from './options.ts'
 
 /** Returns `storage` for the loop. Adds the owner to each write that fills an empty storage or archives the old content. */
 export function withOwner(storage: Storage, stored: LoadedState | null, owner: StorageOwner): LoopStorage {
@@ -84,7 +84,7 @@ function checkLogCoversState({ record, start, entries }: LoadedState, applied: I
 
 export function checkOwner({ owner: found }: Stored, owner: StorageOwner): void {
   if (found.group === owner.group && found.nodeid === owner.nodeid && found.machine === owner.machine) return
-  refuse(
+  fail(
     `the storage belongs to ${inWords(found)}, but this is ${inWords(owner)}. Give each replica its own storage. ` +
       'Nothing was changed',
   )

@@ -42,7 +42,7 @@ test(
   'a command that was not sent before its deadline is never applied',
   onCluster(async (cluster) => {
     const [replica] = await withoutQuorum(cluster)
-    assert.is(await failureOf(replica.with({ deadlineMs: 20 }).submit.add(1)), 'Deadline unapplied')
+    assert.is(await failureOf(replica.with({ deadlineMs: 20 }).submit.add(1)), 'DeadlineExceeded unapplied')
     assert.is(replica.status.pending.commands, 0)
     cluster.network.heal()
     assert.is(await replica.submit.add(2), 2)
@@ -53,7 +53,7 @@ test(
   'a command that was sent may still be applied after its deadline',
   onCluster(async (cluster) => {
     const [replica] = await withHungOthers(cluster)
-    assert.is(await failureOf(replica.with({ deadlineMs: 20 }).submit.add(1)), 'Deadline unknown')
+    assert.is(await failureOf(replica.with({ deadlineMs: 20 }).submit.add(1)), 'DeadlineExceeded unknown')
     assert.is(replica.status.pending.commands, 1)
     cluster.network.release(1)
     assert.is(await replica.submit.add(2), 3)
@@ -95,7 +95,7 @@ test(
   'reads can have deadlines and signals',
   onCluster(async (cluster) => {
     const [replica] = await withHungOthers(cluster)
-    assert.is(await failureOf(replica.read((state) => state.value, { deadlineMs: 20 })), 'Deadline')
+    assert.is(await failureOf(replica.read((state) => state.value, { deadlineMs: 20 })), 'DeadlineExceeded')
     const controller = new AbortController()
     const read = replica.with({ signal: controller.signal }).read((state) => state.value)
     controller.abort()
@@ -152,17 +152,17 @@ test(
   'commands above openCommandsMax wait, and are sent in order',
   onCluster(async (cluster) => {
     const [replica] = await withoutQuorum(cluster, { limits: { openCommandsMax: 10 } })
-    const answers = Array.from({ length: 25 }, () => replica.submit.add(1))
+    const responses = Array.from({ length: 25 }, () => replica.submit.add(1))
     const given = failureOf(replica.with({ deadlineMs: 20 }).submit.add(1000))
     assert.equal(
       { ...replica.status.pending },
       { commands: 26, waiting: 16, bytes: replica.status.pending.bytes, reads: 0 },
     )
-    assert.is(await given, 'Deadline unapplied')
+    assert.is(await given, 'DeadlineExceeded unapplied')
     assert.is(replica.status.pending.waiting, 15)
     cluster.network.heal()
     assert.equal(
-      await Promise.all(answers),
+      await Promise.all(responses),
       Array.from({ length: 25 }, (_, i) => i + 1),
     )
     assert.equal(replica.status.pending, { commands: 0, waiting: 0, bytes: 0, reads: 0 })
@@ -174,13 +174,13 @@ test(
   onCluster(async (cluster) => {
     const overload = { overload: 'reject', limits: { openCommandsMax: 3 } }
     const [replica] = await withoutQuorum(cluster, overload)
-    const answers = [1, 2, 3].map((by) => replica.with(by === 1 ? { deadlineMs: 50 } : {}).submit.add(by))
-    const first = failureOf(answers[0] as Promise<number>)
+    const responses = [1, 2, 3].map((by) => replica.with(by === 1 ? { deadlineMs: 50 } : {}).submit.add(by))
+    const first = failureOf(responses[0] as Promise<number>)
     assert.is(await failureOf(replica.submit.add(4)), 'Overloaded unapplied')
-    assert.is(await first, 'Deadline unapplied')
+    assert.is(await first, 'DeadlineExceeded unapplied')
     const fourth = replica.submit.add(4)
     cluster.network.heal()
-    assert.equal(await Promise.all([...answers.slice(1), fourth]), [2, 5, 9])
+    assert.equal(await Promise.all([...responses.slice(1), fourth]), [2, 5, 9])
   }),
 )
 
@@ -204,7 +204,7 @@ test(
     cluster.network.withhold(1, [2, 3])
     const read = () => replica.read((state) => state.value, { deadlineMs: 20 })
     assert.equal(await Promise.all(Array.from({ length: 6 }, () => failureOf(read()))), [
-      ...Array.from({ length: 5 }, () => 'Deadline'),
+      ...Array.from({ length: 5 }, () => 'DeadlineExceeded'),
       'Overloaded',
     ])
     assert.is(await failureOf(read()), 'Overloaded')
@@ -274,22 +274,22 @@ function alone(openCommandsMax: number, openBytesMax: number) {
   })
   const submit = (name: string, bytes: number, signal?: AbortSignal) =>
     submissions
-      .submit(() => ({ name, given: null, variants: [{ input: 'x'.repeat(bytes) }], refusal: null }), {
+      .submit(() => ({ name, given: null, variants: [{ input: 'x'.repeat(bytes) }], rejection: null }), {
         signal,
       })
       .catch(() => {})
-  const answer = (number: number) => submissions.outcomes([{ type: 'result', number, result: null }])
-  return { sent, submissions, submit, answer }
+  const respond = (number: number) => submissions.outcomes([{ type: 'result', number, result: null }])
+  return { sent, submissions, submit, respond }
 }
 
 test('waiting commands are admitted in order when others are answered', () => {
-  const { sent, submissions, submit, answer } = alone(2, 1000)
+  const { sent, submissions, submit, respond } = alone(2, 1000)
   for (const name of ['a', 'b', 'c', 'd']) void submit(name, 10)
   assert.equal(sent, ['a', 'b'])
   submissions.numbered(1, [1, 2])
-  answer(1)
+  respond(1)
   assert.equal(sent, ['a', 'b', 'c'])
-  answer(2)
+  respond(2)
   assert.equal(sent, ['a', 'b', 'c', 'd'])
 })
 
@@ -306,12 +306,12 @@ test('a small command does not overtake a large one that waits', () => {
 })
 
 test('a command above openBytesMax is admitted when no other is open', () => {
-  const { sent, submissions, submit, answer } = alone(10, 100)
+  const { sent, submissions, submit, respond } = alone(10, 100)
   void submit('large', 500)
   void submit('small', 1)
   assert.equal(sent, ['large'])
   submissions.numbered(1, [1])
-  answer(1)
+  respond(1)
   assert.equal(sent, ['large', 'small'])
   assert.equal(submissions.pending, { commands: 1, waiting: 0, bytes: encodeCommand('small', 'x').length })
 })

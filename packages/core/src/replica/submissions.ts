@@ -4,11 +4,11 @@
 
 import { TransientMap } from '@quorate/lease'
 import { type Outcome, QuorateError } from '../errors.ts'
-import type { CommandOutcome } from '../machine/answers.ts'
 import { withCaller } from '../machine/caller.ts'
 import { digestCommand, encodeCommand, encodeVariants } from '../machine/commands.ts'
-import { type KeyedInput, keyedCommand, refusalError } from '../machine/idempotency.ts'
+import { type KeyedInput, keyedCommand, rejectionError } from '../machine/idempotency.ts'
 import type { ParsedCommand } from '../machine/machine-view.ts'
+import type { CommandOutcome } from '../machine/responses.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Input } from '../protocol/input.ts'
 import {
@@ -42,7 +42,7 @@ interface SubmissionsOptions {
 
 interface Submission {
   readonly name: string
-  readonly refusal: ParsedCommand['refusal']
+  readonly rejection: ParsedCommand['rejection']
   readonly command: Uint8Array
   readonly resolve: (result: unknown) => void
   readonly reject: (error: unknown) => void
@@ -59,11 +59,11 @@ const nothing = (): void => {}
 /** Makes a submission without object spread (`...`), which would cost 60 % more processor time per command. */
 const submissionOf = (
   name: string,
-  refusal: Submission['refusal'],
+  rejection: Submission['rejection'],
   command: Uint8Array,
   resolve: Submission['resolve'],
   reject: Submission['reject'],
-): Submission => ({ name, refusal, command, resolve, reject, disarm: nothing, request: 0, number: 0 })
+): Submission => ({ name, rejection, command, resolve, reject, disarm: nothing, request: 0, number: 0 })
 
 export class Submissions {
   readonly #options: SubmissionsOptions
@@ -97,7 +97,7 @@ export class Submissions {
       const parsed = parse()
       const submission = submissionOf(
         parsed.name,
-        parsed.refusal,
+        parsed.rejection,
         this.#prepare(parsed, call),
         resolve,
         reject,
@@ -143,11 +143,11 @@ export class Submissions {
       if (outcome.type === 'result') submission?.resolve(outcome.result)
       else if (outcome.type === 'rejected')
         submission?.reject(
-          refusalError(outcome.rejection) ?? withCommandName(outcome.rejection, submission.name),
+          rejectionError(outcome.rejection) ?? withCommandName(outcome.rejection, submission.name),
         )
       else if (outcome.type === 'failed') submission?.reject(commandFailed(outcome.failure))
       else if (outcome.type === 'other-version')
-        submission?.reject(submission.refusal?.(this.#options.version()))
+        submission?.reject(submission.rejection?.(this.#options.version()))
       else if (submission !== undefined)
         throw new Error(`The open command ${outcome.number} is ${outcome.type}`)
     }

@@ -121,7 +121,7 @@ class WatchedNode {
   delayMs: number | null = null
   readonly warnings: SlowConsumer[] = []
   readonly watch: ConsumerWatch
-  answer: () => Promise<readonly Consumer[]> = async () => []
+  respond: () => Promise<readonly Consumer[]> = async () => []
   #fire: () => void = () => {}
 
   constructor(hasConsumers = true) {
@@ -137,7 +137,7 @@ class WatchedNode {
       },
     }
     this.watch = new ConsumerWatch(
-      hasConsumers ? { consumers: () => this.answer() } : {},
+      hasConsumers ? { consumers: () => this.respond() } : {},
       clock,
       source,
       (warning) => this.warnings.push(warning),
@@ -152,7 +152,7 @@ class WatchedNode {
   async check(...beyond: number[]): Promise<boolean[]> {
     const slow: boolean[] = []
     for (const count of beyond) {
-      this.answer = async () => [consumer(queuedMax + count)]
+      this.respond = async () => [consumer(queuedMax + count)]
       await this.fire()
       slow.push(this.watch.slowConsumers.length > 0)
     }
@@ -185,14 +185,14 @@ test('a slow consumer is reported once, and listed until it has recovered', asyn
 test('the next check waits for the answer to the last one', async () => {
   const node = new WatchedNode()
   assert.is(node.delayMs, checkEveryMs)
-  let answered = (_: readonly Consumer[]): void => {}
-  node.answer = () =>
+  let onResponse = (_: readonly Consumer[]): void => {}
+  node.respond = () =>
     new Promise((resolve) => {
-      answered = resolve
+      onResponse = resolve
     })
   await node.fire()
   assert.is(node.delayMs, null)
-  answered([])
+  onResponse([])
   await turn()
   assert.is(node.delayMs, checkEveryMs)
 })
@@ -205,7 +205,7 @@ test('the first check that fails is reported, and the next check comes later tha
   const error = new Error('no such map')
   await node.check(1, 2, 3)
   for (const _ of [1, 2]) {
-    node.answer = () => Promise.reject(error)
+    node.respond = () => Promise.reject(error)
     await node.fire()
     assert.is(node.delayMs, retryAfterMs)
   }
@@ -219,7 +219,7 @@ test('the first check that fails is reported, and the next check comes later tha
 test('after end(), the answer to a check is ignored', async () => {
   const node = new WatchedNode()
   await node.check(1, 2)
-  node.answer = async () => {
+  node.respond = async () => {
     node.watch.end()
     return [consumer(queuedMax + 3)]
   }
@@ -268,11 +268,11 @@ for (const [what, beyond, slow] of queues)
 test('each process is judged separately, and forgotten when it has ended', async () => {
   const node = new WatchedNode()
   for (const growth of [1, 2, 3]) {
-    node.answer = async () => [consumer(queuedMax + growth), consumer(queuedMax + 1, 8)]
+    node.respond = async () => [consumer(queuedMax + growth), consumer(queuedMax + 1, 8)]
     await node.fire()
   }
   assert.equal(node.watch.slowConsumers, [consumer(queuedMax + 3)])
-  node.answer = async () => []
+  node.respond = async () => []
   await node.fire()
   assert.equal(node.watch.slowConsumers, [])
 })

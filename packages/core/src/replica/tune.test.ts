@@ -45,14 +45,14 @@ test(
   onCluster(async (cluster) => {
     const [replica] = (await cluster.openAll(() => ({ limits: { openCommandsMax: 2 } }))) as [CounterReplica]
     cluster.network.partition([[1], [2, 3]])
-    const answers = Array.from({ length: 5 }, () => replica.submit.add(1))
+    const responses = Array.from({ length: 5 }, () => replica.submit.add(1))
     assert.is(replica.status.pending.waiting, 3)
     replica.tune({ limits: { openCommandsMax: 4 } })
     assert.is(replica.status.pending.waiting, 1)
     replica.tune({ limits: { openCommandsMax: 1 } })
     assert.is(replica.status.pending.waiting, 1)
     cluster.network.heal()
-    assert.equal(await Promise.all(answers), [1, 2, 3, 4, 5])
+    assert.equal(await Promise.all(responses), [1, 2, 3, 4, 5])
   }),
 )
 

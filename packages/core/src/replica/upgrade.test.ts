@@ -55,7 +55,7 @@ const reshaped = defineMachine({
 
 const nodes = [1, 2, 3]
 
-async function refusal(call: Promise<unknown>): Promise<string> {
+async function rejection(call: Promise<unknown>): Promise<string> {
   const error = await call.catch((thrown: unknown) => thrown)
   assert.instance(error, QuorateError)
   const { code, outcome, message } = error as QuorateError
@@ -90,13 +90,13 @@ test('without migrate, the new version works at once, with the schemas and comma
   await using group = await halfUpgraded(older, newer)
   const { replica } = group
   assert.is(replica.version, 0)
-  const [early, tooEarly] = [replica.submit.add(), refusal(replica.submit.double())]
+  const [early, tooEarly] = [replica.submit.add(), rejection(replica.submit.double())]
   assert.is(await early, 1)
   const tooOld =
     /^VersionTooOld, unapplied: The command 'double' belongs to version 2 of machine 'tally', but the group runs version 1/
   assert.match(await tooEarly, tooOld)
-  assert.match(await refusal(replica.submit.double()), tooOld)
-  assert.match(await refusal(replica.submit.add('1' as never)), /^InvalidInput/)
+  assert.match(await rejection(replica.submit.double()), tooOld)
+  assert.match(await rejection(replica.submit.add('1' as never)), /^InvalidInput/)
   assert.equal(
     [replica.version, replica.state, await replica.read(({ value }) => value)],
     [1, { value: 1 }, 1],
@@ -129,16 +129,16 @@ test('across a migrate, each version is served only while the group runs it', as
   assert.equal([previous.state, previous.previous], [{ value: 0 }, undefined])
   assert.is(await previous.submit.add(4), 4)
   assert.is(await previous.read(({ value }) => value), 4)
-  assert.match(await refusal(replica.submit.add({ key: 'a', by: 1 })), /^VersionTooOld, unapplied/)
+  assert.match(await rejection(replica.submit.add({ key: 'a', by: 1 })), /^VersionTooOld, unapplied/)
   assert.match(
-    await refusal(replica.read(() => assert.unreachable())),
+    await rejection(replica.read(() => assert.unreachable())),
     /^VersionTooOld, unapplied: This read/,
   )
   assert.is(replica.state.values.size, 0)
   const { last } = replica.history
   assert.ok((await replica.capture()).start.index >= last)
 
-  const inFlight = await group.finish(() => refusal(previous.submit.add(5)))
+  const inFlight = await group.finish(() => rejection(previous.submit.add(5)))
   assert.match(
     inFlight,
     /^VersionTooNew, unapplied: The command 'add' belongs to version 1 .* runs version 2/,
@@ -151,8 +151,8 @@ test('across a migrate, each version is served only while the group runs it', as
       ['old', 4],
     ],
   )
-  assert.match(await refusal(previous.submit.add(1)), /^VersionTooNew, unapplied/)
-  assert.match(await refusal(previous.read(() => assert.unreachable())), /^VersionTooNew, unapplied/)
+  assert.match(await rejection(previous.submit.add(1)), /^VersionTooNew, unapplied/)
+  assert.match(await rejection(previous.read(() => assert.unreachable())), /^VersionTooNew, unapplied/)
   assert.equal([previous.version, previous.state], [2, { value: 0 }])
   assert.equal([previous.history.at(last), replica.history.at(last)?.values.size], [{ value: 4 }, 0])
   assert.equal(seen, [4, ['old', 4], ['a', 1]])
@@ -172,7 +172,10 @@ test('a command that the switch refuses does not use up its idempotency key', as
   const { replica } = group
   await replica.ready()
   const once = { idempotency: { client: 'ann', key: 'order 1' } }
-  assert.match(await group.finish(() => refusal(replica.previous.with(once).submit.add(5))), /^VersionTooNew/)
+  assert.match(
+    await group.finish(() => rejection(replica.previous.with(once).submit.add(5))),
+    /^VersionTooNew/,
+  )
   for (const _copy of [1, 2]) await replica.with(once).submit.add({ key: 'a', by: 5 })
   assert.is(replica.state.values.get('a'), 5)
 })
@@ -191,13 +194,13 @@ test('a part that stays the same is served throughout, while another part migrat
   assert.is(await changed.previous.submit.add(4), 4)
   assert.is(await replica.submit['same/add'](2), 2)
   assert.is(await same.read(({ value }) => value), 2)
-  assert.match(await refusal(replica.submit['changed/add']({ key: 'a', by: 1 })), /^VersionTooOld/)
-  assert.match(await refusal(replica.read(() => assert.unreachable())), /^VersionTooOld/)
+  assert.match(await rejection(replica.submit['changed/add']({ key: 'a', by: 1 })), /^VersionTooOld/)
+  assert.match(await rejection(replica.read(() => assert.unreachable())), /^VersionTooOld/)
   assert.equal([replica.state.same.value, replica.state.changed.values.size], [2, 0])
   assert.equal(replica.previous.state, { changed: { value: 4 }, same: { value: 2 } })
   assert.is(await group.finish(() => same.submit.add(1)), 3)
   assert.equal([same.version, changed.version, changed.state.values.get('old')], [1, 2, 4])
-  assert.match(await refusal(replica.previous.submit['same/add'](1)), /^VersionTooNew/)
+  assert.match(await rejection(replica.previous.submit['same/add'](1)), /^VersionTooNew/)
 })
 
 test('a new group begins with the newest version, and applies a command that was submitted before', async () => {
@@ -322,7 +325,7 @@ test('a rolling upgrade migrates once on each replica, and no command comes betw
   await first.previous.submit.add(1)
   assert.is(migrations, 0)
   // This command is submitted when a trial has seen a state that can be migrated.
-  const late = second.once('busy').then(() => refusal(second.previous.submit.add(-10)))
+  const late = second.once('busy').then(() => rejection(second.previous.submit.add(-10)))
   const third = await open(picky, 3)
   assert.match(await late, /^VersionTooNew, unapplied/)
   assert.is(await second.submit.add(-10), -8)

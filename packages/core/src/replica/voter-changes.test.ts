@@ -74,10 +74,10 @@ test(
     await Promise.all([third.close(), fifth.close()])
     await until(() => first.status.members.length === 3, 'the others have left')
     for (const [change, code, reason] of [
-      [{ remove: [2] }, 'Refused', /lose its majority.* without node 3/],
-      [{ remove: [1, 2, 3] }, 'Refused', /no voter would be left/],
-      [{ add: [4] }, 'Refused', /node 4 runs only a learner/],
-      [{ add: [5] }, 'Refused', /node 5 is not a member/],
+      [{ remove: [2] }, 'Rejected', /lose its majority.* without node 3/],
+      [{ remove: [1, 2, 3] }, 'Rejected', /no voter would be left/],
+      [{ add: [4] }, 'Rejected', /node 4 runs only a learner/],
+      [{ add: [5] }, 'Rejected', /node 5 is not a member/],
       [{ add: [2], remove: [2] }, 'BadOption', /both added and removed/],
       [{ add: [0] }, 'BadOption', /invalid node id 0/],
     ] as const)
@@ -124,7 +124,10 @@ test(
       const second = await cluster.open(2, { voters: [1], storage })
       await until(() => first.status.members.length === 2, 'node 2 is a member')
       assert.equal((await first.changeVoters({ add: [2], dryRun: true })).waitingFor, [2])
-      assert.is(await failureOf(first.changeVoters({ add: [2], deadlineMs: 50 })), 'Deadline unapplied')
+      assert.is(
+        await failureOf(first.changeVoters({ add: [2], deadlineMs: 50 })),
+        'DeadlineExceeded unapplied',
+      )
       assert.is(await first.submit.add(1), 2)
       release()
       await until(() => first.status.upToDate.length === 2, 'node 2 has caught up')
@@ -207,7 +210,7 @@ test(
     for (const order of [{ voters: [1] }, { missing: [3], voters: [1, 2] }])
       assert.throws(
         () => first.force(order),
-        ({ code }: { code: string }) => code === 'Refused',
+        ({ code }: { code: string }) => code === 'Rejected',
       )
     // A majority that hangs is still in the view.
     first.force({ missing: [2, 3], voters: [1] })

@@ -2,7 +2,7 @@
 // new voters to catch up, and runs the rounds (protocol/round/change.ts).
 
 import { inspect } from 'node:util'
-import { namesOf, nodeidsProblem, refuseProblem } from '../check-options.ts'
+import { failOnProblem, namesOf, nodeidsProblem } from '../check-options.ts'
 import { badOption, type Outcome, QuorateError } from '../errors.ts'
 import { isMajority, majorityOf, sameNodes, unite } from '../model/group.ts'
 import { sameMember } from '../model/identity.ts'
@@ -159,15 +159,15 @@ export class VoterChanges {
     if (sameNodes(from, to)) return { from, to, waitingFor: [] }
     const problem = changeProblem(state, { from, to })
     if (problem !== null)
-      throw new QuorateError('Refused', `The voters cannot change: ${problem}`, { outcome })
+      throw new QuorateError('Rejected', `The voters cannot change: ${problem}`, { outcome })
     this.#options.checkBounds(to)
     return { from, to, waitingFor: laggards({ from, to }, [...(state.installed?.upToDate ?? [])]) }
   }
 }
 
 function checkWish({ add, remove }: Wish, dryRun: boolean): void {
-  refuseProblem('replica.changeVoters: add ', nodeidsProblem(add))
-  refuseProblem('replica.changeVoters: remove ', nodeidsProblem(remove))
+  failOnProblem('replica.changeVoters: add ', nodeidsProblem(add))
+  failOnProblem('replica.changeVoters: remove ', nodeidsProblem(remove))
   const both = add.find((nodeid) => remove.includes(nodeid))
   if (both !== undefined) badOption(`replica.changeVoters: node ${both} cannot be both added and removed`)
   if (typeof dryRun !== 'boolean')

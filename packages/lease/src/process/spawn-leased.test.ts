@@ -17,13 +17,13 @@ const program = fileURLToPath(new URL('./parent.test-support.ts', import.meta.ur
 const hourMs = 3_600_000
 const fromNow = (ms: number): bigint => process.hrtime.bigint() + BigInt(ms * 1e6)
 
-interface ParentAnswer {
+interface ParentResponse {
   readonly pid: number
   readonly endNs: string
 }
 
 /** Makes a parent set the end of its child's lease to `ms` from now. */
-async function extend(parent: ChildProcess, ms: number): Promise<ParentAnswer> {
+async function extend(parent: ChildProcess, ms: number): Promise<ParentResponse> {
   parent.send(ms)
   return (await once(parent, 'message'))[0]
 }

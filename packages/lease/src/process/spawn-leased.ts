@@ -45,7 +45,7 @@ export class LeasedProcessError extends Error {
 /** SIGKILL is sent this long before the lease expires, because no timer is exact and no process ends instantly. */
 const leadNs = 100_000_000n
 /** The longest time that `setTimeout` accepts. */
-const timeoutMaxMs = 2 ** 31 - 1
+const timeoutMsMax = 2 ** 31 - 1
 
 /**
  * Starts a command like `spawn` of `node:child_process`. The command, and everything that it has started, is killed
@@ -153,7 +153,7 @@ class Leased implements Guarded {
     guard.update(this)
     this.#kill(child, 'SIGTERM')
     const leftMs = Number(this.killAtNs - this.#endingSinceNs) / 1e6
-    this.#timer = setTimeout(() => this.#kill(child, 'SIGKILL'), Math.min(leftMs, timeoutMaxMs)).unref()
+    this.#timer = setTimeout(() => this.#kill(child, 'SIGKILL'), Math.min(leftMs, timeoutMsMax)).unref()
   }
 
   /** Signals the child and all that it has started. Returns whether the child or its group has received the signal. */

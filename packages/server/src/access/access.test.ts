@@ -49,9 +49,9 @@ async function statusOf({ group }: Context, headers: Record<string, string>, url
 test('requests without a valid token are refused, except for health, metrics and the OpenAPI document', async (context) => {
   const { app } = context.group.node(1)
   for (const headers of [{}, by('nobody'), { authorization: `Bearer ${hashToken(tokenOf('client'))}` }]) {
-    const answer = await app.inject({ url: '/value', headers })
-    equal([answer.statusCode, answer.json().error.code], [401, 'unauthorized'])
-    equal([answer.headers['www-authenticate'], answer.headers['quorate-node']], ['Bearer', '1'])
+    const response = await app.inject({ url: '/value', headers })
+    equal([response.statusCode, response.json().error.code], [401, 'unauthorized'])
+    equal([response.headers['www-authenticate'], response.headers['quorate-node']], ['Bearer', '1'])
   }
   for (const path of ['/healthz', '/readyz', '/metrics', '/openapi.json'])
     is(await statusOf(context, {}, path), 200, path)
@@ -92,8 +92,8 @@ test('an insecure node refuses requests of foreign web pages, unless they have a
   // Otherwise, anybody could give themselves a proven identity.
   const payload = { sha256: hashToken('mine') }
   for (const url of ['/identities/ann/tokens', '/page-tokens']) {
-    const answer = await context.group.node(1).app.inject({ method: 'POST', url, payload })
-    is(answer.json().error.code, 'identity-needed')
+    const response = await context.group.node(1).app.inject({ method: 'POST', url, payload })
+    is(response.json().error.code, 'identity-needed')
   }
 })
 
@@ -106,8 +106,8 @@ test("a node's web page can read the answers of all nodes, but a foreign page ca
     [by('nobody'), 401],
     [by('reader'), 200],
   ] as const) {
-    const answer = await app.inject({ url: '/status', headers: { origin, ...token } })
-    equal([answer.statusCode, allowedAt(answer.headers)], [status, origin])
+    const response = await app.inject({ url: '/status', headers: { origin, ...token } })
+    equal([response.statusCode, allowedAt(response.headers)], [status, origin])
   }
   const asks = { 'access-control-request-method': 'PUT', 'access-control-request-headers': 'authorization' }
   const preflight = await app.inject({ url: '/value', method: 'OPTIONS', headers: { origin, ...asks } })
@@ -135,13 +135,13 @@ async function keepOpen(group: CounterGroup, nodeid: number, name: string) {
   const [headers, before] = [by(name), polls.count]
   const stream = await fetch(`${group.url(nodeid)}/changes`, { headers })
   is(stream.status, 200)
-  const answers = Promise.allSettled([
+  const responses = Promise.allSettled([
     stream.text(),
     fetch(`${group.url(nodeid)}/value?holdMs=50000`, { headers }),
   ])
   await waitUntil(() => polls.count > before)
   const isOpen = () => polls.count > before
-  const cut = answers.then((all) =>
+  const cut = responses.then((all) =>
     equal(
       all.map(({ status }) => status),
       ['rejected', 'rejected'],
@@ -216,8 +216,8 @@ test('a revoked operator cannot revoke others with a request whose body it has h
   await create(group, 'victim', 'victim', { role: 'reader' })
   const socket = await sendText(group, formatHead('DELETE /identities/victim', 'slow', 2))
   await manage(group, 'DELETE', '/identities/slow')
-  const [answer] = await once(socket.setEncoding('utf8').end('{}'), 'data')
-  match(answer, /^HTTP\/1.1 401 /)
+  const [response] = await once(socket.setEncoding('utf8').end('{}'), 'data')
+  match(response, /^HTTP\/1.1 401 /)
   is((await askAt(group, 1, 'victim')).statusCode, 200)
 })
 
@@ -334,13 +334,13 @@ test('a node that rejoins applies no command of a token that was revoked while i
   group.network.partition([[1, 2], [3]])
   await waitUntil(() => !replica.status.primary)
   await group.node(1).service.identities.revoke('ann')
-  const answer = app.inject({ method: 'POST', url: '/value', headers: by('ann'), payload: { by: 1 } }).then(
+  const response = app.inject({ method: 'POST', url: '/value', headers: by('ann'), payload: { by: 1 } }).then(
     ({ statusCode }) => statusCode,
     () => 'cut off',
   )
   await waitUntil(() => replica.status.pending.reads + replica.status.pending.commands > 0)
   group.network.heal()
-  is(await answer, 401)
+  is(await response, 401)
   is(await replica.read(({ value }) => value), 0)
 })
 

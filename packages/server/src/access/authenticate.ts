@@ -8,7 +8,7 @@ import { TransientMap } from '@quorate/client/base'
 import { QuorateError } from '@quorate/core'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { RequestError } from '../http/failures.ts'
-import { type OwnNames, refusalOfForeignPage } from '../http/foreign-page.ts'
+import { denialOfForeignPage, type OwnNames } from '../http/foreign-page.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { allPermissions, type Credential, hasExpired } from './identities.ts'
 import { checkRole } from './rules.ts'
@@ -21,7 +21,7 @@ declare module 'fastify' {
   }
   interface FastifyContextConfig {
     /** True if the response is sent even if the request has revoked its own credential. */
-    outlastsCredential?: boolean
+    survivesCredential?: boolean
   }
 }
 
@@ -61,7 +61,7 @@ export interface Admitted {
   /** Returns the rejection if the credential has been revoked or has expired since. */
   checkAgain(): RequestError | undefined
   /** Calls `end` if the credential is revoked or expires. Returns a function that stops this. */
-  watch(end: (refusal: RequestError) => void): () => void
+  watch(end: (denial: RequestError) => void): () => void
 }
 
 /** For an identity that depends on no credential. */
@@ -77,7 +77,7 @@ export class Admission {
   readonly #insecure: boolean
   readonly #authenticate: Authenticate | undefined
   /** The responses that are not complete yet: streams, long polls, and reads that wait for this node to catch up. */
-  readonly #open = new TransientMap<(refusal: RequestError) => void, Admitted['checkAgain']>()
+  readonly #open = new TransientMap<(denial: RequestError) => void, Admitted['checkAgain']>()
 
   /** @param insecure whether requests without a valid credential count as those of an operator */
   constructor(node: ServiceNode, insecure: boolean, authenticate?: Authenticate) {
@@ -94,7 +94,7 @@ export class Admission {
 
   /**
    * @param admitsUsers whether the service's own users may make the request
-   * @throws {RequestError} `unauthorized`, `NoQuorum`
+   * @throws {RequestError} `unauthorized`, `no-quorum`
    */
   async admit(
     socket: Socket,
@@ -117,12 +117,12 @@ export class Admission {
     const identity = presented === null ? undefined : identify(node, presented)
     if (presented !== null && identity !== undefined) {
       const checkAgain = () =>
-        identify(node, presented) === undefined ? refuse(node, presented, true) : undefined
+        identify(node, presented) === undefined ? deny(node, presented, true) : undefined
       // A foreign web page has no token. But a browser sends its client certificate automatically.
       return this.#watched({ identity, isDeliberate: presented.kind === 'token', checkAgain })
     }
     if (this.#insecure) return { identity: anybody, isDeliberate: false, ...lasting }
-    if (presented !== null) throw refuse(node, presented, isCurrent)
+    if (presented !== null) throw deny(node, presented, isCurrent)
     throw unauthorized('This request needs an access token. In HTTP, send it as Authorization: Bearer TOKEN')
   }
 
@@ -146,10 +146,10 @@ export class Admission {
 
   #endInvalid(): void {
     for (const [end, checkAgain] of this.#open) {
-      const refusal = checkAgain()
-      if (refusal === undefined) continue
+      const denial = checkAgain()
+      if (denial === undefined) continue
       this.#open.delete(end)
-      end(refusal)
+      end(denial)
     }
   }
 }
@@ -173,14 +173,14 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
     const { identity, isDeliberate, checkAgain, watch } = admitted
     const { socket } = request.raw
     checks.set(request, checkAgain)
-    if (!request.routeOptions.config.outlastsCredential && watch !== lasting.watch && !socket.destroyed) {
+    if (!request.routeOptions.config.survivesCredential && watch !== lasting.watch && !socket.destroyed) {
       const stop = watch(() => response.destroy())
       response.once('close', stop)
       // A pipelined response does not close if its connection ends before its turn.
       if (response.socket === null) stopWithSocket(socket, response, stop)
     }
-    const refusal = isDeliberate ? null : refusalOfForeignPage(request.raw, names)
-    if (refusal !== null) throw new RequestError(403, 'forbidden', refusal)
+    const denial = isDeliberate ? null : denialOfForeignPage(request.raw, names)
+    if (denial !== null) throw new RequestError(403, 'forbidden', denial)
     request.identity = identity
   }
   app.addHook('onRequest', (request, { raw: response }, done) => {
@@ -248,14 +248,14 @@ async function catchUp(node: ServiceNode): Promise<boolean> {
 }
 
 /** @param isCurrent whether this replica has just caught up */
-function refuse({ identities }: ServiceNode, { kind, sha256 }: Presented, isCurrent: boolean): RequestError {
+function deny({ identities }: ServiceNode, { kind, sha256 }: Presented, isCurrent: boolean): RequestError {
   const { expiresAtMs = null } = identities.find(kind, sha256) ?? {}
   if (expiresAtMs !== null)
     return unauthorized(`The ${kind} expired at ${new Date(expiresAtMs).toISOString()}`)
   if (isCurrent) return unauthorized(`The ${kind} is unknown, or was revoked`)
   // With the status 401, a client would give up, although another node may know the credential.
   const message = `This node does not know the ${kind}, and has no majority to ask. Ask another node`
-  return new RequestError(503, 'NoQuorum', message, { details: { outcome: 'unapplied' } })
+  return new RequestError(503, 'no-quorum', message, { details: { outcome: 'unapplied' } })
 }
 
 const unauthorized = (message: string): RequestError =>

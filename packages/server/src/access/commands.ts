@@ -5,10 +5,10 @@ import { failureOf, type Nodes, resultOf } from '@quorate/client/base'
 import { duration } from '../command-line/duration.ts'
 import {
   type AnyCommand,
+  CliError,
   type Command,
   InvalidArgumentError,
   Option,
-  ProgramError,
   table,
 } from '../command-line/index.ts'
 import { generateToken, hashToken } from './tokens.ts'
@@ -35,8 +35,8 @@ const prefixNotes = `
 
 Without prefixes, the identity may use all names. With prefixes, it gets nothing of a kind that has none.`
 
-export function tokenCommands(program: Command, shell: Shell): void {
-  const group = program.command('token').description('create, list and revoke access tokens')
+export function tokenCommands(cli: Command, shell: Shell): void {
+  const group = cli.command('token').description('create, list and revoke access tokens')
 
   const create = group
     .command('create')
@@ -67,7 +67,7 @@ export function tokenCommands(program: Command, shell: Shell): void {
         const all: IdentityInfo[] = resultOf(await nodes.ask(() => ({ method: 'GET', path })))
         if (json) await shell.out(JSON.stringify(all))
         else if (all.length > 0) await shell.out(formatIdentities(all))
-        else shell.problem(`There are no tokens. Create one with "${program.name()} token create"`)
+        else shell.problem(`There are no tokens. Create one with "${cli.name()} token create"`)
       }),
     )
 
@@ -88,7 +88,7 @@ export function tokenCommands(program: Command, shell: Shell): void {
       }),
     )
 
-  const page = program
+  const page = cli
     .command('page')
     .description('print a link to the web page, with a token for one hour')
     .action((_, self) => shell.withNodes(self, (nodes) => printLink(nodes, shell)))
@@ -110,7 +110,7 @@ export function addCredentialOptions(command: AnyCommand, prefixKinds: readonly 
       `allow only ${kind} whose names start with PREFIX; repeat it for each prefix, or give '*' for all`,
       (prefix, others: string[] = []) => [...others, prefix],
     )
-  command.option('--expires <duration>', 'TTL, such as 12h or 90d', parseLifetime)
+  command.option('--expires <duration>', 'TTL, such as 12h or 90d', parseTtl)
 }
 
 /** Returns the options of `addCredentialOptions` as fields of a request. */
@@ -122,11 +122,11 @@ export function readCredentialOptions(command: AnyCommand, prefixKinds: readonly
   return {
     role: command.getOptionValue('role'),
     prefixes: given.length === 0 ? undefined : Object.fromEntries(given),
-    lifetimeMs: command.getOptionValue('expires'),
+    ttlMs: command.getOptionValue('expires'),
   }
 }
 
-function parseLifetime(text: string): number {
+function parseTtl(text: string): number {
   const ms = duration(text)
   if (ms === 0) throw new InvalidArgumentError('It must be longer than 0s.')
   return ms
@@ -136,28 +136,28 @@ function parseLifetime(text: string): number {
 async function findRevoked(nodes: Nodes, name: string, id: string | undefined): Promise<IdentityInfo> {
   const all: IdentityInfo[] = resultOf(await nodes.ask(() => ({ method: 'GET', path: '/identities' })))
   const found = all.find((each) => each.name === name)
-  if (found === undefined) throw new ProgramError(3, `There is no identity '${name}'`)
+  if (found === undefined) throw new CliError(3, `There is no identity '${name}'`)
   const credentials = found.credentials.filter((each) => id === undefined || each.id === id)
-  if (credentials.length === 0) throw new ProgramError(3, `'${name}' has no credential with the id '${id}'`)
+  if (credentials.length === 0) throw new CliError(3, `'${name}' has no credential with the id '${id}'`)
   return { ...found, credentials }
 }
 
 async function revoke(nodes: Nodes, path: string): Promise<void> {
-  let mayBeDone = false
-  const unanswered = (): void => {
-    mayBeDone = true
+  let mayHaveApplied = false
+  const onNoResponse = (): void => {
+    mayHaveApplied = true
   }
-  const answer = await nodes.ask(() => ({ method: 'DELETE', path, unanswered }))
-  if (!(mayBeDone && failureOf(answer)?.code === 'not-found')) resultOf(answer)
+  const response = await nodes.ask(() => ({ method: 'DELETE', path, onNoResponse }))
+  if (!(mayHaveApplied && failureOf(response)?.code === 'not-found')) resultOf(response)
 }
 
 async function printLink(nodes: Nodes, shell: Shell): Promise<void> {
   const token = generateToken()
   const body = { sha256: hashToken(token) }
-  const answer = await nodes.ask(() => ({ method: 'POST', path: '/page-tokens', body }))
-  const { url, isLocal }: PageAccess = resultOf(answer)
+  const response = await nodes.ask(() => ({ method: 'POST', path: '/page-tokens', body }))
+  const { url, isLocal }: PageAccess = resultOf(response)
   // The address that has worked for this CLI also works for a browser beside it, even through a proxy.
-  const base = answer.node.url.startsWith('unix:') ? url : answer.node.url
+  const base = response.node.url.startsWith('unix:') ? url : response.node.url
   await shell.out(`${`${base}`.replace(/\/$/, '')}/#token=${token}`)
   if (isLocal) shell.problem('This node has no majority, so no other node accepts the link')
 }

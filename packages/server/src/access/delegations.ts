@@ -6,7 +6,7 @@ import { z } from 'zod'
 import { RequestError } from '../http/failures.ts'
 import { failures, nothing, type Routes, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
-import { findAuthority } from '../tls/authority.ts'
+import { findCa } from '../tls/ca.ts'
 import type { Endpoint } from '../tls/endpoint.ts'
 import { readToken, usesOperatorSocket } from './authenticate.ts'
 import { credentialFields, readPermissions, sha256 } from './routes.ts'
@@ -69,7 +69,7 @@ export function delegationRoutes(
       const permissions = usesOperatorSocket(request) ? readPermissions('', request.body) : null
       if (urls.length > 0)
         await node.identities.delegate(request.params.sha256, permissions, Date.now() + ttlMs)
-      const ca = endpoint.hasOwnCertificate ? null : (findAuthority(node.replica)?.cert ?? null)
+      const ca = endpoint.hasOwnCertificate ? null : (findCa(node.replica)?.cert ?? null)
       return { urls, ca, hasPeers: nodes.length > 1, ttlMs }
     },
   )
@@ -78,7 +78,7 @@ export function delegationRoutes(
     '/delegations/:sha256',
     {
       schema: { summary: 'Revokes a delegation', params, response: { 204: nothing, ...failures } },
-      config: { ...allow('reader', 'nameless').config, outlastsCredential: true },
+      config: { ...allow('reader', 'nameless').config, survivesCredential: true },
     },
     async (request, reply) => {
       checkHolder(request, request.params.sha256)

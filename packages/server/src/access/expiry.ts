@@ -39,7 +39,7 @@ export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[
     {
       code: 'credential-expiring',
       message: `The ${kind} of '${name}' expires at ${formatTime(expiresAtMs)}`,
-      remedy: `Give its user a new one from "${command}", or revoke it with "token revoke"`,
+      hint: `Give its user a new one from "${command}", or revoke it with "token revoke"`,
       subject: { kind: 'identities', name },
     },
   ]
@@ -47,13 +47,13 @@ export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[
 
 function* findTlsProblems({ ownFiles, problem }: Endpoint): Iterable<FoundProblem> {
   if (problem !== null)
-    yield { code: 'tls-failed', message: problem, remedy: 'Look for another process that uses the port' }
+    yield { code: 'tls-failed', message: problem, hint: 'Look for another process that uses the port' }
   if (ownFiles === null) return
-  const remedy = 'Replace the files, and run "systemctl reload quorate"'
-  if (ownFiles.problem !== null) yield { code: 'certificate-rejected', message: ownFiles.problem, remedy }
+  const hint = 'Replace the files, and run "systemctl reload quorate"'
+  if (ownFiles.problem !== null) yield { code: 'certificate-rejected', message: ownFiles.problem, hint }
   const { validFrom, validTo } = new X509Certificate(ownFiles.pair.cert)
   const [startMs, endMs] = [Date.parse(validFrom), Date.parse(validTo)]
   if (Date.now() >= startMs && !endsSoon(startMs, endMs)) return
   const message = `The certificate of --tls-cert is valid only from ${formatTime(startMs)} until ${formatTime(endMs)}`
-  yield { code: 'certificate-expiring', message, remedy }
+  yield { code: 'certificate-expiring', message, hint }
 }

@@ -106,7 +106,7 @@ export class Identities {
       if (holder !== name)
         throw new RequestError(409, 'credential-in-use', 'Another identity has this token. Create a new one')
       const valid = old?.credentials.filter((each) => !hasExpired(each)) ?? []
-      const { role, prefixes } = permissions ?? old ?? refuseUnknown(name, 'Give it a role to create it')
+      const { role, prefixes } = permissions ?? old ?? rejectUnknown(name, 'Give it a role to create it')
       if (valid.length > 0 && (role !== old?.role || !isDeepStrictEqual(prefixes, old.prefixes)))
         throw otherPermissions(name)
       if (valid.some(isSame)) return old as IdentityRecord
@@ -141,7 +141,7 @@ export class Identities {
     const name = nameDelegation(sha256)
     await this.#update(name, (old): IdentityRecord => {
       const { role, prefixes } =
-        permissions ?? old ?? refuseUnknown(name, 'Only root can create a delegation')
+        permissions ?? old ?? rejectUnknown(name, 'Only root can create a delegation')
       const created = old?.credentials[0] ?? { createdAtMs: Date.now(), createdBy: 'operator' }
       return { role, prefixes, credentials: [{ ...created, kind: 'token', sha256, expiresAtMs }] }
     })
@@ -175,7 +175,7 @@ export class Identities {
     const isRevoked = (credential: Credential): boolean => id === undefined || shortId(credential) === id
     let revoked!: IdentityRecord
     await this.#update(name, (found) => {
-      const old = found ?? refuseUnknown(name, 'Check the list of identities')
+      const old = found ?? rejectUnknown(name, 'Check the list of identities')
       revoked = { ...old, credentials: old.credentials.filter(isRevoked) }
       if (revoked.credentials.length === 0)
         throw new RequestError(404, 'not-found', `'${name}' has no credential with the id '${id}'`)
@@ -219,7 +219,7 @@ const describe = (name: string, { role, prefixes, credentials }: IdentityRecord)
   }),
 })
 
-function refuseUnknown(name: string, advice: string): never {
+function rejectUnknown(name: string, advice: string): never {
   throw new RequestError(404, 'not-found', `There is no identity '${name}'. ${advice}`)
 }
 

@@ -54,7 +54,7 @@ export const sha256 = z
   .describe('SHA-256 of the token, which must be long and random')
 
 /** A hundred years. */
-const lifetimeMsMax = 36_500 * 86_400_000
+const ttlMsMax = 36_500 * 86_400_000
 
 /** The fields of a request for a new credential. */
 export function credentialFields(prefixKinds: readonly string[]) {
@@ -69,7 +69,7 @@ export function credentialFields(prefixKinds: readonly string[]) {
       .describe(
         'Restricts the identity to names with these prefixes. It gets nothing of a kind that is left out',
       ),
-    lifetimeMs: z.int().min(1).max(lifetimeMsMax).optional().describe('Default: no limit'),
+    ttlMs: z.int().min(1).max(ttlMsMax).optional().describe('Default: no limit'),
   }
 }
 
@@ -159,11 +159,11 @@ export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: read
         response: { 201: identityInfo, ...failures },
       },
       ...allow('operator', 'unrestricted'),
-      audit: ['role', 'prefixes', 'lifetimeMs'],
+      audit: ['role', 'prefixes', 'ttlMs'],
     },
     async ({ identity, params: { identity: name }, body }, reply) => {
       checkProven(identity, 'create tokens')
-      const expiresAtMs = body.lifetimeMs === undefined ? null : Date.now() + body.lifetimeMs
+      const expiresAtMs = body.ttlMs === undefined ? null : Date.now() + body.ttlMs
       const credential = { kind: 'token', sha256: body.sha256, expiresAtMs } as const
       return reply
         .code(201)
@@ -181,7 +181,7 @@ export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: read
         querystring: strict({ id: z.string().max(64).optional().describe('Revokes only this credential') }),
         response: { 200: identityInfo, ...failures },
       },
-      config: { ...allow('operator', 'unrestricted').config, outlastsCredential: true },
+      config: { ...allow('operator', 'unrestricted').config, survivesCredential: true },
     },
     ({ identity, params, query }) => {
       checkProven(identity, 'revoke tokens')

@@ -1,12 +1,12 @@
 import { connect, ServiceError } from '@quorate/client'
-import type { CallAnswer } from '@quorate/client/base'
+import type { CallResponse } from '@quorate/client/base'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { patientLimits } from '../counter.test-support.ts'
 import { notes } from '../derived/notes.test-support.ts'
 import { bodyBytesMax } from '../http/limits.ts'
 import { DevGroup } from '../node/dev-group.ts'
-import { answerLengthMax, openCallsMax } from './route.ts'
+import { openCallsMax, responseLengthMax } from './route.ts'
 
 const test = suite('batches')
 let group: DevGroup<typeof notes.machine>
@@ -32,11 +32,11 @@ const inject = (calls: readonly object[], token = 'ann') =>
 
 /** Returns the result of each call, or else its status and the code of its error. */
 async function send(calls: readonly object[], token?: string): Promise<unknown[]> {
-  const { answers } = (await inject(calls, token)).json<{ answers: CallAnswer[] }>()
-  return answers.map((answer) => {
-    if (typeof answer === 'string') return answer
-    const { result, error } = JSON.parse(answer[1])
-    return error === undefined ? result : `${answer[0]} ${error.code}`
+  const { responses } = (await inject(calls, token)).json<{ responses: CallResponse[] }>()
+  return responses.map((response) => {
+    if (typeof response === 'string') return response
+    const { result, error } = JSON.parse(response[1])
+    return error === undefined ? result : `${response[0]} ${error.code}`
   })
 }
 
@@ -50,7 +50,7 @@ test('each call has its own outcome, permission, idempotency key and deadline', 
     post('/commands/clear'),
     post('/commands/count', undefined, { 'idempotency-key': 'b', 'quorate-deadline': '1' }),
   ]
-  const refusals = ['409 not-found', '400 bad-request', '403 forbidden', '410 too-late']
+  const refusals = ['409 not-found', '400 bad-request', '403 forbidden', '410 command-expired']
   equal(await send(calls), [1, 1, ...refusals])
   equal(await send([once, post('/commands/count')]), [1, 2])
 })
@@ -76,10 +76,10 @@ test('a call that needs more of HTTP is not run', async () => {
 })
 
 test('a long answer is dropped, and the client fetches it alone', async () => {
-  const value = 'x'.repeat(answerLengthMax)
-  await using client = connect<typeof notes>(group.url(1), { token: 'ann', answerMs: 60_000 })
+  const value = 'x'.repeat(responseLengthMax)
+  await using client = connect<typeof notes>(group.url(1), { token: 'ann', responseTimeoutMs: 60_000 })
   await client.submit.put({ key: 'long', value })
-  equal(await send([post('/queries/note', 'long'), post('/queries/size')]), ['answer-too-long', 1])
+  equal(await send([post('/queries/note', 'long'), post('/queries/size')]), ['response-too-long', 1])
   equal(await Promise.all([client.query.note('long'), client.query.size()]), [value, 1])
 })
 
@@ -88,20 +88,20 @@ test('calls beyond the limit are not run, and the node has room again afterwards
   const before = group.node(1).replica.state.count
   const sendAll = async (): Promise<unknown[]> =>
     (await Promise.all(Array.from({ length: openCallsMax / calls.length + 1 }, () => send(calls)))).flat()
-  const run = (await sendAll()).filter((answer) => answer !== 'not-run')
+  const run = (await sendAll()).filter((response) => response !== 'not-run')
   is(run.length, openCallsMax)
   equal(await send([post('/commands/count')]), [before + openCallsMax + 1])
 })
 
 test("a client's calls of one turn share one log entry, and each gets its own outcome", async () => {
-  await using client = connect<typeof notes>(group.url(1), { token: 'ann', answerMs: 60_000 })
+  await using client = connect<typeof notes>(group.url(1), { token: 'ann', responseTimeoutMs: 60_000 })
   const first = await client.submit.count()
   const { applied } = group.node(1).replica.status
-  const [refusal, ...counts] = await Promise.all([
+  const [rejection, ...counts] = await Promise.all([
     client.submit.clear(undefined).catch((error) => error),
     ...Array.from({ length: 20 }, () => client.submit.count()),
   ])
-  ok(refusal instanceof ServiceError && refusal.code === 'forbidden')
+  ok(rejection instanceof ServiceError && rejection.code === 'forbidden')
   equal(new Set(counts), new Set(counts.map((_, place) => first + 1 + place)))
   // On a slow host, the node's turn can end within a batch.
   ok(group.node(1).replica.status.applied - applied < counts.length / 2)

@@ -4,14 +4,14 @@
 // A call that needs more of HTTP is not run: one with a query, an unknown path or an invalid body. Its client sends it
 // alone. So a batch never has to imitate the router or its errors.
 
-import { batchLimits, type CallAnswer } from '@quorate/client/base'
+import { batchLimits, type CallResponse } from '@quorate/client/base'
 import type { FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
 import { z } from 'zod'
 import { type Audit, auditRoute, type RouteAudit } from '../access/audit.ts'
 import { checkUnrestricted } from '../access/prefixes.ts'
 import { checkRole } from '../access/rules.ts'
 import { findClient } from '../bounds/bound-clients.ts'
-import type { Turns } from '../bounds/turns.ts'
+import type { FairScheduler } from '../bounds/fair-scheduler.ts'
 import { describeFailure } from '../http/failures.ts'
 import { bodyBytesMax } from '../http/limits.ts'
 import { type CallRequest, createJsonParsers } from '../http/read-requests.ts'
@@ -32,7 +32,7 @@ declare module 'fastify' {
 export const openCallsMax = 2_048
 
 /** A longer response is dropped. Otherwise, a few short requests could make the node keep gigabytes. */
-export const answerLengthMax = 8_192
+export const responseLengthMax = 8_192
 
 const header = z.string().optional()
 
@@ -47,14 +47,14 @@ const call = strict({
   body: z.string().optional(),
 })
 
-const answer = z.union([
+const responseSchema = z.union([
   z.tuple([z.int().describe('Status'), z.string().describe('Body')]).readonly(),
   z.literal('not-run').describe('The node is busy, or cannot run this call in a batch. Send it alone'),
-  z.literal('answer-too-long').describe('The call was run. For its response, send it again alone'),
+  z.literal('response-too-long').describe('The call was run. For its response, send it again alone'),
 ])
 
 interface BatchOptions {
-  readonly turns: Turns
+  readonly scheduler: FairScheduler
   readonly audit: Audit
   readonly observe: ObserveRequest
 }
@@ -67,7 +67,7 @@ interface Target {
 }
 
 /** Call this before adding the routes that batches may call. */
-export function batchRoute(app: Routes, { turns, audit, observe }: BatchOptions): void {
+export function batchRoute(app: Routes, { scheduler, audit, observe }: BatchOptions): void {
   const targets = new Map<string, Target>()
   app.addHook('onRoute', (route) => {
     const prepare = route.config?.prepareCall
@@ -88,7 +88,7 @@ export function batchRoute(app: Routes, { turns, audit, observe }: BatchOptions)
     return parsed
   }
 
-  async function dispatch(reply: FastifyReply, given: z.output<typeof call>): Promise<CallAnswer> {
+  async function dispatch(reply: FastifyReply, given: z.output<typeof call>): Promise<CallResponse> {
     const { method, path: url, headers = {} } = given
     const { identity, ip, raw, log, server } = reply.request
     const target = targets.get(`${method} ${url}`)
@@ -103,7 +103,7 @@ export function batchRoute(app: Routes, { turns, audit, observe }: BatchOptions)
     const [status, json] = await run(target, request, reply)
     target.audit?.finish(request, status)
     observe(method, url, status, reply.elapsedTime)
-    return json.length > answerLengthMax ? 'answer-too-long' : [status, `${json}`]
+    return json.length > responseLengthMax ? 'response-too-long' : [status, `${json}`]
   }
 
   let openCalls = 0
@@ -113,7 +113,7 @@ export function batchRoute(app: Routes, { turns, audit, observe }: BatchOptions)
       schema: {
         summary: 'Runs several short calls concurrently, and returns the response of each',
         body: strict({ calls: z.array(call).max(batchLimits.callsMax) }),
-        response: { 200: z.object({ answers: z.array(answer) }), ...failures },
+        response: { 200: z.object({ responses: z.array(responseSchema) }), ...failures },
       },
       // A character has at most three bytes.
       bodyLimit: 4 * batchLimits.lengthMax,
@@ -121,12 +121,12 @@ export function batchRoute(app: Routes, { turns, audit, observe }: BatchOptions)
     },
     async (request, reply) => {
       const { calls } = request.body
-      if (openCalls + calls.length > openCallsMax) return { answers: calls.map(() => 'not-run' as const) }
+      if (openCalls + calls.length > openCallsMax) return { responses: calls.map(() => 'not-run' as const) }
       openCalls += calls.length
       const client = findClient(request)
-      const answers = calls.map((each) => turns.call(client, 'begin', () => dispatch(reply, each)))
+      const responses = calls.map((each) => scheduler.call(client, 'begin', () => dispatch(reply, each)))
       try {
-        return { answers: await Promise.all(answers) }
+        return { responses: await Promise.all(responses) }
       } finally {
         openCalls -= calls.length
       }

@@ -22,9 +22,9 @@ test('the client with the most bytes loses the connections that have made no pro
 
 test('an answer that many connections share counts once, until the last has sent it', () => {
   const { backlog, lost, holder } = open()
-  const answer = Buffer.alloc(100_000)
+  const response = Buffer.alloc(100_000)
   const holders = Array.from({ length: 50 }, () => holder('a'))
-  for (const each of holders) backlog.set(each, 0, answer)
+  for (const each of holders) backlog.set(each, 0, response)
   for (const each of holders) {
     is(backlog.bytes, 100_000)
     backlog.delete(each)

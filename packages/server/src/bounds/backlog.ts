@@ -18,7 +18,7 @@ export interface Holder {
 
 interface Held {
   readonly bytes: number
-  readonly answer: Buffer | null
+  readonly response: Buffer | null
   /** Time of the holder's last progress, from `performance.now`. */
   readonly atMs: number
 }
@@ -44,10 +44,10 @@ export class Backlog {
    *
    * @param answer a response that other connections may share. `bytes` does not include it
    */
-  set(holder: Holder, bytes: number, answer: Buffer | null = null): void {
+  set(holder: Holder, bytes: number, response: Buffer | null = null): void {
     this.delete(holder)
-    if (bytes < shortBytes && answer === null) return
-    const held = { bytes: this.#capped(bytes), answer, atMs: performance.now() }
+    if (bytes < shortBytes && response === null) return
+    const held = { bytes: this.#capped(bytes), response, atMs: performance.now() }
     this.#held.set(holder, held)
     this.#count(held, 1)
     if (this.#bytes > this.#bytesMax) this.#makeRoom()
@@ -63,8 +63,8 @@ export class Backlog {
   /** Returns the bytes of a client's holders that keep at least `bytesMin`, and have made progress after `sinceMs`. */
   countActive(client: string, bytesMin: number, sinceMs: number): number {
     let sum = 0
-    for (const [holder, { bytes, answer, atMs }] of this.#held) {
-      const size = bytes + (answer?.length ?? 0)
+    for (const [holder, { bytes, response, atMs }] of this.#held) {
+      const size = bytes + (response?.length ?? 0)
       if (size >= bytesMin && atMs > sinceMs && holder.client === client) sum += size
     }
     return sum
@@ -75,20 +75,21 @@ export class Backlog {
     return Math.min(bytes, this.#bytesMax / 4)
   }
 
-  #count({ bytes, answer }: Held, sign: 1 | -1): void {
+  #count({ bytes, response }: Held, sign: 1 | -1): void {
     this.#bytes += sign * bytes
-    if (answer === null) return
-    const others = (this.#sharers.get(answer) ?? 0) - (sign === 1 ? 0 : 1)
-    if (others === 0) this.#bytes += sign * this.#capped(answer.length)
-    if (others === 0 && sign === -1) this.#sharers.delete(answer)
-    else this.#sharers.set(answer, sign === 1 ? others + 1 : others)
+    if (response === null) return
+    const others = (this.#sharers.get(response) ?? 0) - (sign === 1 ? 0 : 1)
+    if (others === 0) this.#bytes += sign * this.#capped(response.length)
+    if (others === 0 && sign === -1) this.#sharers.delete(response)
+    else this.#sharers.set(response, sign === 1 ? others + 1 : others)
   }
 
   /** Frees an eighth of the limit immediately, because each call looks at all holders. */
   #makeRoom(): void {
     const clients = new Map<string, { bytes: number; readonly holders: [Holder, number][] }>()
-    for (const [holder, { bytes, answer }] of this.#held) {
-      const share = answer === null ? 0 : this.#capped(answer.length) / (this.#sharers.get(answer) as number)
+    for (const [holder, { bytes, response }] of this.#held) {
+      const share =
+        response === null ? 0 : this.#capped(response.length) / (this.#sharers.get(response) as number)
       const client = clients.get(holder.client) ?? { bytes: 0, holders: [] }
       client.bytes += bytes + share
       client.holders.push([holder, bytes + share])

@@ -13,8 +13,8 @@ import { counter, patientLimits } from '../counter.test-support.ts'
 import type { ServiceRoutes } from '../http/app.ts'
 import { type OpenNode, openNode } from '../node/node.ts'
 import { backlogBytesMax } from './backlog.ts'
+import { turnMs } from './fair-scheduler.ts'
 import { partLength } from './parts.ts'
-import { turnMs } from './turns.ts'
 
 const test = suite('bounds for clients')
 let node: OpenNode<typeof counter>
@@ -76,9 +76,9 @@ async function readBacklog(): Promise<number> {
 test('pipelined requests are all answered, in order and one at a time', async () => {
   const post = 'POST /echo HTTP/1.1\r\nhost: localhost\r\ncontent-type: text/plain\r\n'
   const round = `${post}content-length: 2\r\n\r\nab${get('/echo?a')}${post}transfer-encoding: chunked\r\n\r\n1\r\nc\r\n0\r\n\r\n`
-  const answers = await text(send(round.repeat(30) + get('/echo?z', last)))
+  const responses = await text(send(round.repeat(30) + get('/echo?z', last)))
   equal(
-    answers.match(/\[.*?\]/g)?.join(''),
+    responses.match(/\[.*?\]/g)?.join(''),
     `${'[/echo ab 0][/echo?a  0][/echo c 0]'.repeat(30)}[/echo?z  0]`,
   )
 })
@@ -99,8 +99,8 @@ test('requests after an unread answer are not even parsed', async () => {
 })
 
 test('a connection goes on after many answers that Node.js makes itself', async () => {
-  const answers = await text(send(get('/echo', 'expect: more\r\n').repeat(500) + get('/echo', last)))
-  equal([answers.match(/HTTP\/1.1 417/g)?.length, answers.endsWith('[/echo  0]')], [500, true])
+  const responses = await text(send(get('/echo', 'expect: more\r\n').repeat(500) + get('/echo', last)))
+  equal([responses.match(/HTTP\/1.1 417/g)?.length, responses.endsWith('[/echo  0]')], [500, true])
 })
 
 test('costly reads that the group confirms together are made in different turns of the event loop', async () => {
@@ -108,10 +108,10 @@ test('costly reads that the group confirms together are made in different turns 
   const counting = (async () => {
     for (; !isOver; eventLoopTurns++) await turn()
   })()
-  const answers = await Promise.all(Array.from({ length: 10 }, () => node.app.inject('/costly')))
+  const responses = await Promise.all(Array.from({ length: 10 }, () => node.app.inject('/costly')))
   isOver = true
   await counting
-  is(new Set(answers.map(({ payload }) => payload)).size, 10)
+  is(new Set(responses.map(({ payload }) => payload)).size, 10)
 })
 
 test('the node does not make the reads of a client that has left', async () => {

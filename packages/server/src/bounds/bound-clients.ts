@@ -13,8 +13,8 @@ import { addGauges } from '../monitoring/metrics.ts'
 import type { Backlog } from './backlog.ts'
 import type { Backpressure } from './backpressure.ts'
 import { Connection } from './connection.ts'
+import { type FairScheduler, nobody, type Stage } from './fair-scheduler.ts'
 import { measureBytes, Parts, partLength } from './parts.ts'
-import { nobody, type Stage, type Turns } from './turns.ts'
 
 declare module 'fastify' {
   interface FastifyReply {
@@ -41,7 +41,7 @@ export const findClient = ({ raw }: FastifyRequest): string => connections.get(r
  */
 export function boundClients(
   app: FastifyInstance,
-  turns: Turns,
+  scheduler: FairScheduler,
   backlog: Backlog,
   backpressure: Backpressure,
   metrics: Registry,
@@ -52,9 +52,9 @@ export function boundClients(
     backlog_bytes: ['Unread requests and responses that this node keeps', () => backlog.bytes],
   })
   server.on('connection', (socket: Socket) => {
-    connections.set(socket, new Connection(socket, turns, backlog))
+    connections.set(socket, new Connection(socket, scheduler, backlog))
   })
-  server.on('connection', () => turns.noteConnection())
+  server.on('connection', () => scheduler.noteConnection())
   server.prependListener('request', (request, response) =>
     connections.get(request.socket)?.begin(request, response),
   )
@@ -68,9 +68,9 @@ export function boundClients(
     const { raw, headers } = this.request
     const [connection, client] = [connections.get(raw.socket), findClient(this.request)]
     const build = async (): Promise<string | Buffer> => {
-      const made = await turns.call(client, 'handle', make)
+      const made = await scheduler.call(client, 'handle', make)
       if (typeof made === 'string' || Buffer.isBuffer(made)) return made
-      return turns.call(client, 'encode', () => JSON.stringify(made))
+      return scheduler.call(client, 'encode', () => JSON.stringify(made))
     }
     const send = (payload: string | Buffer): void => void this.send(payload)
     if (connection === undefined) return send(await build())
@@ -81,7 +81,7 @@ export function boundClients(
 
   /** Skips the steps of a read whose client has left. Otherwise, closed connections could pile up any amount of work. */
   const runUnlessLeft = (request: FastifyRequest, stage: Stage, step: () => void): void =>
-    turns.run(findClient(request), stage, () => {
+    scheduler.run(findClient(request), stage, () => {
       const isRead = request.method === 'GET' || request.method === 'HEAD'
       if (!(isRead && request.raw.socket.destroyed)) step()
     })
@@ -107,13 +107,13 @@ export function boundClients(
     const connection = connections.get(raw.socket)
     // Without a socket, this is a short rejection that waits for the response before it.
     if (connection === undefined || method === 'HEAD' || reply.raw.socket === null) return done(null, payload)
-    if (payload instanceof Readable) return done(null, new Parts(payload, connection, turns))
+    if (payload instanceof Readable) return done(null, new Parts(payload, connection, scheduler))
     if (typeof payload !== 'string' && !Buffer.isBuffer(payload)) return done(null, payload)
     if (payload.length <= partLength) {
       connection.keep(measureBytes(payload))
       return done(null, payload)
     }
     reply.header('content-length', Buffer.byteLength(payload))
-    return done(null, new Parts(payload, connection, turns))
+    return done(null, new Parts(payload, connection, scheduler))
   })
 }

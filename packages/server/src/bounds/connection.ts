@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Backlog, Holder } from './backlog.ts'
-import type { Turns } from './turns.ts'
+import type { FairScheduler } from './fair-scheduler.ts'
 
 /**
  * Fields that Node.js adds to the socket of an HTTP connection, and does not document. No public interface tells these
@@ -55,26 +55,26 @@ export class Connection implements Holder {
   readonly stalledMs = 10_000
   readonly #address: string
   readonly #socket: HttpSocket
-  readonly #turns: Turns
+  readonly #scheduler: FairScheduler
   readonly #backlog: Backlog
   readonly #parse: (bytes: Buffer) => void
   #request: IncomingMessage | null = null
   /** At most 2: the bytes that complete a body can include the head of the next request. */
-  #unanswered = 0
+  #pending = 0
   #awaitsTurn = false
   /** Bytes that the parser may receive even though other work waits. Positive only in this connection's turn. */
   #creditBytes = 0
   /** Bytes that the parser has received of a request that is not complete yet. */
   #partialBytes = 0
   #unreadBytes = 0
-  #answer: Buffer | null = null
+  #response: Buffer | null = null
 
   /** @param socket a new connection, on which the HTTP server already listens */
-  constructor(socket: Socket, turns: Turns, backlog: Backlog) {
+  constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog) {
     this.#address = `address ${socket.remoteAddress}`
     this.client = this.#address
     this.#socket = socket
-    this.#turns = turns
+    this.#scheduler = scheduler
     this.#backlog = backlog
     // The server has just added its listener. Earlier ones belong to whoever accepted the connection.
     this.#parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void
@@ -87,20 +87,20 @@ export class Connection implements Holder {
   begin(request: IncomingMessage, response: ServerResponse): void {
     this.client = this.#address
     this.#request = request
-    this.#unanswered += 1
+    this.#pending += 1
     response.on('close', this.#end)
   }
 
   /** Records what the node keeps of the current response. See `Backlog.set`. */
-  keep(bytes: number, answer: Buffer | null = null): void {
+  keep(bytes: number, response: Buffer | null = null): void {
     this.#unreadBytes = bytes
-    this.#answer = answer
+    this.#response = response
     this.#account()
   }
 
   /** True if the client waits for a response or for its turn, and has read all that there is. */
   get isWaiting(): boolean {
-    return (this.#unanswered > 0 || this.#awaitsTurn) && this.#socket.writableLength === 0
+    return (this.#pending > 0 || this.#awaitsTurn) && this.#socket.writableLength === 0
   }
 
   get isOpen(): boolean {
@@ -114,7 +114,7 @@ export class Connection implements Holder {
   /** True if no response is due, or if the only open request lacks some of its body. */
   get #wantsBytes(): boolean {
     const { writable, parser, _paused } = this.#socket
-    const isDue = this.#unanswered > (this.#request?.complete === false ? 1 : 0)
+    const isDue = this.#pending > (this.#request?.complete === false ? 1 : 0)
     return writable && parser !== null && _paused !== true && !isDue
   }
 
@@ -124,7 +124,7 @@ export class Connection implements Holder {
     if (socket.parser === null) return
     let start = 0
     // Node.js also resumes the socket automatically. This must not let the connection overtake waiting work.
-    while (start < bytes.length && this.#wantsBytes && (this.#creditBytes > 0 || this.#turns.isFree())) {
+    while (start < bytes.length && this.#wantsBytes && (this.#creditBytes > 0 || this.#scheduler.isFree())) {
       const piece = cutPiece(bytes, start, this.#request)
       this.#feed(piece)
       start += piece.length
@@ -146,7 +146,7 @@ export class Connection implements Holder {
   }
 
   readonly #end = (): void => {
-    this.#unanswered -= 1
+    this.#pending -= 1
     this.keep(0)
     if (this.#socket.isPaused()) this.#continue()
   }
@@ -155,7 +155,7 @@ export class Connection implements Holder {
   #continue(): void {
     if (this.#awaitsTurn || !this.#wantsBytes) return
     this.#awaitsTurn = true
-    this.#turns.run(this.client, 'begin', () => {
+    this.#scheduler.run(this.client, 'begin', () => {
       this.#awaitsTurn = false
       this.#creditBytes = shareBytes
       // `read` calls `#receive` immediately, which pauses the socket again if it leaves bytes.
@@ -167,6 +167,6 @@ export class Connection implements Holder {
   #account(): void {
     const { destroyed, readableLength } = this.#socket
     if (!destroyed)
-      this.#backlog.set(this, readableLength + this.#partialBytes + this.#unreadBytes, this.#answer)
+      this.#backlog.set(this, readableLength + this.#partialBytes + this.#unreadBytes, this.#response)
   }
 }

@@ -4,7 +4,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Backlog, Holder } from './backlog.ts'
-import type { Turns } from './turns.ts'
+import type { FairScheduler } from './fair-scheduler.ts'
 
 /** Frames that the parser receives in one step. */
 const framesMax = 16
@@ -16,7 +16,7 @@ export class PacedSocket extends Duplex implements Holder {
   /** The proven identity of the last call that had one, and otherwise the address. */
   client: string
   readonly #socket: Socket
-  readonly #turns: Turns
+  readonly #scheduler: FairScheduler
   readonly #backlog: Backlog
   #unparsed: Buffer = Buffer.alloc(0)
   #isWanted = false
@@ -25,11 +25,11 @@ export class PacedSocket extends Duplex implements Holder {
   /** The length of the next frame, as far as its bytes have arrived. */
   #length = { value: 0, bytes: 0 }
 
-  constructor(socket: Socket, turns: Turns, backlog: Backlog) {
+  constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog) {
     super({ readableHighWaterMark: 0 })
     this.client = `address ${socket.remoteAddress}`
     this.#socket = socket
-    this.#turns = turns
+    this.#scheduler = scheduler
     this.#backlog = backlog
     socket.on('readable', () => this.#continue()).once('close', () => this.destroy())
   }
@@ -68,7 +68,7 @@ export class PacedSocket extends Duplex implements Holder {
     this.#backlog.set(this, this.#unparsed.length + this.#socket.readableLength)
     if (!this.#isWanted || this.#unparsed.length === 0) return
     this.#isWanted = false
-    this.#turns.run(this.client, 'begin', () => this.destroyed || this.push(this.#takeFrames()))
+    this.#scheduler.run(this.client, 'begin', () => this.destroyed || this.push(this.#takeFrames()))
   }
 
   #takeFrames(): Buffer {

@@ -2,7 +2,7 @@
 
 import { finished, Readable } from 'node:stream'
 import type { Connection } from './connection.ts'
-import type { Turns } from './turns.ts'
+import type { FairScheduler } from './fair-scheduler.ts'
 
 /**
  * Length of a part, in bytes or characters. Over TLS, the node notices that a client reads only when it has read a
@@ -27,7 +27,7 @@ function cutPart(piece: Piece, start: number): Piece {
 export class Parts extends Readable {
   readonly #source: Readable | null
   readonly #connection: Connection
-  readonly #turns: Turns
+  readonly #scheduler: FairScheduler
   /** The response, or the last piece of the stream. */
   #piece: Piece = ''
   #pieceBytes = 0
@@ -36,13 +36,13 @@ export class Parts extends Readable {
   /** True while the client has read everything, and the source has nothing new. */
   #isStarved = false
 
-  constructor(answer: Piece | Readable, connection: Connection, turns: Turns) {
+  constructor(response: Piece | Readable, connection: Connection, scheduler: FairScheduler) {
     // Without its own buffer, this stream takes a part only when the client can receive it.
     super({ highWaterMark: 0 })
     this.#connection = connection
-    this.#turns = turns
-    this.#source = answer instanceof Readable ? answer : null
-    if (!(answer instanceof Readable)) this.#take(answer)
+    this.#scheduler = scheduler
+    this.#source = response instanceof Readable ? response : null
+    if (!(response instanceof Readable)) this.#take(response)
     if (this.#source === null) this.#isSourceOver = true
     else this.#follow(this.#source)
     this.#account()
@@ -51,7 +51,7 @@ export class Parts extends Readable {
   override _read(): void {
     // A stream can be endless, so each of its pieces counts as new work.
     const isNew = !this.#isSourceOver && this.#sentLength === this.#piece.length
-    this.#turns.run(this.#connection.client, isNew ? 'begin' : 'send', this.#send)
+    this.#scheduler.run(this.#connection.client, isNew ? 'begin' : 'send', this.#send)
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {

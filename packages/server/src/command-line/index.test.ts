@@ -2,12 +2,12 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { duration } from './duration.ts'
 import {
-  createProgram,
+  CliError,
+  createCli,
   Option,
-  ProgramError,
   positiveNumber,
   readEnvironment,
-  runProgram,
+  runCli,
   UsageError,
   wholeNumber,
 } from './index.ts'
@@ -16,7 +16,7 @@ import {
 async function run(...args: string[]) {
   const printed = { out: '', err: '' }
   let received: unknown
-  const program = createProgram('greet', 'Greets somebody.')
+  const cli = createCli('greet', 'Greets somebody.')
     .argument('<name>')
     .option('--times <n>', 'how often', wholeNumber({ min: 1, max: 9 }), 1)
     .option('--seconds <n>', 'how long', positiveNumber)
@@ -25,7 +25,7 @@ async function run(...args: string[]) {
       if (name === 'ghost') throw new Error('The ghost is not there.')
       received = { name, ...options }
     })
-  const code = await runProgram(program, args, {
+  const code = await runCli(cli, args, {
     out: (text) => {
       printed.out += text
     },
@@ -85,17 +85,17 @@ test('an error of a nested command points to the help of that command', async ()
 })
 
 async function runNested(...args: string[]) {
-  const town = createProgram('town', 'A town.')
+  const town = createCli('town', 'A town.')
   town
     .command('people')
     .command('greet')
     .argument('<name>')
     .action((name) => {
       if (name === 'nobody') throw new UsageError('This name is reserved.')
-      throw name === 'ghost' ? new ProgramError(3, 'No such ghost.') : new ProgramError(7)
+      throw name === 'ghost' ? new CliError(3, 'No such ghost.') : new CliError(7)
     })
   let err = ''
-  const code = await runProgram(town, ['people', ...args], {
+  const code = await runCli(town, ['people', ...args], {
     out: () => undefined,
     err: (text) => {
       err += text
@@ -108,14 +108,14 @@ test('environment variables stand in for options that are not given', async () =
   const run = async (environment: Record<string, string>, ...args: string[]): Promise<unknown> => {
     Object.assign(process.env, environment)
     let received: unknown
-    const program = createProgram('serve', 'Serves.')
+    const cli = createCli('serve', 'Serves.')
       .addOption(readEnvironment(new Option('--tls-key <file>')))
       .addOption(readEnvironment(new Option('--insecure')))
       .addOption(readEnvironment(new Option('--wait <duration>')).argParser(duration))
       .action((options) => {
         received = options
       })
-    is(await runProgram(program, args), 0)
+    is(await runCli(cli, args), 0)
     for (const name of Object.keys(environment)) delete process.env[name]
     return received
   }

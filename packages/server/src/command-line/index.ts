@@ -12,8 +12,8 @@ export { formatFor, plain, print, table } from './text.ts'
 
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 
-/** A failure with its own exit code. `runProgram` prints the message, unless it is empty, and returns the code. */
-export class ProgramError extends Error {
+/** A failure with its own exit code. `runCli` prints the message, unless it is empty, and returns the code. */
+export class CliError extends Error {
   readonly exitCode: number
 
   constructor(exitCode: number, message = '') {
@@ -22,19 +22,19 @@ export class ProgramError extends Error {
   }
 }
 
-/** A mistake in the arguments that only the action can find. `runProgram` reports it and returns 2. */
-export class UsageError extends ProgramError {
+/** A mistake in the arguments that only the action can find. `runCli` reports it and returns 2. */
+export class UsageError extends CliError {
   constructor(message: string) {
     super(2, message)
   }
 }
 
 /**
- * A CLI with `--help`. Add arguments, options and commands, and then call {@link runProgram}.
+ * A CLI with `--help`. Add arguments, options and commands, and then call {@link runCli}.
  *
  * @param name the command that starts the CLI, for the help and the errors
  */
-export function createProgram(name: string, description: string): Command {
+export function createCli(name: string, description: string): Command {
   return new Command(name)
     .description(description)
     .helpOption('-h, --help', 'show this text')
@@ -43,42 +43,42 @@ export function createProgram(name: string, description: string): Command {
 }
 
 /** Receives what a CLI prints. Each message ends with a line feed. */
-export interface ProgramOutput {
+export interface CliOutput {
   out(text: string): void
   err(text: string): void
 }
 
-const standardOutput: ProgramOutput = {
+const standardOutput: CliOutput = {
   out: (text) => print(process.stdout, text),
   err: (text) => print(process.stderr, text),
 }
 
 /** Runs a CLI with the arguments of this process. Sets the exit code if the CLI fails. */
-export async function main(program: AnyCommand): Promise<void> {
-  const code = await runProgram(program, process.argv.slice(2))
+export async function main(cli: AnyCommand): Promise<void> {
+  const code = await runCli(cli, process.argv.slice(2))
   if (code !== 0) process.exitCode = code
 }
 
-/** Returns the exit code: 0 for success, 2 for wrong arguments, 1 for other errors, or that of a `ProgramError`. */
-export async function runProgram(
-  program: AnyCommand,
+/** Returns the exit code: 0 for success, 2 for wrong arguments, 1 for other errors, or that of a `CliError`. */
+export async function runCli(
+  cli: AnyCommand,
   args: readonly string[],
-  { out, err }: ProgramOutput = standardOutput,
+  { out, err }: CliOutput = standardOutput,
 ): Promise<number> {
-  for (const each of commandsOf(program))
+  for (const each of commandsOf(cli))
     each
       .configureOutput({ writeOut: out, writeErr: err })
       .showHelpAfterError(seeHelp(each))
       .helpCommand(false)
-  let running = program
-  program.hook('preAction', (_, command) => {
+  let running = cli
+  cli.hook('preAction', (_, command) => {
     running = command
     handleDashes(command, args)
-    refuseEmpty(command)
-    refuseOtherEncodings(args)
+    rejectEmpty(command)
+    rejectOtherEncodings(args)
   })
   try {
-    await program.parseAsync([...args], { from: 'user' })
+    await cli.parseAsync([...args], { from: 'user' })
     return 0
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2 // commander has printed it.
@@ -86,7 +86,7 @@ export async function runProgram(
     if (!(error instanceof Error || types.isNativeError(error))) throw error
     if (error.message !== '') err(`${error.message}\n`)
     if (error instanceof UsageError) err(`${seeHelp(running)}\n`)
-    return error instanceof ProgramError ? error.exitCode : 1
+    return error instanceof CliError ? error.exitCode : 1
   }
 }
 
@@ -94,24 +94,23 @@ export async function runProgram(
  * Rejects an empty option or required argument. It would stand for the current folder, or for everything. In a list
  * that follows another argument, only the first word is required.
  */
-function refuseEmpty(command: AnyCommand): void {
-  const refuse = (name: string): never => {
+function rejectEmpty(command: AnyCommand): void {
+  const fail = (name: string): never => {
     throw new UsageError(`${name} is empty. Is a shell variable unset?`)
   }
   for (const [place, argument] of command.registeredArguments.entries()) {
     const [first = ''] = [command.processedArgs[place]].flat()
-    if (argument.required && first === '' && !(argument.variadic && place === 0))
-      refuse(`<${argument.name()}>`)
+    if (argument.required && first === '' && !(argument.variadic && place === 0)) fail(`<${argument.name()}>`)
   }
   for (const option of command.options) {
     const name = option.attributeName()
     const values = [command.getOptionValue(name)].flat()
-    if (command.getOptionValueSource(name) === 'cli' && values.includes('')) refuse(`${option.long}`)
+    if (command.getOptionValueSource(name) === 'cli' && values.includes('')) fail(`${option.long}`)
   }
 }
 
 /** Rejects an argument that is not UTF-8. Node.js has replaced its bytes by U+FFFD, so it would name something else. */
-function refuseOtherEncodings(args: readonly string[]): void {
+function rejectOtherEncodings(args: readonly string[]): void {
   const changed = args.find((arg) => arg.includes('\ufffd'))
   const given = '/proc/self/cmdline'
   if (changed !== undefined && existsSync(given) && !isUtf8(readFileSync(given)))
@@ -135,7 +134,7 @@ function handleDashes(
   else if (areAllAfterDashes) throw new UsageError(`Write the ${first?.description} before --`)
 }
 
-const commandsOf = (program: AnyCommand): AnyCommand[] => [program, ...program.commands.flatMap(commandsOf)]
+const commandsOf = (cli: AnyCommand): AnyCommand[] => [cli, ...cli.commands.flatMap(commandsOf)]
 
 const seeHelp = (command: AnyCommand): string => `See ${fullName(command)} --help.`
 

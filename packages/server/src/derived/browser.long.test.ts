@@ -20,7 +20,7 @@ if (executablePath === '')
 const program = `
   import { connect } from '@quorate/client'
 
-  const notes = connect(await urls(), { token: 'secret', answerMs: 60_000 })
+  const notes = connect(await urls(), { token: 'secret', responseTimeoutMs: 60_000 })
   await notes.submit.put({ key: 'a', value: { at: new Date(5), big: 2n ** 64n, bytes: Uint8Array.of(1), map: new Map([[1, 2]]) } })
   const watch = notes.watch.notes()
   const { after } = (await watch.next()).value

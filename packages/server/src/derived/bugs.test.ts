@@ -63,7 +63,7 @@ async function open(showsBugs: boolean) {
 for (const showsBugs of [false, true])
   test(`each bug has its code, and its details reach ${showsBugs ? 'the developer' : 'only the log'}`, async () => {
     await using group = await open(showsBugs)
-    await using client = connect<typeof service>(group.url(1), { answerMs: 60_000 })
+    await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
     const calls = callAll(client)
     const errors = (await Promise.all(calls.map(([call]) => call.catch((error) => error)))) as ServiceError[]
     equal(

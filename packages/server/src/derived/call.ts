@@ -74,7 +74,7 @@ export class Call<M extends Machine = Machine, Context = unknown> {
 
   /** Reads as `ServiceNode.read` does, or from this node's own state if the client has asked for `stale`. */
   async read<T>(select: (state: StateOf<M>) => T): Promise<Awaited<T>> {
-    return await this.node.look(this.#options.isStale, select)
+    return await this.node.readMaybeStale(this.#options.isStale, select)
   }
 
   /**
@@ -86,7 +86,7 @@ export class Call<M extends Machine = Machine, Context = unknown> {
     { limit }: { readonly limit: number },
     list: (state: StateOf<M>) => Iterable<PageEntry<Item>>,
   ): Promise<Page<Item>> {
-    return this.read((state) => fillPage(this.node.givingWay(list(state)), limit))
+    return this.read((state) => fillPage(this.node.yielding(list(state)), limit))
   }
 
   /**

@@ -53,7 +53,7 @@ test.before(async (context) => {
 test.after(({ group }) => group.close())
 
 const as = (group: DevGroup<typeof machine>, token: string) =>
-  connect<typeof service>(group.url(1), { token, answerMs: 60_000 })
+  connect<typeof service>(group.url(1), { token, responseTimeoutMs: 60_000 })
 
 const codeOf = (call: Promise<unknown>): Promise<string> =>
   call.then(
@@ -96,7 +96,7 @@ test('a user reaches no route outside of the definition, neither alone nor in a 
       const alone = await app.inject({ method, url, headers })
       const payload = { calls: [{ method, path: url }] }
       const batch = await app.inject({ method: 'POST', url: '/batch', headers, payload })
-      if (alone.statusCode !== 401 || Array.isArray(batch.json().answers?.[0])) admitted.push(path)
+      if (alone.statusCode !== 401 || Array.isArray(batch.json().responses?.[0])) admitted.push(path)
     }
   ok(Object.keys(paths).length > 30)
   equal([...new Set(admitted)].sort(), [

@@ -18,7 +18,7 @@ import type {
 import { type Role, roles } from '../access/rules.ts'
 import type { Authenticate } from '../access/users.ts'
 import { limitErrors } from '../bounds/log-limits.ts'
-import { answerRejections } from '../http/failures.ts'
+import { handleRejections } from '../http/failures.ts'
 import type { Routes } from '../http/schemas.ts'
 import type { Service } from '../node/node.ts'
 import type { ServiceNode } from '../node/service-node.ts'
@@ -214,15 +214,15 @@ export function defineService<
   const { machine, previous, version, setup, topics, statuses = {}, prefixKinds = [] } = definition
   const { authenticate, perform = {}, concurrency = {} } = definition
   for (const name of Object.keys(definition))
-    if (!options.includes(name)) refuse(`there is no option '${name}'. Use ${options.join(', ')}`)
-  if (machine?.inputs === undefined) refuse('machine must be a result of defineMachine')
+    if (!options.includes(name)) fail(`there is no option '${name}'. Use ${options.join(', ')}`)
+  if (machine?.inputs === undefined) fail('machine must be a result of defineMachine')
   if (previous !== undefined && previous?.interfaces?.[0]?.machine !== machine.previous)
-    refuse(`previous must be the service of the machine that is the 'previous' of version ${machine.version}`)
+    fail(`previous must be the service of the machine that is the 'previous' of version ${machine.version}`)
   for (const [name, given] of Object.entries({ authenticate, setup, topics }))
     if (given !== undefined && typeof given !== 'function')
-      refuse(`${name} must be a function (got ${inspect(given)})`)
+      fail(`${name} must be a function (got ${inspect(given)})`)
   for (const name of Object.keys(concurrency))
-    if (!Object.hasOwn(perform, name)) refuse(`concurrency.${name} names no handler in perform`)
+    if (!Object.hasOwn(perform, name)) fail(`concurrency.${name} names no handler in perform`)
   const endpoints = listEndpoints(definition as AnyDefinition)
   const interfaces = [{ machine, endpoints, handlers: perform, concurrency }, ...(previous?.interfaces ?? [])]
   return {
@@ -236,7 +236,7 @@ export function defineService<
       const host = { node, topics: new Topics(node.replica, topics, report), context: undefined as unknown }
       app.addHook('preClose', async () => host.topics.close())
       await app.register(async (derived: Routes) => {
-        answerRejections(derived, statuses)
+        handleRejections(derived, statuses)
         addDerivedRoutes(derived, host as Host, interfaces)
       })
       host.context = await setup?.(app, node, host.topics)
@@ -257,28 +257,28 @@ function listEndpoints(definition: AnyDefinition): Map<string, Endpoint> {
   const { machine, commands = {}, queries = {}, watches = {}, operations = {}, events } = definition
   const { namespace, results = {}, open = [] } = definition
   for (const [name, schema] of Object.entries(results)) {
-    if (!Object.hasOwn({ ...commands, ...queries }, name)) refuse(`results.${name} names no command or query`)
-    if (!isSchema(schema)) refuse(`results.${name} must be a Standard Schema`)
+    if (!Object.hasOwn({ ...commands, ...queries }, name)) fail(`results.${name} names no command or query`)
+    if (!isSchema(schema)) fail(`results.${name} must be a Standard Schema`)
   }
   for (const name of open)
     if (!Object.hasOwn({ ...queries, ...watches }, name))
-      refuse(`open names '${name}', which is no query or watch`)
+      fail(`open names '${name}', which is no query or watch`)
   if (namespace !== undefined && !/^[\w-]+$/.test(namespace))
-    refuse(`namespace must consist of letters, digits, - and _ (got ${inspect(namespace)})`)
+    fail(`namespace must consist of letters, digits, - and _ (got ${inspect(namespace)})`)
   const prefix = namespace === undefined ? '' : `/${namespace}`
   const endpoints = new Map<string, Endpoint>()
   const addAll = (option: string, all: object, make: (name: string, value: unknown) => Endpoint): void => {
     for (const [name, value] of Object.entries(all)) {
       // The name is part of a URL, and a property of the client. A slash follows the part of a combined machine.
       if (!/^[\w-]+(\/[\w-]+)?$/.test(name) || name === 'then' || name === 'toJSON')
-        refuse(
+        fail(
           `${option} cannot have the name '${name}'. Use letters, digits, - and _, but not 'then' or 'toJSON'`,
         )
       const endpoint = make(name, value)
       // The shell calls commands and queries by their names alone.
       const rivals = endpoint.kind === 'watches' ? ['watches'] : ['commands', 'queries']
       const rival = rivals.find((kind) => endpoints.has(`/${kind}${prefix}/${name}`))
-      if (rival !== undefined) refuse(`${option}.${name} has the name of one of the ${rival}. Rename one`)
+      if (rival !== undefined) fail(`${option}.${name} has the name of one of the ${rival}. Rename one`)
       endpoints.set(`/${endpoint.kind}${prefix}/${name}`, endpoint)
     }
   }
@@ -301,13 +301,13 @@ function listEndpoints(definition: AnyDefinition): Map<string, Endpoint> {
 
 function checkOperation(name: string, operation: unknown): Endpoint {
   const { kind, definition } = Object(operation) as Partial<Operation>
-  if (kind === undefined) refuse(`operations.${name} must be made by a function of operationsOf()`)
+  if (kind === undefined) fail(`operations.${name} must be made by a function of operationsOf()`)
   const endpoint = running(kind, definition as Parameters<typeof running>[1])
   checkRole(`operations.${name}.role`, endpoint.role)
   checkNames(`operations.${name}`, endpoint.names)
   for (const field of ['input', 'result'] as const)
     if (!isSchema(endpoint[field]))
-      refuse(`operations.${name}.${field} must be a Standard Schema. If there is none, use z.void()`)
+      fail(`operations.${name}.${field} must be a Standard Schema. If there is none, use z.void()`)
   return endpoint
 }
 
@@ -332,7 +332,7 @@ const isSchema = (schema: unknown): schema is Schema =>
 function checkCommand({ inputs }: Machine, name: string, rule: unknown): Omit<Rule, 'result'> {
   const input =
     inputs.get(name) ??
-    refuse(
+    fail(
       `the machine has no schema for a command '${name}', so callers could send anything. Add one to its inputs. ` +
         'For a command without input, use z.void()',
     )
@@ -344,24 +344,24 @@ function checkCommand({ inputs }: Machine, name: string, rule: unknown): Omit<Ru
 
 function checkNames(path: string, names: Rule['names']): Rule['names'] {
   if (names === null || typeof names === 'function') return names
-  return refuse(`the names of ${path} must be a function of the input (got ${inspect(names)})`)
+  return fail(`the names of ${path} must be a function of the input (got ${inspect(names)})`)
 }
 
 function checkRole(path: string, given: unknown): Role {
   return (
     roles.find((role) => role === given) ??
-    refuse(`${path} must be a role: ${roles.join(', ')} (got ${inspect(given)})`)
+    fail(`${path} must be a role: ${roles.join(', ')} (got ${inspect(given)})`)
   )
 }
 
 function checkSelection(select: unknown, path: string): Omit<Rule, 'result'> {
-  if (typeof select !== 'function') refuse(`${path} must be a function of the state (got ${inspect(select)})`)
+  if (typeof select !== 'function') fail(`${path} must be a function of the state (got ${inspect(select)})`)
   const { schema = null, names = null } = select as Partial<Query<unknown, Schema, unknown>>
   if (schema === null && select.length === 2)
-    refuse(`${path} takes an input, so it needs a schema: query(schema, function)`)
+    fail(`${path} takes an input, so it needs a schema: query(schema, function)`)
   return { input: schema, role: 'reader', names: checkNames(path, names) }
 }
 
-function refuse(problem: string): never {
+function fail(problem: string): never {
   throw new TypeError(`defineService: ${problem}`)
 }

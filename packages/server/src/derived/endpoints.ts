@@ -197,7 +197,11 @@ async function sendHistory(exchange: Exchange, report: Report): Promise<FastifyR
   // After this read, the replica has applied every entry that the client can have seen at another node.
   await host.node.read(() => undefined)
   if (replica.version > machine.version)
-    throw new RequestError(503, 'VersionTooNew', 'The group has just switched to another version. Ask again')
+    throw new RequestError(
+      503,
+      'version-too-new',
+      'The group has just switched to another version. Ask again',
+    )
   const position = reply.request.headers['last-event-id'] as string | undefined
   const failed = (error: unknown): object => describeFailure(exchange, error)
   return streams.send(

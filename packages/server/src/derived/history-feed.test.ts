@@ -25,7 +25,7 @@ test.before.each(async (context) => {
   const group = await DevGroup.open(notes, { log: null, limits: patientLimits, history: { entriesMax } })
   const client = connect<typeof notes>(
     [1, 2, 3].map((nodeid) => group.url(nodeid)),
-    { answerMs: 60_000 },
+    { responseTimeoutMs: 60_000 },
   )
   Object.assign(context, { group, client, submit: group.node(3).replica.submit })
 })

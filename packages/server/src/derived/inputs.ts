@@ -96,7 +96,7 @@ function restoreTypes(input: unknown, name: string, schema: Schema): Root {
     const issues = tryParse(schema, name, root)
     const repairs = issues.flatMap((issue) => planRepairs(root, ['input'], issue) ?? [])
     if (repairs.length === 0) {
-      for (const issue of issues) refuseOtherForm(issue)
+      for (const issue of issues) rejectOtherForm(issue)
       break
     }
     for (const repair of repairs) repair()
@@ -109,7 +109,7 @@ const keysOf = ({ path = [] }: Issue): PropertyKey[] =>
   path.map((part) => (typeof part === 'object' ? part.key : part))
 
 /** The schema's own message would ask for a type that JSON cannot have. */
-function refuseOtherForm(issue: Issue): void {
+function rejectOtherForm(issue: Issue): void {
   const form = forms.get(`${issue.expected}`.toLowerCase())
   if (form === undefined) return
   const field = keysOf(issue).map(String).join('.') || 'The input'

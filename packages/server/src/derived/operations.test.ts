@@ -7,7 +7,7 @@ import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { z } from 'zod'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { runProgram } from '../command-line/index.ts'
+import { runCli } from '../command-line/index.ts'
 import { patientLimits } from '../counter.test-support.ts'
 import { DevGroup, defineService, operationsOf, pageFields, pageLengthMax, pageOf } from '../index.ts'
 import { serveCommand } from '../program/program.ts'
@@ -165,7 +165,7 @@ const holdMs = 50_000
 const test = suite<{ group: DevGroup<typeof machine>; client: Connection<typeof service> }>('operations')
 
 const connectTo = (...urls: string[]) =>
-  connect<typeof service>(urls, { namespace: 'mail', answerMs: 60_000 })
+  connect<typeof service>(urls, { namespace: 'mail', responseTimeoutMs: 60_000 })
 
 test.before(async (context) => {
   const write = (line: string): void => {
@@ -262,7 +262,7 @@ test('until returns the current value after holdMs, without holdMs, and in a bat
     headers: { 'content-type': 'application/json' },
     body: '{"key":"never"}',
   }
-  equal(await (await post(`${group.url(1)}/batch`, { calls: [call] })).json(), { answers: [[200, '{}']] })
+  equal(await (await post(`${group.url(1)}/batch`, { calls: [call] })).json(), { responses: [[200, '{}']] })
   // A call that has waited selects twice.
   is(count(seen.selects, 'never'), 2)
 })
@@ -373,7 +373,7 @@ test('the namespace is in each path, and a rejection is recognized with any stat
   const error = await errorOf(client.submit.remove('nothing'))
   equal(client.isRejection(error, 'not-found') && error.data, { key: 'nothing' })
   ok(!client.isRejection(error, 'empty'))
-  await using lost = connect<typeof service>(group.url(1), { answerMs: 60_000 })
+  await using lost = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
   const missing = await errorOf(lost.submit.remove('nothing'))
   equal([missing.code, lost.isRejection(missing)], ['no-such-route', false])
 })
@@ -390,8 +390,8 @@ test('concurrency limits the effects that each node performs', async ({ client, 
 
 test("the CLI of a user's service has the command status", async ({ group }) => {
   await eventually(() => group.node(1).service.status.standing.ok)
-  const program = serveCommand({ ...service, name: 'mail', port: 8080, description: 'Delivers letters.' })
-  addVerbs(program, service, { port: 8080, group: 'mail', prefixKinds: [] })
+  const cli = serveCommand({ ...service, name: 'mail', port: 8080, description: 'Delivers letters.' })
+  addVerbs(cli, service, { port: 8080, group: 'mail', prefixKinds: [] })
   const { write } = process.stdout
   let output = ''
   process.stdout.write = (text) => {
@@ -399,7 +399,7 @@ test("the CLI of a user's service has the command status", async ({ group }) => 
     return true
   }
   try {
-    is(await runProgram(program, ['status', '--url', group.url(1)]), 0)
+    is(await runCli(cli, ['status', '--url', group.url(1)]), 0)
   } finally {
     process.stdout.write = write
   }

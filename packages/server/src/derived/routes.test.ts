@@ -21,7 +21,7 @@ const test = suite<Context>('derived routes')
 test.before(async (context) => {
   context.group = await DevGroup.open(notes, { log: null, limits: patientLimits, insecure: false })
   for (const role of roles) await context.group.createToken(role, { role, token: role })
-  context.client = connect<typeof notes>(context.group.url(1), { token: 'client', answerMs: 60_000 })
+  context.client = connect<typeof notes>(context.group.url(1), { token: 'client', responseTimeoutMs: 60_000 })
 })
 test.after(async ({ group, client }) => {
   await client.close()
@@ -35,8 +35,8 @@ async function post(
   { token = 'client', type = 'application/json' } = {},
 ) {
   const headers = { authorization: `Bearer ${token}`, 'content-type': type }
-  const answer = await group.node(2).app.inject({ method: 'POST', url, headers, payload })
-  return { status: answer.statusCode, ...answer.json() }
+  const response = await group.node(2).app.inject({ method: 'POST', url, headers, payload })
+  return { status: response.statusCode, ...response.json() }
 }
 
 const failure = (call: Promise<unknown>): Promise<ServiceError> =>
@@ -113,7 +113,7 @@ test('a key of the caller survives its connection, and hand-written routes stand
   group,
   client,
 }) => {
-  await using other = connect<typeof notes>(group.url(3), { token: 'client', answerMs: 60_000 })
+  await using other = connect<typeof notes>(group.url(3), { token: 'client', responseTimeoutMs: 60_000 })
   const first = await client.submit.count(undefined, { idempotencyKey: 'k' })
   is(await other.submit.count(undefined, { idempotencyKey: 'k' }), first)
   is((await failure(other.submit.remove('a', { idempotencyKey: 'k' }))).code, 'key-reused')

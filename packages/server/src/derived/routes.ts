@@ -220,5 +220,5 @@ function findRunning(
 function rejectMissing(url: string, isComing: boolean, { replica }: ServiceNode): never {
   const lacks = `The group runs version ${replica.version} of the service, which has no ${url}`
   if (!isComing) throw new RequestError(404, 'no-such-route', lacks)
-  throw new RequestError(503, 'VersionTooOld', `${lacks}. Upgrade all nodes first`)
+  throw new RequestError(503, 'version-too-old', `${lacks}. Upgrade all nodes first`)
 }

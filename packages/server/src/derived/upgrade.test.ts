@@ -74,12 +74,12 @@ async function status(
   path: string,
   method = 'POST',
 ): Promise<number> {
-  const answer = await fetch(group.url(nodeid) + path, {
+  const response = await fetch(group.url(nodeid) + path, {
     method,
     headers: { authorization: 'Bearer secret' },
   })
-  await answer.body?.cancel()
-  return answer.status
+  await response.body?.cancel()
+  return response.status
 }
 
 test('the routes that every service has work meanwhile', async ({ group }) => {
@@ -103,7 +103,7 @@ test('without the previous service, the node sends its callers to others', async
 })
 
 test('with it, the node answers as the old service, and a key outlasts the switch', async ({ group }) => {
-  await using client = connect<typeof withPrevious>(group.url(1), { answerMs: 60_000 })
+  await using client = connect<typeof withPrevious>(group.url(1), { responseTimeoutMs: 60_000 })
   equal([await status(group, 1, '/commands/reset'), await status(group, 1, '/commands/double')], [200, 503])
   const add = () => client.submit.add(5, { idempotencyKey: 'k' })
   equal([await add(), await client.query.sum(undefined, { stale: true })], [5, 5])

@@ -7,9 +7,9 @@ import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
 import {
   type AnyCommand,
   Argument,
+  CliError,
   type Command,
   formatFor,
-  ProgramError,
   print,
   UsageError,
 } from '../command-line/index.ts'
@@ -36,7 +36,7 @@ interface VerbOptions {
 }
 
 export function addVerbs(
-  program: Command,
+  cli: Command,
   { interfaces, version }: DefinedService & { readonly version?: string },
   { port, group, prefixKinds }: VerbOptions,
 ): void {
@@ -45,7 +45,7 @@ export function addVerbs(
   const paths = [...new Set(interfaces.flatMap(({ endpoints }) => [...endpoints.keys()]))]
   const names = (kind: Kind): string[] => paths.filter((path) => path.startsWith(`/${kind}/`)).map(nameOf)
   const addVerb = (verb: string, description: string, choices: readonly string[]) => {
-    const command = program
+    const command = cli
       .command(verb, { hidden: choices.length === 0 })
       .description(description)
       .addArgument(new Argument('<name>').choices(choices))
@@ -84,9 +84,9 @@ export function addVerbs(
     out: async (line) => void print(process.stdout, `${line}\n`),
     problem: (line) => void print(process.stderr, `${line}\n`),
   }
-  statusCommand(program, shell)
-  accessCommands(program, shell)
-  addConventions(program, version)
+  statusCommand(cli, shell)
+  accessCommands(cli, shell)
+  addConventions(cli, version)
 }
 
 function parseInput(text: string | undefined): unknown {
@@ -127,7 +127,7 @@ function explain(error: unknown): unknown {
   if (!(error instanceof ServiceError)) return error
   const { code, message } = error
   if (error instanceof ServiceRejection)
-    return new ProgramError(rejected, code === message ? code : `${code}: ${message}`)
+    return new CliError(rejected, code === message ? code : `${code}: ${message}`)
   if (code === 'bad-request') return new UsageError(message)
   if (code === 'unauthorized') return new Error(explainUnauthorized(message))
   return code === 'unavailable' ? new Error(explainUnavailable(error)) : error

@@ -103,8 +103,8 @@ test('the answer to an invalid URL is JSON and names the node', async ({ group }
 test('a body that is invalid or too large is refused', async ({ group }) => {
   const send = async (payload: string, type = 'application/json') => {
     const headers = { 'content-type': type }
-    const answer = await group.node(1).app.inject({ method: 'POST', url: '/value', headers, payload })
-    return [answer.statusCode, answer.json().error.code]
+    const response = await group.node(1).app.inject({ method: 'POST', url: '/value', headers, payload })
+    return [response.statusCode, response.json().error.code]
   }
   for (const payload of ['', '{', '[]', '{"by":"1"}']) equal(await send(payload), [400, 'bad-request'])
   equal(await send('by=1', 'application/x-www-form-urlencoded'), [415, 'bad-request'])
@@ -133,9 +133,9 @@ test('data that is not HTTP is answered with JSON', async ({ group }) => {
     ['nonsense\r\n\r\n', 400],
     [`GET / HTTP/1.1\r\nx: ${'x'.repeat(20_000)}\r\n\r\n`, 431],
   ] as const) {
-    const answer = await text(connect(Number(port), '127.0.0.1').end(sent))
+    const response = await text(connect(Number(port), '127.0.0.1').end(sent))
     match(
-      answer,
+      response,
       new RegExp(`^HTTP/1.1 ${status} .*quorate-node: 2\r\n\r\n{"error":{"code":"bad-request".*}}\n$`, 's'),
     )
   }

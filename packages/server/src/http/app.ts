@@ -26,8 +26,8 @@ import { batchRoute } from '../batches/route.ts'
 import { Backlog } from '../bounds/backlog.ts'
 import { Backpressure } from '../bounds/backpressure.ts'
 import { boundClients } from '../bounds/bound-clients.ts'
+import type { FairScheduler } from '../bounds/fair-scheduler.ts'
 import { limitErrors } from '../bounds/log-limits.ts'
-import type { Turns } from '../bounds/turns.ts'
 import { logRoutes } from '../log/routes.ts'
 import { machineRoutes } from '../machine/routes.ts'
 import { monitoringRoutes } from '../monitoring/health-and-metrics.ts'
@@ -46,7 +46,7 @@ import type { Timeline } from '../status/timeline.ts'
 import { Endpoint, type EndpointOptions } from '../tls/endpoint.ts'
 import { certificateRoute, checkEncrypted, tlsRoutes } from '../tls/routes.ts'
 import { votersRoute } from '../voters/routes.ts'
-import { answerFailures, answerUnparsable, endLines, jsonLine, RequestError } from './failures.ts'
+import { endLines, handleFailures, handleUnparsable, jsonLine, RequestError } from './failures.ts'
 import { isOwnPage, type OwnNames } from './foreign-page.ts'
 import { timeRoute } from './idempotency.ts'
 import { bodyBytesMax } from './limits.ts'
@@ -66,7 +66,7 @@ export interface AppOptions<M extends Machine> extends AccessOptions {
   readonly routes: ServiceRoutes<M>
   readonly status: GroupStatus
   readonly timeline: Timeline
-  readonly turns: Turns
+  readonly scheduler: FairScheduler
   readonly prefixKinds?: readonly string[] | undefined
   readonly authenticate?: Authenticate | undefined
   /** Title of the OpenAPI document. */
@@ -99,7 +99,7 @@ export async function openApp<M extends Machine>(
     routes,
     status,
     timeline,
-    turns,
+    scheduler,
     title,
     log,
     prefixKinds = [],
@@ -111,7 +111,7 @@ export async function openApp<M extends Machine>(
   const requestLog = limitErrors(app.log)
   app.setChildLoggerFactory(() => requestLog)
   const port = new Port(app.server, {
-    arrived: () => turns.noteConnection(),
+    arrived: () => scheduler.noteConnection(),
     failed: (error) => requestLog.error(error, 'This node cannot accept a connection'),
   })
   const endpoint = new Endpoint(node.replica, port, {
@@ -129,7 +129,7 @@ export async function openApp<M extends Machine>(
     reply.header('quorate-node', node.nodeid)
     done()
   })
-  answerFailures(app, () => node.replica.status.primary, options.showsBugs ?? false)
+  handleFailures(app, () => node.replica.status.primary, options.showsBugs ?? false)
   app.addHook('onRequest', ({ raw }, _, done) => {
     checkEncrypted(raw.socket, endpoint)
     done()
@@ -150,7 +150,7 @@ export async function openApp<M extends Machine>(
   const grpc = new GrpcServer({
     calls: node.calls,
     admission,
-    turns,
+    scheduler,
     backlog,
     backpressure,
     log: requestLog,
@@ -160,18 +160,18 @@ export async function openApp<M extends Machine>(
   app.server.on('http2', (socket: Socket) => grpc.serve(socket))
   app.addHook('preClose', async () => grpc.close(node.limits.deadlineMs))
   closeConnectionsAtEnd(app, node, port)
-  boundClients(app, turns, backlog, backpressure, node.metrics, unreadMs)
+  boundClients(app, scheduler, backlog, backpressure, node.metrics, unreadMs)
   measure(node, () => status.show({ prefixes: null }).problems)
   const observe = measureRequests(app, node.metrics)
   await describeRoutes(app, title)
-  const refuseMethods = refuseOtherMethods(app)
+  const rejectMethods = rejectOtherMethods(app)
   monitoringRoutes(app, node)
   identityRoutes(app, node, prefixKinds)
   delegationRoutes(app, node, endpoint, prefixKinds)
   forceRoute(app, node.replica, () => findMajority(node, endpoint))
   backupRoute(app, node)
   statusRoutes(app, node, status, timeline)
-  batchRoute(app, { turns, audit: node.calls.audit, observe })
+  batchRoute(app, { scheduler, audit: node.calls.audit, observe })
   timeRoute(app, node)
   drainRoutes(app, node)
   votersRoute(app, node)
@@ -183,7 +183,7 @@ export async function openApp<M extends Machine>(
   certificateRoute(app, node, prefixKinds)
   pageRoutes(app)
   await app.register(routes, node)
-  refuseMethods()
+  rejectMethods()
   // The last hook runs first: the service closes only after its last connection.
   app.addHook('onClose', () => port.close())
   await app.ready()
@@ -208,7 +208,7 @@ function serverOf(nodeid: number, log: FastifyBaseLogger | null): FastifyInstanc
         .header('quorate-node', nodeid)
         .type('application/json')
         .send(jsonLine({ error: { code: 'bad-request', message } })),
-    clientErrorHandler: (error: ConnectionError, socket: Socket) => answerUnparsable(error, socket, nodeid),
+    clientErrorHandler: (error: ConnectionError, socket: Socket) => handleUnparsable(error, socket, nodeid),
     // The schemas limit path parameters, so the router must not. No URL is longer than `maxHeaderSize`.
     routerOptions: { maxParamLength: maxHeaderSize },
   })
@@ -217,7 +217,7 @@ function serverOf(nodeid: number, log: FastifyBaseLogger | null): FastifyInstanc
 /** Lets pages of other nodes read the responses. Call it before all checks, so that pages can read rejections, too. */
 async function allowOwnPages(app: FastifyInstance, names: OwnNames): Promise<void> {
   await app.register(cors, {
-    origin: (origin, answer) => answer(null, isOwnPage(origin, names)),
+    origin: (origin, callback) => callback(null, isOwnPage(origin, names)),
     methods: ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'],
     // Browsers repeat the preflight request after this time, in seconds.
     maxAge: 600,
@@ -236,7 +236,7 @@ function markStale(app: FastifyInstance): void {
  * Returns 405 if a path has no route for the method. Call this before adding the routes, and the returned function
  * after adding them.
  */
-function refuseOtherMethods(app: FastifyInstance): () => void {
+function rejectOtherMethods(app: FastifyInstance): () => void {
   const known = new Map<string, string[]>()
   app.addHook('onRoute', ({ url, method }) => void known.set(url, [...(known.get(url) ?? []), method].flat()))
   return () => {

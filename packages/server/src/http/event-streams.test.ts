@@ -6,12 +6,12 @@ import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
-import { Turns } from '../bounds/turns.ts'
+import { FairScheduler } from '../bounds/fair-scheduler.ts'
 import { type EventFeed, EventStreams } from './event-streams.ts'
 import { defaultHttpLimits, type HttpLimits } from './limits.ts'
 
 const streamsOf = (limits: Partial<HttpLimits> = {}): EventStreams =>
-  new EventStreams({} as Replica, () => ({ ...defaultHttpLimits, ...limits }), new Turns())
+  new EventStreams({} as Replica, () => ({ ...defaultHttpLimits, ...limits }), new FairScheduler())
 
 /** Opens a stream, and returns it as a client would read it. */
 function open(feed: (wake: () => void) => EventFeed, streams = streamsOf()): Readable {

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream'
 import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { findClient } from '../bounds/bound-clients.ts'
-import type { Turns } from '../bounds/turns.ts'
+import type { FairScheduler } from '../bounds/fair-scheduler.ts'
 import { RequestError } from './failures.ts'
 import { type HttpLimits, Quota } from './limits.ts'
 
@@ -42,15 +42,15 @@ const headers = {
 /** The event streams of a node. */
 export class EventStreams {
   readonly #replica: Replica
-  readonly #turns: Turns
+  readonly #scheduler: FairScheduler
   readonly #quota: Quota
   readonly #open = new Set<EventStream>()
   #hasEnded = false
   /** Time at which the recent writes of all streams are paid off: see `pacing`. */
   #paidAtMs = 0
 
-  constructor(replica: Replica, limits: () => HttpLimits, turns: Turns) {
-    this.#turns = turns
+  constructor(replica: Replica, limits: () => HttpLimits, scheduler: FairScheduler) {
+    this.#scheduler = scheduler
     this.#replica = replica
     this.#quota = new Quota(
       () => limits().streamsPerClientMax,
@@ -81,8 +81,8 @@ export class EventStreams {
     const giveBack = this.#quota.take(request.identity.name)
     try {
       const client = findClient(request)
-      const inTurn = (task: () => void): void => this.#turns.run(client, 'begin', task)
-      const stream = new EventStream(open, inTurn, this.#charge, needsMajority ? this.#replica : null)
+      const schedule = (task: () => void): void => this.#scheduler.run(client, 'begin', task)
+      const stream = new EventStream(open, schedule, this.#charge, needsMajority ? this.#replica : null)
       this.#open.add(stream)
       stream.once('close', () => {
         this.#open.delete(stream)
@@ -130,7 +130,7 @@ const heartbeat = ':\n\n'
 
 class EventStream extends Readable {
   readonly #feed: EventFeed
-  readonly #inTurn: (task: () => void) => void
+  readonly #schedule: (task: () => void) => void
   readonly #charge: (text: string) => number
   /** `null` if the events do not depend on a majority. */
   readonly #replica: Replica | null
@@ -145,15 +145,15 @@ class EventStream extends Readable {
   #pausedUntilMs = -1
   #timer: NodeJS.Timeout | undefined
 
-  /** @param inTurn runs a task in the client's turn */
+  /** @param schedule runs a task in the client's turn */
   constructor(
     open: (wake: () => void) => EventFeed,
-    inTurn: (task: () => void) => void,
+    schedule: (task: () => void) => void,
     charge: (text: string) => number,
     replica: Replica | null,
   ) {
     super({ highWaterMark: unreadMax })
-    this.#inTurn = inTurn
+    this.#schedule = schedule
     this.#charge = charge
     this.#replica = replica
     this.#feed = open(this.#wake)
@@ -191,7 +191,7 @@ class EventStream extends Readable {
     this.#timer = undefined
     if (this.#awaitsTurn) return
     this.#awaitsTurn = true
-    this.#inTurn(this.#sendNow)
+    this.#schedule(this.#sendNow)
   }
 
   readonly #sendNow = (): void => {

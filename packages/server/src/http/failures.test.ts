@@ -4,21 +4,21 @@ import { QuorateError, Rejection } from '@quorate/core'
 import Fastify from 'fastify'
 import { test } from 'uvu'
 import { equal } from 'uvu/assert'
-import { answerFailures } from './failures.ts'
+import { handleFailures } from './failures.ts'
 
-async function answerTo(error: Error): Promise<readonly [status: number, body: unknown]> {
+async function responseTo(error: Error): Promise<readonly [status: number, body: unknown]> {
   const app = Fastify()
-  answerFailures(app, () => true)
+  handleFailures(app, () => true)
   app.get('/', () => {
     throw error
   })
-  const answer = await app.inject('/')
-  return [answer.statusCode, answer.json().error]
+  const response = await app.inject('/')
+  return [response.statusCode, response.json().error]
 }
 
 test('the data of a rejection may have fields of any name', async () => {
   const data = { status: 'paid', headers: ['a'], code: 7 }
-  equal(await answerTo(new Rejection('closed', 'The order is closed', data)), [
+  equal(await responseTo(new Rejection('closed', 'The order is closed', data)), [
     409,
     { status: 'paid', headers: ['a'], code: 'closed', message: 'The order is closed' },
   ])
@@ -27,7 +27,7 @@ test('the data of a rejection may have fields of any name', async () => {
 test('an input that does not fit the schema of its command is a wrong request', async () => {
   const message = "The input of 'add' is not valid: by: expected number"
   const error = new QuorateError('InvalidInput', message, { outcome: 'unapplied' })
-  equal(await answerTo(error), [400, { code: 'bad-request', message }])
+  equal(await responseTo(error), [400, { code: 'bad-request', message }])
 })
 
 test.run()

@@ -47,7 +47,7 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** True if the route submits at most one command, so that a failed command leaves the request without effect. */
     isOneCommand?: boolean
-    /** See `answerRejections`. */
+    /** See `handleRejections`. */
     statuses?: Readonly<Record<string, number | undefined>>
   }
 }
@@ -71,7 +71,7 @@ const retry = { 'retry-after': '1' }
  * Sets the HTTP status for rejections of a service's machine, by their codes. All other codes have the status 409. This
  * applies only to the routes that are added to `app` afterwards.
  */
-export function answerRejections(
+export function handleRejections(
   app: FastifyInstance,
   statuses: Readonly<Record<string, number | undefined>>,
 ): void {
@@ -81,7 +81,7 @@ export function answerRejections(
 }
 
 /** Responds to all errors of an application, and to unknown routes. */
-export function answerFailures(app: FastifyInstance, hasMajority: () => boolean, showsBugs = false): void {
+export function handleFailures(app: FastifyInstance, hasMajority: () => boolean, showsBugs = false): void {
   app.decorate('showsBugs', showsBugs)
   app.decorate('hasMajority', hasMajority)
   app.setErrorHandler((error, request, reply) => {
@@ -122,10 +122,10 @@ interface Failure {
 export const keyedRequests: WeakSet<CallRequest> = new WeakSet()
 
 /** Errors for which the client is to blame. */
-const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'> } = {
+const clientFailures: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'> } = {
   InvalidInput: { status: 400, code: 'bad-request' },
   Unserializable: { status: 400, code: 'bad-request' },
-  TooLate: { status: 410, code: 'too-late' },
+  CommandExpired: { status: 410, code: 'command-expired' },
   KeyReused: { status: 422, code: 'key-reused', outcome: 'unapplied' },
   MetadataFull: { status: 507, code: 'metadata-full' },
   TooManyKeys: { status: 429, code: 'too-many-keys', headers: retry },
@@ -144,10 +144,10 @@ function failureOf(error: FastifyError, request: CallRequest): Failure {
     const rejected = { status: statuses[code] ?? 409, code, message, details: error.data as object }
     return keyedRequests.has(request) ? { ...rejected, outcome: 'unapplied' } : rejected
   }
-  const refusal = error instanceof QuorateError ? refusals[error.code] : undefined
-  if (refusal !== undefined) {
+  const failure = error instanceof QuorateError ? clientFailures[error.code] : undefined
+  if (failure !== undefined) {
     const { outcome } = error as unknown as QuorateError
-    return { ...refusal, message, ...(code === 'TooLate' && outcome && { outcome }) }
+    return { ...failure, message, ...(code === 'CommandExpired' && outcome && { outcome }) }
   }
   if (code === 'CommandFailed') {
     const failed = new ServiceBug(
@@ -198,7 +198,7 @@ const unparsable: { readonly [code: string]: readonly [status: number, message: 
 }
 
 /** Responds to data that is not a complete HTTP request. Such data reaches neither hooks nor handlers. */
-export function answerUnparsable(error: ConnectionError, socket: Socket, nodeid: number): void {
+export function handleUnparsable(error: ConnectionError, socket: Socket, nodeid: number): void {
   const [status, message] = unparsable[error.code] ?? [400, 'This is not a valid HTTP request']
   const body = jsonLine({ error: { code: 'bad-request', message } })
   const head = [
@@ -217,10 +217,14 @@ export function answerUnparsable(error: ConnectionError, socket: Socket, nodeid:
  * be applied later.
  */
 function unavailable({ code, message, outcome = 'unapplied' }: QuorateError, hasMajority: boolean): Failure {
-  if (outcome === 'unknown') return { status: 504, headers: retry, code, message: unknown, outcome }
-  const named = code === 'Deadline' && !hasMajority ? 'NoQuorum' : code
-  return { status: 503, headers: retry, code: named, message: hints[named] ?? message, outcome }
+  if (outcome === 'unknown')
+    return { status: 504, headers: retry, code: httpCode(code), message: unknown, outcome }
+  const named = code === 'DeadlineExceeded' && !hasMajority ? 'NoQuorum' : code
+  return { status: 503, headers: retry, code: httpCode(named), message: hints[named] ?? message, outcome }
 }
+
+/** HTTP spells all codes alike: `NoQuorum` becomes `no-quorum`. */
+const httpCode = (code: QuorateErrorCode): string => code.replace(/(?<=.)[A-Z]/g, '-$&').toLowerCase()
 
 const unknown =
   'The group did not respond in time. The request may have been applied, or may be applied later. If it has an Idempotency-Key, send it again. Otherwise, check its effect first'
@@ -229,7 +233,8 @@ const unknown =
 const hints: { readonly [Code in QuorateErrorCode]?: string } = {
   NoQuorum:
     'This node has no majority, so it cannot respond. Ask another node, or add ?stale=true to read the last state of this one',
-  Deadline: 'This node was too slow, and nothing was done. Send the request again, or ask another node',
+  DeadlineExceeded:
+    'This node was too slow, and nothing was done. Send the request again, or ask another node',
   Closed: 'This node is shutting down. Ask another node',
   Stopped: 'This node has stopped, and its log says why. Ask another node',
 }

@@ -3,14 +3,14 @@
 import { hostname } from 'node:os'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
-import { refusalOfForeignPage } from './foreign-page.ts'
+import { denialOfForeignPage } from './foreign-page.ts'
 
 type Headers = Readonly<Record<string, string>>
 
 const urls = ['http://10.0.0.1:8080', 'https://node2.example:8443', 'http://127.0.0.1:8081']
 
 const isRefused = (headers: Headers, hosts: readonly string[] = [], method = 'POST'): boolean =>
-  refusalOfForeignPage({ method, headers }, { hosts, urls: () => urls }) !== null
+  denialOfForeignPage({ method, headers }, { hosts, urls: () => urls }) !== null
 
 test('an unknown host name is refused, but not an address or a name of this host', () => {
   for (const host of [

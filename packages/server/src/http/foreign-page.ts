@@ -17,7 +17,7 @@ export interface OwnNames {
 }
 
 /** Returns why a request must be rejected, or `null` if it is allowed. */
-export function refusalOfForeignPage(
+export function denialOfForeignPage(
   { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
   names: OwnNames,
 ): string | null {

@@ -1,5 +1,5 @@
 import { ServiceError } from '@quorate/client'
-import { askOnce, errorOf, NoAnswer, Nodes, type Request, resultOf } from '@quorate/client/base'
+import { askOnce, errorOf, Nodes, NoResponse, type Request, resultOf } from '@quorate/client/base'
 import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { type CounterGroup, openCounters } from '../counter.test-support.ts'
@@ -17,14 +17,14 @@ test.before(async (context) => {
 test.after(({ group }) => group.close())
 
 async function add(group: CounterGroup, nodeid: number, by: number, headers: object, token = 'ann') {
-  const answer = await group.node(nodeid).app.inject({
+  const response = await group.node(nodeid).app.inject({
     method: 'POST',
     url: '/value',
     headers: { authorization: `Bearer ${token}`, ...headers },
     payload: { by },
   })
-  const { value, error } = answer.json()
-  return value ?? [answer.statusCode, error.code, error.outcome]
+  const { value, error } = response.json()
+  return value ?? [response.statusCode, error.code, error.outcome]
 }
 
 const readValue = (group: CounterGroup): Promise<number> => group.node(1).replica.read(({ value }) => value)
@@ -46,7 +46,7 @@ test('a deadline is a cluster time, and needs a key', async ({ group }) => {
   const { nowMs } = (await group.node(2).app.inject({ url: '/time', headers })).json()
   const until = (deadline: unknown) =>
     add(group, 1, 0, { 'idempotency-key': 'c', 'quorate-deadline': deadline })
-  equal(await until(nowMs - 100_000), [410, 'too-late', 'unknown'])
+  equal(await until(nowMs - 100_000), [410, 'command-expired', 'unknown'])
   for (const deadline of ['soon', '', '1.5', nowMs + 2 * 86_400_000])
     equal(await until(deadline), [400, 'bad-request', undefined])
   for (const bad of [
@@ -62,7 +62,7 @@ test('a deadline is a cluster time, and needs a key', async ({ group }) => {
 function meddledWith(group: CounterGroup, meddle: (attempt: Nodes['attempt']) => Nodes['attempt']): Nodes {
   const nodes = new Nodes(
     [1, 2, 3].map((nodeid) => group.url(nodeid)),
-    { token: 'ann', answerMs: 60_000 },
+    { token: 'ann', responseTimeoutMs: 60_000 },
   )
   nodes.attempt = meddle(nodes.attempt.bind(nodes))
   return nodes
@@ -74,8 +74,8 @@ test('askOnce repeats a command whose answers are lost, and it is applied once',
   const before = await readValue(group)
   let lost = 0
   const nodes = meddledWith(group, (attempt) => async (node, request) => {
-    const answer = await attempt(node, request)
-    return request.method === 'POST' && lost++ < 2 ? new NoAnswer('lost', true) : answer
+    const response = await attempt(node, request)
+    return request.method === 'POST' && lost++ < 2 ? new NoResponse('lost', true) : response
   })
   equal(resultOf(await askOnce(nodes, addOne)), { value: before + 1 })
   equal([lost, await readValue(group)], [3, before + 1])
@@ -100,7 +100,7 @@ test('after a lost answer, only a refusal of the group counts as unapplied', asy
     let copies = 0
     const nodes = meddledWith(group, (attempt) => async (node, request) => {
       if (request.method === 'GET') return attempt(node, request)
-      if (copies++ === 0) return new NoAnswer('lost', true)
+      if (copies++ === 0) return new NoResponse('lost', true)
       return attempt(node, { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } })
     })
     const error = await askOnce(nodes, { ...addOne, body: { by } }).then(errorOf, (error) => error)
@@ -116,7 +116,7 @@ test('with a key of the caller, only the group can tell that no earlier call was
   group,
 }) => {
   const outcomeOf = async (url: string, token: string, by: number): Promise<unknown> => {
-    const nodes = new Nodes([url], { token, answerMs: 60_000, deadlineMs: 0 })
+    const nodes = new Nodes([url], { token, responseTimeoutMs: 60_000, deadlineMs: 0 })
     const sent = askOnce(nodes, { ...addOne, body: { by } }, { idempotencyKey: 'own' })
     const { code, outcome } = await sent.then(errorOf, (error) => error)
     nodes.close()

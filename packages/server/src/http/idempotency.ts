@@ -29,10 +29,10 @@ export const idempotencyHeaders = z.looseObject({
 /** Returns `undefined` if the request has no key. @throws {RequestError} `bad-request` */
 export function readIdempotency(request: CallRequest): Idempotency | undefined {
   const parsed = idempotencyHeaders.safeParse(request.headers)
-  if (!parsed.success) refuse(parsed.error.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
+  if (!parsed.success) fail(parsed.error.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
   const { 'idempotency-key': key, 'quorate-deadline': deadline } = parsed.data
   if (key === undefined)
-    return deadline === undefined ? undefined : refuse('quorate-deadline needs the header idempotency-key')
+    return deadline === undefined ? undefined : fail('quorate-deadline needs the header idempotency-key')
   keyedRequests.add(request)
   return {
     client: request.identity.name,
@@ -41,7 +41,7 @@ export function readIdempotency(request: CallRequest): Idempotency | undefined {
   }
 }
 
-function refuse(message: string): never {
+function fail(message: string): never {
   throw new RequestError(400, 'bad-request', message)
 }
 

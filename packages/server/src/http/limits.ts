@@ -39,18 +39,18 @@ export const defaultHttpLimits: HttpLimits = httpLimits.parse({})
 /** Limits how many requests of one kind, such as event streams, each client has open at the same time. */
 export class Quota {
   readonly #most: () => number
-  readonly #refuse: (client: string, most: number) => RequestError
+  readonly #reject: (client: string, most: number) => RequestError
   readonly #used = new Map<string, number>()
 
-  constructor(most: () => number, refuse: (client: string, most: number) => RequestError) {
+  constructor(most: () => number, reject: (client: string, most: number) => RequestError) {
     this.#most = most
-    this.#refuse = refuse
+    this.#reject = reject
   }
 
   /** Counts a request as open, until the returned function is called. @throws {RequestError} the client has too many */
   take(client: string): () => void {
     const [used, most] = [this.#used.get(client) ?? 0, this.#most()]
-    if (used >= most) throw this.#refuse(client, most)
+    if (used >= most) throw this.#reject(client, most)
     this.#used.set(client, used + 1)
     return () => this.#giveBack(client)
   }

@@ -42,7 +42,7 @@ export async function listenPrivately(server: Server, path: string): Promise<voi
   if (statSync(path, { throwIfNoEntry: false })?.isSocket()) {
     // Two services on this host may have the same path by mistake. If the second replaced the socket of the first,
     // `quorate force` could reach the wrong group.
-    if (await isAnswered(path)) throw new Error(`Another process listens at ${path}. Choose another path`)
+    if (await isListening(path)) throw new Error(`Another process listens at ${path}. Choose another path`)
     rmSync(path, { force: true })
   }
   await new Promise<void>((resolve, reject) => {
@@ -56,7 +56,7 @@ export async function listenPrivately(server: Server, path: string): Promise<voi
 }
 
 /** @throws {Error} it is unknown whether a process listens, for example because the socket belongs to another user */
-function isAnswered(path: string): Promise<boolean> {
+function isListening(path: string): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const socket = connect(path, () => {
       socket.destroy()

@@ -30,13 +30,13 @@ test('an answer that is due while the majority is missing waits until the majori
     () => defaultHttpLimits,
     () => hasMajority,
   )
-  const answer = polls.hold({ identity, method: 'POST' }, reply, 1, async (signal) => {
+  const response = polls.hold({ identity, method: 'POST' }, reply, 1, async (signal) => {
     await once(signal, 'abort')
     return 'waiting'
   })
   await sleep(20)
   hasMajority = true
-  equal(await answer, 'waiting')
+  equal(await response, 'waiting')
 })
 
 test('an answer that is due fails if the majority stays away', async () => {
@@ -44,8 +44,8 @@ test('an answer that is due fails if the majority stays away', async () => {
     () => ({ ...defaultHttpLimits, deadlineMs: 60 }),
     () => false,
   )
-  const answer = polls.hold({ identity, method: 'GET' }, reply, 1, (signal) => once(signal, 'abort'))
-  equal(await answer.catch(({ code }) => code), 'NoQuorum')
+  const response = polls.hold({ identity, method: 'GET' }, reply, 1, (signal) => once(signal, 'abort'))
+  equal(await response.catch(({ code }) => code), 'NoQuorum')
 })
 
 test('a delayed answer is not taken from the empty state of a replica that starts over', async () => {
@@ -55,12 +55,12 @@ test('a delayed answer is not taken from the empty state of a replica that start
       () => defaultHttpLimits,
       () => false,
     )
-    const answer = polls.hold({ identity, method: 'GET' }, reply, 60_000, async (signal) => {
+    const response = polls.hold({ identity, method: 'GET' }, reply, 60_000, async (signal) => {
       await once(signal, 'abort')
       return act()
     })
     polls.end()
-    equal(await answer.catch(({ code }) => code), 'NoQuorum')
+    equal(await response.catch(({ code }) => code), 'NoQuorum')
   }
 })
 

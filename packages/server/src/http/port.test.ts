@@ -8,11 +8,11 @@ import { text } from 'node:stream/consumers'
 import { connect as connectTls } from 'node:tls'
 import { test } from 'uvu'
 import { equal, is, unreachable } from 'uvu/assert'
-import { certifyNode, createAuthority } from '../tls/certificates.ts'
+import { certifyNode, createCa } from '../tls/certificates.ts'
 import { Port, type PortLimits, readPortLimits } from './port.ts'
 
-const authority = await createAuthority()
-const pair = await certifyNode(authority, 1, ['127.0.0.1', '127.0.0.2'])
+const ca = await createCa()
+const pair = await certifyNode(ca, 1, ['127.0.0.1', '127.0.0.2'])
 
 async function openPort(limits: Partial<PortLimits> = {}, arrived = (): void => {}) {
   const http = createServer(({ socket }, response) =>
@@ -39,7 +39,7 @@ async function openPort(limits: Partial<PortLimits> = {}, arrived = (): void => 
 }
 
 async function shakeHands(socket: Socket): Promise<Socket> {
-  const secure = connectTls({ socket, host: '127.0.0.1', ca: authority.cert })
+  const secure = connectTls({ socket, host: '127.0.0.1', ca: ca.cert })
   await once(secure, 'secureConnect')
   return secure
 }
@@ -111,7 +111,7 @@ test('connections continue when the port moves to other addresses, or gets anoth
   await using open = await openPort()
   const early = await shakeHands(await open.connect())
   await open.port.listen(open.number, '127.0.0.2')
-  open.port.secure(await certifyNode(authority, 1, ['127.0.0.1']))
+  open.port.secure(await certifyNode(ca, 1, ['127.0.0.1']))
   is(await open.connect().catch(({ code }) => code), 'ECONNREFUSED')
   const late = await shakeHands(await open.connect('127.0.0.1', '127.0.0.2'))
   equal([await ask(early), await ask(late)], ['secure', 'secure'])

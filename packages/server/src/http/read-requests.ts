@@ -59,7 +59,7 @@ function checkEncoding(url: string): void {
     try {
       decodeURIComponent(parameter)
     } catch {
-      refuse(`A query must be percent-encoded UTF-8, with %25 for a percent sign (got ${parameter})`)
+      fail(`A query must be percent-encoded UTF-8, with %25 for a percent sign (got ${parameter})`)
     }
 }
 
@@ -107,6 +107,6 @@ export function addJsonParser(app: FastifyInstance, { mediaType }: Codec): void 
 
 const badKey = 'The body must not have the key __proto__, or the key prototype within constructor'
 
-function refuse(message: string): never {
+function fail(message: string): never {
   throw new RequestError(400, 'bad-request', message)
 }

@@ -31,7 +31,7 @@ function unknownKeys(issue: z.core.$ZodRawIssue): string | undefined {
   return `unknown parameter ${issue.keys.join(', ')}${known.length === 0 ? '' : `; known parameters: ${known.join(', ')}`}`
 }
 
-/** The query of a read that may be served from this node's own state: see `ServiceNode.look`. */
+/** The query of a read that may be served from this node's own state: see `ServiceNode.readMaybeStale`. */
 export const stale = strict({
   stale: z
     .stringbool()

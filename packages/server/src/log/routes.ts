@@ -143,7 +143,7 @@ async function findRecords(
   const { first, last } = history
   const records: LogRecord[] = []
   const endMs = performance.now() + searchMs
-  for await (const entry of node.givingWay(history.entries(query.before))) {
+  for await (const entry of node.yielding(history.entries(query.before))) {
     const found = recordsOf(entry, ({ part }) => service === undefined || part === service)
     records.push(...found.filter(isWanted).reverse())
     const isOver = records.length >= query.limit || performance.now() > endMs

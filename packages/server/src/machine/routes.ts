@@ -28,9 +28,9 @@ const searching = (meaning: string) =>
 /** @param machine the newest version that this build has */
 export function machineRoutes(app: Routes, node: ServiceNode, machine: Machine): void {
   const look = async <T>(query: z.output<typeof ofService>, select: (replica: Replica) => T): Promise<T> => {
-    const answer = (): T => select(findService(node.replica, machine, query.service))
+    const respond = (): T => select(findService(node.replica, machine, query.service))
     // `node.read` would fail while the group runs an older version of the machine.
-    return query.stale ? answer() : node.after(node.barrier(), answer)
+    return query.stale ? respond() : node.after(node.barrier(), respond)
   }
 
   app.get(

@@ -58,7 +58,7 @@ test('problems are counted by their code, without their subjects, until they end
   const node = group.node(1)
   let names = ['secret-1', 'secret-2']
   node.service.addProblems(() =>
-    names.map((name) => ({ code: 'sold-out', message: name, remedy: name, subject: { kind: 'keys', name } })),
+    names.map((name) => ({ code: 'sold-out', message: name, hint: name, subject: { kind: 'keys', name } })),
   )
   const series = 'problems{code="sold-out",critical="false",node=""}'
   await waitUntil(async () => (await read(node, series)) > 0)

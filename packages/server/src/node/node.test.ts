@@ -79,15 +79,16 @@ const add = (url: string, by = 1): Promise<Response> =>
   })
 
 // biome-ignore lint/suspicious/noExplicitAny: tests read any field of an answer.
-const errorOf = async (answer: Response): Promise<any> => ((await answer.json()) as { error: unknown }).error
+const errorOf = async (response: Response): Promise<any> =>
+  ((await response.json()) as { error: unknown }).error
 
 test('a delayed answer is given up when its client disconnects', async (context) => {
   const url = (await context.open()).url(1)
   const client = new AbortController()
-  const answer = fetch(`${url}/value?holdMs=50000`, { signal: client.signal })
+  const response = fetch(`${url}/value?holdMs=50000`, { signal: client.signal })
   await untilPolling(context, 1, 1)
   client.abort()
-  is(await answer.then(Boolean, () => false), false)
+  is(await response.then(Boolean, () => false), false)
   await untilPolling(context, 1, 0)
 })
 
@@ -113,7 +114,7 @@ test('without a majority, commands and long polls fail, and stale reads are mark
   await setDeadline(context, patientLimits.deadlineMs)
   for (const refused of [sentAway, await add(url), await fetch(`${url}/value`)]) {
     const { code, message, outcome } = await errorOf(refused)
-    equal([refused.status, code, outcome], [503, 'NoQuorum', 'unapplied'])
+    equal([refused.status, code, outcome], [503, 'no-quorum', 'unapplied'])
     match(message, 'stale=true')
     equal([refused.headers.get('retry-after'), refused.headers.get('quorate-node')], ['1', '3'])
   }
@@ -148,7 +149,7 @@ test('a node is unhealthy if its group does not answer', async (context) => {
   const group = await context.open()
   await setDeadline(context, 200)
   group.network.withhold(1)
-  is((await errorOf(await fetch(`${group.url(1)}/healthz`))).code, 'no-answer')
+  is((await errorOf(await fetch(`${group.url(1)}/healthz`))).code, 'no-response')
   is(group.node(1).replica.status.primary, true)
   group.network.release(1)
 })
@@ -159,7 +160,7 @@ test('a command right after the loss of the majority fails within its deadline',
   group.network.partition([[1, 2], [3]])
   while (group.node(3).replica.status.primary) await sleep(1)
   const { code, outcome } = await errorOf(await add(group.url(3)))
-  equal([code, outcome], ['NoQuorum', 'unapplied'])
+  equal([code, outcome], ['no-quorum', 'unapplied'])
 })
 
 test('a node that shuts down answers its waiting clients, and accepts no more', async (context) => {
@@ -176,9 +177,9 @@ test('a node that shuts down answers its waiting clients, and accepts no more', 
 test('a client that is busy while a node shuts down learns the outcome of each change', async (context) => {
   const group = await context.open()
   const urls = [1, 2].map((nodeid) => group.url(nodeid))
-  const unanswered = () => unreachable('A request may have been applied, but got no answer')
-  const request = { method: 'POST', path: '/value', body: { by: 0 }, stays: true, unanswered } as const
-  const clients = Array.from({ length: 8 }, () => new Nodes(urls, { answerMs: 60_000 }))
+  const onNoResponse = () => unreachable('A request may have been applied, but got no answer')
+  const request = { method: 'POST', path: '/value', body: { by: 0 }, stays: true, onNoResponse } as const
+  const clients = Array.from({ length: 8 }, () => new Nodes(urls, { responseTimeoutMs: 60_000 }))
   const change = async (nodes: Nodes) => is((await nodes.ask(() => request)).status, 200)
   await Promise.all(clients.map(change))
   let isClosed = false
@@ -280,12 +281,12 @@ test('over TLS, a long answer is sent in short parts, so that the node does not 
   try {
     const arrival = once(node.app.server, 'request')
     const asked = request(`${await node.listen(0)}/long`, { rejectUnauthorized: false }).end()
-    const [answer] = await once(asked, 'response')
+    const [response] = await once(asked, 'response')
     const [{ socket }] = await arrival
     // Wait until the buffers of the connection are full.
     while (socket.writableLength === 0) await sleep(5)
     is(socket.writableLength < 500_000, true)
-    equal([(await text(answer)).length, answer.headers['content-length']], [length, `${length}`])
+    equal([(await text(response)).length, response.headers['content-length']], [length, `${length}`])
   } finally {
     await node.close()
   }
@@ -313,10 +314,10 @@ test('a host name with several addresses gets one listener', async () => {
   Object.assign(dns, { lookup: several })
   try {
     const { port } = new URL(await node.listen(0, 'localhost'))
-    const answers = addresses.map(({ address }) =>
+    const responses = addresses.map(({ address }) =>
       fetch(`http://${address}:${port}/healthz`).then(Boolean, () => false),
     )
-    equal(await Promise.all(answers), [true, false])
+    equal(await Promise.all(responses), [true, false])
   } finally {
     Object.assign(dns, { lookup })
     await node.close()

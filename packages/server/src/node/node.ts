@@ -17,7 +17,7 @@ import { Audit } from '../access/audit.ts'
 import { watchCredentials } from '../access/expiry.ts'
 import { Identities } from '../access/identities.ts'
 import type { Authenticate } from '../access/users.ts'
-import { Turns } from '../bounds/turns.ts'
+import { FairScheduler } from '../bounds/fair-scheduler.ts'
 import { type AccessOptions, openApp, type ServiceRoutes } from '../http/app.ts'
 import { EventStreams } from '../http/event-streams.ts'
 import { type HttpLimits, httpLimits } from '../http/limits.ts'
@@ -209,8 +209,8 @@ async function open<M extends Machine>(
       },
     ),
   )
-  const turns = new Turns()
-  const streams = new EventStreams(replica, limits, turns)
+  const scheduler = new FairScheduler()
+  const streams = new EventStreams(replica, limits, scheduler)
   await status.open(transport)
   const nodes = () => status.show({ prefixes: {} }).nodes
   status.problems.add(() => {
@@ -242,7 +242,7 @@ async function open<M extends Machine>(
     streams,
     metrics,
     settings,
-    turns,
+    scheduler,
   }
   const service = new ServiceNode(replica, host, '')
   const served = await openApp(service, {
@@ -253,7 +253,7 @@ async function open<M extends Machine>(
     authenticate,
     status,
     timeline,
-    turns,
+    scheduler,
     title: machine.name,
     log,
   })

@@ -17,7 +17,7 @@ import type { FastifyBaseLogger } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
-import { nobody, type Turns } from '../bounds/turns.ts'
+import { type FairScheduler, nobody } from '../bounds/fair-scheduler.ts'
 import type { EventStreams } from '../http/event-streams.ts'
 import { readIdempotency } from '../http/idempotency.ts'
 import type { HttpLimits } from '../http/limits.ts'
@@ -50,7 +50,7 @@ export interface NodeHost {
   readonly streams: EventStreams
   readonly metrics: Registry
   readonly settings: Settings
-  readonly turns: Turns
+  readonly scheduler: FairScheduler
 }
 
 export interface Closable {
@@ -165,12 +165,12 @@ export class ServiceNode<M extends Machine = Machine> {
    * waits for the client's turn. So do all costly work in `select`, and call `read` before the handler's first `await`.
    */
   read<T>(select: (state: StateOf<M>) => T): Promise<T> {
-    const { majority, turns } = this.#host
-    const { client } = turns
+    const { majority, scheduler } = this.#host
+    const { client } = scheduler
     majority.check()
     return this.replica
       .read((state) => state, { deadlineMs: this.limits.deadlineMs })
-      .then((state) => turns.call(client, 'handle', () => select(state)))
+      .then((state) => scheduler.call(client, 'handle', () => select(state)))
   }
 
   /** Like `read`, for routes that need no state. It also works while the group runs an older version of the machine. */
@@ -186,7 +186,7 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group. */
-  look<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
+  readMaybeStale<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
     return isStale ? select(this.state) : this.read(select)
   }
 
@@ -194,22 +194,22 @@ export class ServiceNode<M extends Machine = Machine> {
    * Iterates over many items, in the turns of the client. Call it in `select`, or before the handler's first `await`.
    * End a search after `searchMs`.
    */
-  async *givingWay<T>(items: Iterable<T>): AsyncGenerator<T> {
-    const { turns } = this.#host
-    const { client } = turns
+  async *yielding<T>(items: Iterable<T>): AsyncGenerator<T> {
+    const { scheduler } = this.#host
+    const { client } = scheduler
     // The work of unknown clients must not wait for each other's end.
     const stage = client === nobody ? 'begin' : 'resume'
     for (const item of items) {
       yield item
-      if (!turns.hasTime()) await turns.call(client, stage, () => {})
+      if (!scheduler.hasTime()) await scheduler.call(client, stage, () => {})
     }
   }
 
   /** Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the handler's first `await`. */
   after<Value, T>(waiting: Promise<Value>, next: (value: Value) => T | Promise<T>): Promise<T> {
-    const { turns } = this.#host
-    const { client } = turns
-    return waiting.then(async (value) => turns.call(client, 'handle', () => next(value)))
+    const { scheduler } = this.#host
+    const { client } = scheduler
+    return waiting.then(async (value) => scheduler.call(client, 'handle', () => next(value)))
   }
 
   /**
@@ -281,7 +281,7 @@ export class ServiceNode<M extends Machine = Machine> {
 
 /**
  * Rejects requests while this node has no majority. Whenever a node joins or leaves, the majority is missing for a
- * moment. So requests are rejected only after `patienceMs`.
+ * moment. So requests are rejected only after `graceMs`.
  */
 export class Majority {
   readonly #replica: Replica
@@ -290,14 +290,14 @@ export class Majority {
   #isLost = false
 
   /** @param lost called when `check` starts to throw, so that waiting requests can fail with the error */
-  constructor(replica: Replica, patienceMs: () => number, lost: (error: QuorateError) => void) {
+  constructor(replica: Replica, graceMs: () => number, lost: (error: QuorateError) => void) {
     this.#replica = replica
     const lose = (): void => {
       this.#isLost = true
       lost(this.#error())
     }
     const begin = (): void => {
-      this.#timer ??= setTimeout(lose, patienceMs())
+      this.#timer ??= setTimeout(lose, graceMs())
     }
     this.#ends = [
       replica.on('no-quorum', begin),

@@ -46,7 +46,7 @@ test.after(async () => {
 })
 
 const download = (nodeid: number, token?: string) =>
-  downloadBackup({ urls: [group.url(nodeid)], token, answerMs: 60_000, silenceMs: 60_000 })
+  downloadBackup({ urls: [group.url(nodeid)], token, responseTimeoutMs: 60_000, silenceMs: 60_000 })
 
 /** Asks for a backup, and reads nothing of it. */
 async function begin(nodeid: number): Promise<IncomingMessage> {
@@ -63,11 +63,11 @@ async function editionIn(name: string, blocks: AsyncIterable<Uint8Array>): Promi
 }
 
 test('only an operator whose identity is proven gets a backup', async () => {
-  const refusal = (token?: string) =>
+  const rejection = (token?: string) =>
     download(1, token)
       .next()
       .catch(({ code }) => code)
-  equal(await Promise.all([undefined, 'guessed', 'bob'].map(refusal)), [
+  equal(await Promise.all([undefined, 'guessed', 'bob'].map(rejection)), [
     'identity-needed',
     'identity-needed',
     'forbidden',

@@ -1,6 +1,6 @@
 // Draining a node: the routes with which an operator does it, and the drain before a node stops.
 
-import type { Drain, DrainAnswer } from '@quorate/client'
+import type { Drain, DrainResponse } from '@quorate/client'
 import { QuorateError, type Replica } from '@quorate/core'
 import type { FastifyBaseLogger } from 'fastify'
 import { z } from 'zod'
@@ -12,9 +12,9 @@ import { drain } from '../status/schemas.ts'
 
 const params = strict({ nodeid: z.coerce.number().int().min(1).describe('Node id') })
 
-const answer = z
+const responseSchema = z
   .object({ node: z.int(), drain: drain.nullable().describe('`null` unless the node is draining') })
-  .meta({ title: 'DrainAnswer', description: 'The response of the routes below /drains' })
+  .meta({ title: 'DrainResponse', description: 'The response of the routes below /drains' })
 
 /** Returns the drain of a node, as far as this replica knows it; `null` if the node is not draining. */
 export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): Drain | null {
@@ -26,9 +26,9 @@ export function findDrain({ status }: Pick<Replica, 'status'>, nodeid: number): 
 
 export function drainRoutes(app: Routes, node: ServiceNode): void {
   const { replica } = node
-  const show = (nodeid: number): DrainAnswer => ({ node: nodeid, drain: findDrain(replica, nodeid) })
+  const show = (nodeid: number): DrainResponse => ({ node: nodeid, drain: findDrain(replica, nodeid) })
   /** Reads linearizably, so that a node that has just joined is known. */
-  const readKnown = (nodeid: number): Promise<DrainAnswer> =>
+  const readKnown = (nodeid: number): Promise<DrainResponse> =>
     node.barrier().then(() => {
       const { voters, members, drains } = replica.status
       const known = new Set([...voters.nodeids, ...[...members, ...drains].map((each) => each.nodeid)])
@@ -36,7 +36,7 @@ export function drainRoutes(app: Routes, node: ServiceNode): void {
       const message = `There is no node with the nodeid ${nodeid}. The group has the nodes ${[...known].join(', ')}`
       throw new RequestError(404, 'no-such-node', message)
     })
-  const schema = { params, response: { 200: answer, ...failures } }
+  const schema = { params, response: { 200: responseSchema, ...failures } }
 
   app.get(
     '/drains/:nodeid',
@@ -106,7 +106,7 @@ export async function drainBeforeStop(
   try {
     await replica.drain({ until: 'restart', deadlineMs: timeoutMs, signal: hurry })
   } catch (error) {
-    if (!(error instanceof QuorateError && ['Deadline', 'Aborted'].includes(error.code))) throw error
+    if (!(error instanceof QuorateError && ['DeadlineExceeded', 'Aborted'].includes(error.code))) throw error
     const why = hurry.aborted ? 'a second signal has arrived' : `--drain-timeout is ${timeoutMs / 1000} s`
     if (work() !== '') log.warn(`This node stops now, because ${why}. It aborts: ${work()}`)
   } finally {

@@ -49,7 +49,7 @@ export function fencingRoute(app: Routes, { replica }: ServiceNode): void {
         )
       let isRefused = false
       const stopListening = replica.on('warning', ({ notice }) => {
-        isRefused ||= notice === 'fencing-refused'
+        isRefused ||= notice === 'fencing-rejected'
       })
       try {
         replica.reportFenced(node, atMs)

@@ -45,7 +45,7 @@ test.before.each(async (context) => {
 test.after.each(({ survivor }) => survivor.close())
 
 /** Returns the refusal of an order, or `null` if the group continues. */
-function refusal(
+function rejection(
   { survivor }: Context,
   order: ForceOrder,
   deadlineMs = 60_000,
@@ -63,20 +63,20 @@ for (const [given, why] of [
   [{ missing: [2, 3], voters: [1, 2] }, /would vote \(1, 2\) must be in the view/],
 ] as const)
   test(`the order ${JSON.stringify(given)} is refused at once, and the error contains an order that works`, async (context) => {
-    const error = await refusal(context, given)
+    const error = await rejection(context, given)
     equal([error?.status, error?.code], [409, 'no-quorum'])
     match(error?.message ?? '', why)
     const details = error?.details as { order: ForceOrder }
-    is(await refusal(context, details.order), null)
+    is(await rejection(context, details.order), null)
     is(context.survivor.status.primary, true)
   })
 
 test('an order is refused while the group has a majority', async (context) => {
-  await refusal(context, { missing: [2, 3], voters: [1] })
+  await rejection(context, { missing: [2, 3], voters: [1] })
   const standbys = await Promise.all([2, 3].map((node) => open(context.network, node)))
   await Promise.all([context.survivor, ...standbys].map((replica) => replica.barrier()))
-  const error = await refusal(context, { voters })
-  equal([error?.status, error?.code, context.survivor.status.voters.nodeids], [409, 'refused', [1]])
+  const error = await rejection(context, { voters })
+  equal([error?.status, error?.code, context.survivor.status.voters.nodeids], [409, 'rejected', [1]])
   match(error?.message ?? '', 'quorate members')
   await Promise.all(standbys.map((replica) => replica.close()))
 })
@@ -94,7 +94,7 @@ test('an order that has taken effect succeeds, even if the group cannot commit y
 })
 
 test('an order that is never carried out fails at its deadline, even if the group already has the voters that it lists', async (context) => {
-  await refusal(context, { missing: [2, 3], voters: [1] })
+  await rejection(context, { missing: [2, 3], voters: [1] })
   const { survivor } = context
   const replica: Pick<Replica, 'on' | 'force' | 'status'> = {
     status: survivor.status,
@@ -119,8 +119,8 @@ test('an order can succeed even if an earlier round fails while the order waits'
     },
     force: () => void setTimeout(() => survivor.force(order), 20),
   }
-  const answer = await force(replica, order, 60_000)
-  equal(answer.voters.nodeids, [1])
+  const response = await force(replica, order, 60_000)
+  equal(response.voters.nodeids, [1])
   is(survivor.status.primary, true)
 })
 
@@ -142,18 +142,18 @@ test('if the old obstacle is reported again, and a new view then clears it, the 
       setTimeout(() => listeners.get('primary')?.({}), 2_500)
     },
   }
-  const answer = await force(
+  const response = await force(
     replica as Pick<Replica, 'on' | 'force' | 'status'>,
     { missing: [2, 3], voters: [1] },
     60_000,
   )
-  equal(answer.members, status.members)
+  equal(response.members, status.members)
 })
 
 test('an order that cannot work is answered with the obstacle, at the latest after its deadline', async (context) => {
   const order = { missing: [2, 3], voters: [3] }
   for (const deadlineMs of [60_000, 100]) {
-    const error = await refusal(context, order, deadlineMs)
+    const error = await rejection(context, order, deadlineMs)
     equal([error?.status, error?.code], [409, 'no-voter'])
   }
 })
@@ -161,7 +161,7 @@ test('an order that cannot work is answered with the obstacle, at the latest aft
 test('an order to a replica without Corosync is refused', async (context) => {
   context.network.crashNode(1)
   while (context.survivor.status.members.length > 0) await sleep(5)
-  const error = await refusal(context, { missing: [2, 3], voters: [1] })
+  const error = await rejection(context, { missing: [2, 3], voters: [1] })
   equal([error?.status, error?.code], [503, 'corosync-down'])
   match(error?.message ?? '', 'systemctl start corosync')
 })

@@ -6,10 +6,10 @@ import { formatBytes } from '@quorate/client/base'
 import { describeObstacle as describe, type Obstacle, type Replica, type ReplicaStatus } from '@quorate/core'
 
 /** A problem, without the fields that say where it is and how bad. */
-export type Finding = Pick<Problem, 'code' | 'message' | 'remedy'>
+export type Finding = Pick<Problem, 'code' | 'message' | 'hint'>
 
 /** Joins the cause and the hint. The text has no full stop at its end. */
-export const describeFinding = ({ message, remedy }: Finding): string => `${message}. ${remedy}`
+export const describeFinding = ({ message, hint }: Finding): string => `${message}. ${hint}`
 
 /**
  * Says why a replica cannot respond, and what to do. For a replica that is part of a majority, it says why a read may
@@ -21,36 +21,35 @@ export function explainOutage(status: ReplicaStatus): Finding {
     return {
       code: ended.code,
       message: `This replica has stopped: ${ended.message}`,
-      remedy: 'Restart the service',
+      hint: 'Restart the service',
     }
   if (primary)
     return {
-      code: 'no-answer',
+      code: 'no-response',
       message: 'This replica is part of a majority, but gets no response from it',
-      remedy:
-        'Wait: either a node has just died, which Corosync notices after its token timeout, or the group is overloaded',
+      hint: 'Wait: either a node has just died, which Corosync notices after its token timeout, or the group is overloaded',
     }
   if (members.length === 0)
     return {
       code: 'corosync-down',
       message: 'Corosync is down on this host',
-      remedy: 'Start it: systemctl start corosync',
+      hint: 'Start it: systemctl start corosync',
     }
   if (catchingUp !== null) {
     const { from, to, bytes, donor } = catchingUp
     const progress = donor === null ? '' : `, and has received ${formatBytes(bytes)} from node ${donor}`
     const message = `This replica is catching up from entry ${from} to ${to}${progress}`
-    return { code: 'catching-up', message, remedy: 'Wait, and do not restart any node meanwhile' }
+    return { code: 'catching-up', message, hint: 'Wait, and do not restart any node meanwhile' }
   }
   if (obstacle === null) return explainRound(status)
   const [cause, ...rest] = describeObstacle(obstacle).split(': ')
-  const remedy = rest.join(': ').replace(/^./, (first) => first.toUpperCase())
+  const hint = rest.join(': ').replace(/^./, (first) => first.toUpperCase())
   const awaitsFencing = obstacle.reason === 'no-quorum' && voters.policy === 'votequorum'
   const advice = awaitsFencing ? '. If a missing node is switched off, `quorate fenced` may be enough' : ''
   return {
     code: obstacle.reason,
     message: `Nothing can be committed here: ${cause}`,
-    remedy: `${remedy}${advice}`,
+    hint: `${hint}${advice}`,
   }
 }
 
@@ -62,8 +61,7 @@ function explainRound({ members, voters }: ReplicaStatus): Finding {
   return {
     code: 'no-quorum',
     message: `Nothing can be committed here: the round of ${nameNodes(present)}${without} has not finished yet`,
-    remedy:
-      'Wait: a round stalls while Corosync excludes a dead host. If this lasts, look for a node whose process or disk hangs',
+    hint: 'Wait: a round stalls while Corosync excludes a dead host. If this lasts, look for a node whose process or disk hangs',
   }
 }
 

@@ -41,7 +41,7 @@ test.before(async (context) => {
   context.group = await openCounters({ insecure: false, tls: new Tls({ cert, key }) })
   await context.group.createToken('ann', { role: 'operator', token: 'secret' })
   context.socket = await openOperatorSocket(context.group.node(1).app, context.path)
-  context.client = new Nodes([`unix:${context.path.replace(' ', '%20')}`], { answerMs: 60_000 })
+  context.client = new Nodes([`unix:${context.path.replace(' ', '%20')}`], { responseTimeoutMs: 60_000 })
 })
 test.after(async ({ group, socket, client }) => {
   client.close()
@@ -95,8 +95,8 @@ test('only the socket answers POST /force', async ({ group }) => {
   const headers = { authorization: 'Bearer secret' }
   const { app } = group.node(1)
   is((await app.inject({ url: '/value', headers })).statusCode, 200)
-  const answer = await app.inject({ method: 'POST', url: '/force', headers, payload: {} })
-  equal([answer.statusCode, answer.json().error.code], [403, 'forbidden'])
+  const response = await app.inject({ method: 'POST', url: '/force', headers, payload: {} })
+  equal([response.statusCode, response.json().error.code], [403, 'forbidden'])
 })
 
 test('a second process cannot take over the socket', async (context) => {

@@ -98,7 +98,7 @@ export async function force(
 ): Promise<Pick<ReplicaStatus, 'primary' | 'members' | 'voters'>> {
   if (replica.status.members.length === 0) throw new RequestError(503, ...whyNot(replica.status))
   // With a majority, no order is suggested: the replica rejects one that is needless.
-  if (!replica.status.primary) refuseHopeless(order, replica.status)
+  if (!replica.status.primary) rejectHopeless(order, replica.status)
   const { generation: before } = replica.status
   const obstacle = await firstOutcome(replica, order, deadlineMs)
   const { primary, members, voters, generation } = replica.status
@@ -113,7 +113,7 @@ export async function force(
  *
  * @throws {RequestError} `no-quorum`
  */
-function refuseHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): void {
+function rejectHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): void {
   const isHere = (nodeid: number): boolean => members.some((member) => member.nodeid === nodeid)
   const { missing = [], voters: voting = voters.next ?? voters.nodeids, logOf } = order
   const unnamed = [...new Set([...voters.nodeids, ...(voters.next ?? [])])].filter(
@@ -150,7 +150,7 @@ const undecidedMessage = (deadlineMs: number): string =>
  * Gives the order to the replica. Returns `null` once the replica is part of a majority. Otherwise, returns its
  * obstacle, or `'undecided'` if it has none at the deadline.
  *
- * @throws {RequestError} `bad-request`, `refused`
+ * @throws {RequestError} `bad-request`, `rejected`
  */
 async function firstOutcome(
   replica: ForcedReplica,
@@ -165,7 +165,7 @@ async function firstOutcome(
         const timer = setTimeout(act, milliseconds)
         ends.push(() => clearTimeout(timer))
       }
-      const answerObstacle = (): void => {
+      const reportObstacle = (): void => {
         const { obstacle } = replica.status
         // `null` means that the replica may still become part of a majority before the deadline, for example in a new
         // view. So keep waiting.
@@ -176,7 +176,7 @@ async function firstOutcome(
         replica.on('no-quorum', ({ obstacle }) => {
           // Without an obstacle, the event only says that there is no epoch yet.
           if (obstacle === null) return
-          if (obstacle.reason === before?.reason) after(forcedRoundMs, answerObstacle)
+          if (obstacle.reason === before?.reason) after(forcedRoundMs, reportObstacle)
           else resolve(obstacle)
         }),
       )
@@ -187,8 +187,8 @@ async function firstOutcome(
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'BadOption')
       throw new RequestError(400, 'bad-request', error.message)
-    if (error instanceof QuorateError && error.code === 'Refused')
-      throw new RequestError(409, 'refused', needless)
+    if (error instanceof QuorateError && error.code === 'Rejected')
+      throw new RequestError(409, 'rejected', needless)
     throw error
   } finally {
     for (const end of ends) end()

@@ -1,13 +1,13 @@
 // Asks the missing nodes over HTTPS. Corosync may have lost them while they continue as the majority.
 
 import { isIPv6 } from 'node:net'
-import { NoAnswer, Node } from '@quorate/client/base'
+import { Node, NoResponse } from '@quorate/client/base'
 import type { ServiceNode } from '../node/service-node.ts'
-import { findAuthority } from '../tls/authority.ts'
+import { findCa } from '../tls/ca.ts'
 import type { Endpoint } from '../tls/endpoint.ts'
 
 /** `/healthz` takes up to 2 s. */
-const answerMs = 3_000
+const responseTimeoutMs = 3_000
 
 /**
  * Returns the URL of a missing node that is part of a majority; `null` if none says so. A response counts only if the
@@ -24,7 +24,7 @@ export async function findMajority(node: ServiceNode, endpoint: Endpoint): Promi
     )
     return url === null ? listed : [url, ...listed]
   })
-  const ca = endpoint.hasOwnCertificate ? undefined : findAuthority(node.replica)?.cert
+  const ca = endpoint.hasOwnCertificate ? undefined : findCa(node.replica)?.cert
   const asked = [...new Set(urls)].filter(
     (url) => endpoint.isSecure && url.startsWith('https:') && URL.canParse(url),
   )
@@ -33,7 +33,7 @@ export async function findMajority(node: ServiceNode, endpoint: Endpoint): Promi
 }
 
 async function isHealthy(node: Node): Promise<boolean> {
-  const response = await node.attempt({ method: 'GET', path: '/healthz', answerMs })
+  const response = await node.attempt({ method: 'GET', path: '/healthz', responseTimeoutMs })
   node.close()
-  return !(response instanceof NoAnswer) && response.status === 200
+  return !(response instanceof NoResponse) && response.status === 200
 }

@@ -14,8 +14,8 @@ export { showStatus, stateText, statusCommand } from '../status/commands.ts'
 export type { Shell }
 
 /** Adds the commands `config`, `token`, `page` and `tls` to a CLI. */
-export function accessCommands(program: Command, shell: Shell): void {
-  configCommands(program, shell)
-  tokenCommands(program, shell)
-  tlsCommands(program, shell)
+export function accessCommands(cli: Command, shell: Shell): void {
+  configCommands(cli, shell)
+  tokenCommands(cli, shell)
+  tlsCommands(cli, shell)
 }

@@ -11,7 +11,7 @@ await main(
     description: 'Counts over HTTP.',
     port: 8080,
     machine: counter,
-    addOptions: (program) => program.option('--greeting <text>', 'text for GET /greeting', 'Hello'),
+    addOptions: (cli) => cli.option('--greeting <text>', 'text for GET /greeting', 'Hello'),
     async routes(app, node, { greeting, dev }) {
       await counterRoutes(app, node)
       app.get('/greeting', allow('reader'), ({ identity }) => ({ greeting, dev, identity }))

@@ -10,11 +10,11 @@ import type { Logger } from 'pino'
 import { limitGarbage } from '../bounds/garbage.ts'
 import { duration } from '../command-line/duration.ts'
 import {
+  CliError,
   type Command,
-  createProgram,
+  createCli,
   main,
   Option,
-  ProgramError,
   readEnvironment,
   UsageError,
   wholeNumber,
@@ -35,7 +35,7 @@ import { Tls } from '../tls/files.ts'
 import { isJournal, type LogFormat, openLog } from './log.ts'
 
 /** `Own` is the type of the options that only this service has. */
-export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {
+export interface ServiceCli<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {
   /** Adds the routes of the service, as in `Service`. */
   readonly routes: (
     ...args: [...Parameters<ServiceRoutes<M>>, options: Own & Pick<Options, 'dev' | 'port'>]
@@ -53,7 +53,7 @@ export interface ServiceProgram<M extends Machine, Own = object> extends Omit<Se
   /** Prefix of the keys in Corosync's map, unless `--config-prefix` names another. Default: `quorate.GROUP.` */
   readonly configPrefix?: string
   /** Adds options that only this service has. Each can also be set by an environment variable. */
-  readonly addOptions?: (program: Command) => Command<[], Own & Record<string, unknown>>
+  readonly addOptions?: (cli: Command) => Command<[], Own & Record<string, unknown>>
   /**
    * Returns example shell commands for nodes with these URLs. `--dev` prints them.
    *
@@ -99,7 +99,7 @@ interface Options extends DevOption {
  */
 export function serve<M extends Machine>(
   service: Service<M> & DefinedService,
-  program: Partial<Pick<ServiceProgram<M>, 'name' | 'description' | 'port' | 'group' | 'configPrefix'>> = {},
+  program: Partial<Pick<ServiceCli<M>, 'name' | 'description' | 'port' | 'group' | 'configPrefix'>> = {},
 ): Promise<void> {
   const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
   const command = serveCommand({ ...service, ...program, name, port, description })
@@ -111,14 +111,14 @@ export function serve<M extends Machine>(
  * Creates a command that runs a node, with all its options. Use it instead of `serve` if the service has its own
  * options, or is part of a larger application. Run it with `main`.
  */
-export function serveCommand<M extends Machine, Own = object>(service: ServiceProgram<M, Own>): Command {
-  const program = createProgram(
+export function serveCommand<M extends Machine, Own = object>(service: ServiceCli<M, Own>): Command {
+  const cli = createCli(
     service.name,
     `${service.description} Runs one node on this host's Corosync, until SIGTERM. The voters follow the node list of corosync.conf.`,
   )
-  program.createOption = (flags, description) => readEnvironment(new Option(flags, description))
-  service.addOptions?.(program)
-  return program
+  cli.createOption = (flags, description) => readEnvironment(new Option(flags, description))
+  service.addOptions?.(cli)
+  return cli
     .option('--group <name>', 'name of the group of replicas', service.group ?? service.name)
     .option(
       '--host <address>',
@@ -142,7 +142,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
     )
     .option('--storage <dir>', 'keep the state in this folder, so that it survives a restart of all nodes')
     .addOption(
-      program
+      cli
         .createOption(
           '--policy <policy>',
           'how a new group determines its quorum (default: majority). votequorum lets one of two nodes continue after "quorate fenced", and needs --storage',
@@ -176,7 +176,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
       service.configPrefix,
     )
     .addOption(
-      program
+      cli
         .createOption(
           '--drain-timeout <duration>',
           'after SIGTERM, let running work finish for up to this long; a second signal cancels the wait',
@@ -185,7 +185,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
         .default(60_000, '1m'),
     )
     .addOption(
-      program
+      cli
         .createOption(
           '--log-format <format>',
           'default: text under systemd and at a terminal, and otherwise json',
@@ -210,7 +210,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServicePr
 }
 
 async function run<M extends Machine, Own>(
-  service: ServiceProgram<M, Own>,
+  service: ServiceCli<M, Own>,
   options: Options & Own,
 ): Promise<void> {
   limitGarbage()
@@ -220,12 +220,12 @@ async function run<M extends Machine, Own>(
     if (!isJournal()) throw error
     // Plain output has no priority, and `doctor` looks for the last error.
     log.error(error.message)
-    throw new ProgramError(error instanceof ProgramError ? error.exitCode : 1)
+    throw new CliError(error instanceof CliError ? error.exitCode : 1)
   })
 }
 
 async function start<M extends Machine, Own>(
-  service: ServiceProgram<M, Own>,
+  service: ServiceCli<M, Own>,
   options: Options & Own,
   log: Logger,
 ): Promise<void> {
@@ -323,7 +323,7 @@ async function readAddresses(map: Cmap): Promise<string[]> {
 }
 
 function runThree<M extends Machine>(
-  service: Service<M> & Pick<ServiceProgram<M>, 'examples'>,
+  service: Service<M> & Pick<ServiceCli<M>, 'examples'>,
   { host, port }: Options,
   access: Access,
   log: Logger,

@@ -79,7 +79,7 @@ export interface RpcCall {
  * A response, or a function that builds one that may be long. The node calls the function in the client's turn. It calls
  * it again if the client could not take the response yet, so the function must change nothing.
  */
-export type RpcAnswer<Response> = Response | (() => Response | Promise<Response>)
+export type RpcResult<Response> = Response | (() => Response | Promise<Response>)
 
 export type RpcMethod<Request = never, Response = object> = {
   /** True if the method needs no credential. It must then not use `call.identity`. All others need at least a reader. */
@@ -89,7 +89,7 @@ export type RpcMethod<Request = never, Response = object> = {
   decode(bytes: Uint8Array): Request
   encode(response: Response): Uint8Array
 } & (
-  | { answer(request: Request, call: RpcCall): RpcAnswer<Response> | Promise<RpcAnswer<Response>> }
+  | { respond(request: Request, call: RpcCall): RpcResult<Response> | Promise<RpcResult<Response>> }
   /** The node takes the next response only when the client can receive it, and in the client's turn. */
   | { stream(requests: AsyncIterable<Request>, call: RpcCall): AsyncIterable<Response> }
 )

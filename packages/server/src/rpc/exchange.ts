@@ -218,7 +218,7 @@ export class Exchange implements Holder {
     const stream = this.#stream
     if (!this.isOpen) return null
     if (!stream.headersSent) {
-      stream.respond(answerHeaders, { waitForTrailers: true })
+      stream.respond(responseHeaders, { waitForTrailers: true })
       stream.once('wantTrailers', () => stream.sendTrailers(this.#trailers as OutgoingHttpHeaders))
     }
     const frame = Buffer.allocUnsafe(headBytes + message.length)
@@ -240,7 +240,7 @@ export class Exchange implements Holder {
     this.#keepUnsent(stream.writableLength + (last?.length ?? 1))
     if (this.isOver) return
     if (stream.headersSent) stream.end(last ?? undefined)
-    else stream.respond({ ...answerHeaders, ...trailers }, { endStream: true })
+    else stream.respond({ ...responseHeaders, ...trailers }, { endStream: true })
     // The stream closes only when its input has been read.
     stream.resume()
   }
@@ -271,4 +271,4 @@ export class Exchange implements Holder {
   }
 }
 
-const answerHeaders = { ':status': 200, 'content-type': 'application/grpc' }
+const responseHeaders = { ':status': 200, 'content-type': 'application/grpc' }

@@ -12,15 +12,15 @@ import { type Admission, anybody, readToken } from '../access/authenticate.ts'
 import { checkRole } from '../access/rules.ts'
 import type { Backlog } from '../bounds/backlog.ts'
 import type { Backpressure } from '../bounds/backpressure.ts'
+import type { FairScheduler, Stage } from '../bounds/fair-scheduler.ts'
 import { PacedSocket } from '../bounds/paced-socket.ts'
-import type { Stage, Turns } from '../bounds/turns.ts'
 import { type Calls, type OpenCall, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
 import { Exchange } from './exchange.ts'
 
 export interface GrpcOptions {
   readonly calls: Calls
   readonly admission: Admission
-  readonly turns: Turns
+  readonly scheduler: FairScheduler
   readonly backlog: Backlog
   readonly backpressure: Backpressure
   readonly log: FastifyBaseLogger
@@ -34,7 +34,7 @@ export interface GrpcOptions {
 const callsMax = { unknown: 100, known: 1_000 }
 
 /** A connection is closed after this many calls in a row without a valid credential. */
-const refusalsMax = 100
+const rejectionsMax = 100
 
 interface Connection {
   readonly socket: Socket
@@ -44,7 +44,7 @@ interface Connection {
   readonly paced: PacedSocket
   readonly uploads: Set<Exchange>
   isKnown: boolean
-  refusals: number
+  rejections: number
 }
 
 export class GrpcServer {
@@ -69,7 +69,7 @@ export class GrpcServer {
     // A client whose host has died would otherwise keep its watches for ever.
     socket.setKeepAlive(true, 30_000)
     socket.allowHalfOpen = false
-    const paced = new PacedSocket(socket, this.#options.turns, this.#options.backlog)
+    const paced = new PacedSocket(socket, this.#options.scheduler, this.#options.backlog)
     this.#server.once('session', (session) => {
       const address = socket.remoteAddress ?? 'socket'
       const connection = {
@@ -80,7 +80,7 @@ export class GrpcServer {
         address,
         openedMs: performance.now(),
         isKnown: false,
-        refusals: 0,
+        rejections: 0,
       }
       this.#connections.add(connection)
       socket.once('close', () => this.#connections.delete(connection))
@@ -106,16 +106,16 @@ export class GrpcServer {
       headers[':method'] !== 'POST' ||
       !/^application\/grpc(\+proto)?$/.test(headers['content-type'] ?? '')
     ) {
-      this.#noteRefusal(connection)
+      this.#noteRejection(connection)
       stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
       return
     }
-    const { calls, turns, backlog } = this.#options
+    const { calls, scheduler, backlog } = this.#options
     const served = calls.served as RpcInterface
     const exchange = new Exchange(stream, headers, connection, backlog)
     this.#exchanges.set(exchange, true)
     exchange.onEnd(() => this.#exchanges.delete(exchange))
-    turns.run(connection.paced.client, 'begin', () => {
+    scheduler.run(connection.paced.client, 'begin', () => {
       this.#run(connection, exchange, headers, served).catch((error) => {
         const explained = error instanceof RpcError ? error : served.explain(error, headers)
         if (explained === null) this.#options.log.error(error)
@@ -128,7 +128,7 @@ export class GrpcServer {
 
   async #run(connection: Connection, exchange: Exchange, headers: IncomingHttpHeaders, served: RpcInterface) {
     if (exchange.isOver) return
-    const { turns, backpressure } = this.#options
+    const { scheduler, backpressure } = this.#options
     const [method, call] = await this.#admit(connection, exchange, headers, served)
     exchange.onEnd(call.end)
     const { client } = connection.paced
@@ -141,20 +141,20 @@ export class GrpcServer {
         throw new RpcError('internal', `The request cannot be decoded: ${(error as Error).message}`)
       }
     }
-    if ('answer' in method) {
+    if ('respond' in method) {
       const bytes = await exchange.readOnly(bytesMax)
       // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
       const step = <Result>(stage: Stage, run: () => Result) =>
-        turns.call(client, stage, () => {
+        scheduler.call(client, stage, () => {
           if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
           return run()
         })
-      const answer = await step('handle', () => method.answer(decode(bytes), call))
-      if (typeof answer !== 'function') return step('encode', () => exchange.finish(method.encode(answer)))
+      const result = await step('handle', () => method.respond(decode(bytes), call))
+      if (typeof result !== 'function') return step('encode', () => exchange.finish(method.encode(result)))
       return backpressure.respond(exchange, {
         requestBytes: bytes.length,
         async build() {
-          const response: object = await step('handle', () => answer())
+          const response: object = await step('handle', () => result())
           return step('encode', () => method.encode(response))
         },
         send: (message) => void exchange.finish(message),
@@ -162,14 +162,14 @@ export class GrpcServer {
     }
     async function* requests(): AsyncIterable<never> {
       for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax))
-        yield await turns.call(client, 'begin', () => decode(bytes))
+        yield await scheduler.call(client, 'begin', () => decode(bytes))
     }
     const responses = method.stream(requests(), call)[Symbol.asyncIterator]()
     try {
       for (;;) {
-        const { done, value } = await turns.call(client, 'begin', () => responses.next())
+        const { done, value } = await scheduler.call(client, 'begin', () => responses.next())
         if (done || !exchange.isOpen) return exchange.finish(null)
-        await turns.call(client, 'encode', () => exchange.write(method.encode(value)))
+        await scheduler.call(client, 'encode', () => exchange.write(method.encode(value)))
       }
     } finally {
       await responses.return?.()
@@ -185,12 +185,12 @@ export class GrpcServer {
     const { calls, admission, checkConnection } = this.#options
     const { socket, session, address } = connection
     const path = headers[':path'] ?? ''
-    this.#noteRefusal(connection)
+    this.#noteRejection(connection)
     checkConnection(socket)
     const method = served.find(path, headers)
     const request = { from: address, method: 'gRPC', url: path }
     if (method.isPublic) {
-      connection.refusals -= 1
+      connection.rejections -= 1
       return [method, calls.begin({ ...request, identity: { ...anybody, role: 'reader', prefixes: {} } })]
     }
     // python-etcd3 sends its token twice, and Node.js joins both with a comma and a space.
@@ -203,7 +203,7 @@ export class GrpcServer {
       call.end()
     }
     exchange.onEnd(watch(cutOff))
-    connection.refusals = 0
+    connection.rejections = 0
     if (identity.isProven) connection.paced.client = `identity ${identity.name}`
     if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
     connection.isKnown = true
@@ -213,9 +213,9 @@ export class GrpcServer {
   /**
    * Each call counts as rejected until it has an identity. So many concurrent calls need a connection that has had one.
    */
-  #noteRefusal(connection: Connection): void {
-    connection.refusals += 1
-    if (connection.refusals > refusalsMax + (connection.isKnown ? callsMax.known : 0))
+  #noteRejection(connection: Connection): void {
+    connection.rejections += 1
+    if (connection.rejections > rejectionsMax + (connection.isKnown ? callsMax.known : 0))
       connection.session.close()
   }
 

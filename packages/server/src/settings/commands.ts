@@ -3,7 +3,7 @@
 import { describeSource, type Setting } from '@quorate/client'
 import { type Nodes, type Request, resultOf } from '@quorate/client/base'
 import type { Shell } from '../access/commands.ts'
-import { type Command, ProgramError, plain, table, UsageError } from '../command-line/index.ts'
+import { CliError, type Command, plain, table, UsageError } from '../command-line/index.ts'
 
 const notes = `
 A setting of the group changes on all nodes immediately, and survives restarts. A setting of one node changes on the
@@ -12,8 +12,8 @@ node that responds, until its Corosync restarts: choose the node with --url, and
 const nameHelp = 'name of the setting, as in "config ls"'
 const staleHelp = 'show what the node last knew, even if it has no majority'
 
-export function configCommands(program: Command, shell: Shell): void {
-  const group = program
+export function configCommands(cli: Command, shell: Shell): void {
+  const group = cli
     .command('config')
     .description('show and change the settings of the group and its nodes')
     .addHelpText('after', notes)
@@ -28,12 +28,12 @@ export function configCommands(program: Command, shell: Shell): void {
     .action((prefix, { changed, stale, json }, self) =>
       shell.withNodes(self, async (nodes) => {
         const fitting = await listSettings(nodes, prefix, stale)
-        if (fitting.length === 0) throw new ProgramError(3, `No setting starts with '${prefix}'`)
+        if (fitting.length === 0) throw new CliError(3, `No setting starts with '${prefix}'`)
         const shown = fitting.filter(
-          ({ source, refusal }) => !changed || source !== 'default' || refusal !== null,
+          ({ source, rejection }) => !changed || source !== 'default' || rejection !== null,
         )
         await shell.out(json ? JSON.stringify(shown) : formatSettings(shown))
-        if (!json) for (const setting of shown) warnOfRefusal(setting)
+        if (!json) for (const setting of shown) warnOfRejection(setting)
       }),
     )
 
@@ -47,7 +47,7 @@ export function configCommands(program: Command, shell: Shell): void {
       shell.withNodes(self, async (nodes) => {
         const setting = await askSetting(nodes, name, { method: 'GET' }, stale)
         await shell.out(json ? JSON.stringify(setting) : `${setting.value ?? ''}`)
-        if (!json) warnOfRefusal(setting)
+        if (!json) warnOfRejection(setting)
       }),
     )
 
@@ -80,8 +80,8 @@ export function configCommands(program: Command, shell: Shell): void {
 
   for (const each of group.commands) shell.addConnectionOptions(each)
 
-  function warnOfRefusal({ refusal }: Setting): void {
-    if (refusal !== null) shell.problem(plain(`This node rejects a value in its map. ${refusal}`))
+  function warnOfRejection({ rejection }: Setting): void {
+    if (rejection !== null) shell.problem(plain(`This node rejects a value in its map. ${rejection}`))
   }
 }
 

@@ -13,7 +13,7 @@ export function* findDifferentSettings(nodes: readonly NodeReport[]): Iterable<F
     yield {
       code: 'settings-differ',
       message: `The setting ${name} differs: ${values.join(', ')}`,
-      remedy: 'Give it the same value in corosync.conf of all hosts, and run "corosync-cfgtool -R"',
+      hint: 'Give it the same value in corosync.conf of all hosts, and run "corosync-cfgtool -R"',
       subject: { kind: 'settings', name },
     }
   }

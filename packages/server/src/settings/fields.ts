@@ -27,18 +27,18 @@ const types: readonly unknown[] = ['integer', 'number', 'boolean', 'string'] sat
  */
 export function listFields(prefix: string, schema: z.ZodObject, scope: Setting['scope']): Map<string, Field> {
   const fields = Object.entries(schema.shape).map(([name, property]: [string, z.ZodType]) => {
-    const refuse = (problem: string): never => {
+    const fail = (problem: string): never => {
       throw new TypeError(`The setting '${prefix}${name}' ${problem}`)
     }
-    if (!/^[A-Za-z]\w*$/.test(name)) refuse('must have a name of letters, digits and underscores')
+    if (!/^[A-Za-z]\w*$/.test(name)) fail('must have a name of letters, digits and underscores')
     const { data: initial } = property.safeParse(undefined)
-    if (initial === undefined) refuse('needs a default, as in z.int().default(5)')
+    if (initial === undefined) fail('needs a default, as in z.int().default(5)')
     const inner = property instanceof z.ZodDefault ? property.unwrap() : property
     const isRecord = inner instanceof z.ZodRecord && scope === 'node'
     const single = isRecord ? inner.valueType : property
     const { type, description } = z.toJSONSchema(single, { unrepresentable: 'any' })
     if (!types.includes(type))
-      refuse('must be a number, a boolean or a string. Only a setting of one node can be a record of these')
+      fail('must be a number, a boolean or a string. Only a setting of one node can be a record of these')
     const field: Field = {
       description: property.description ?? description ?? '',
       type: type as Field['type'],

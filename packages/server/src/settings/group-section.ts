@@ -9,7 +9,7 @@ import type { z } from 'zod'
 import { writeAudit } from '../access/audit.ts'
 import { type Field, findConflict, formatValue, listFields, readSetting, type Values } from './fields.ts'
 import type { KeyFollower } from './local-map.ts'
-import { recordChange, refuseValue, type Section, type SettingsHost } from './section.ts'
+import { recordChange, rejectValue, type Section, type SettingsHost } from './section.ts'
 
 /** The place in the replicated state that has the values. */
 export interface GroupValues {
@@ -34,7 +34,7 @@ interface Note extends NonNullable<Setting['change']>, Pick<Setting, 'source'> {
 type Changes = ReadonlyMap<string, SettingValue | undefined>
 
 /** A value in the map that is not used. It stays there until somebody changes the setting. */
-interface Refusal extends ConfigProblem {
+interface RejectedValue extends ConfigProblem {
   /** The setting's note at the time of the rejection. */
   readonly note: Note | undefined
 }
@@ -52,7 +52,7 @@ export class GroupSection implements Section, KeyFollower {
   readonly #findMisspelt: ReturnType<typeof spellChecker>
   readonly #closing = new AbortController()
   readonly #ends: readonly (() => void)[]
-  readonly #refusals = new Map<string, Refusal>()
+  readonly #rejections = new Map<string, RejectedValue>()
   /** Changes of the map that the group has not responded to yet, oldest first. */
   readonly #inFlight = new Set<Changes>()
   /** Settles when all changes of the map so far have been passed on. */
@@ -92,14 +92,14 @@ export class GroupSection implements Section, KeyFollower {
     const misspelt = [...this.#findMisspelt(properties.map((key) => this.#toProperty(key)))].map(
       ([property, reason]) => ({ key: this.#toKey(property), value: map.get(this.#toKey(property)), reason }),
     )
-    return [...this.#refusals.values(), ...misspelt]
+    return [...this.#rejections.values(), ...misspelt]
   }
 
-  list(): Omit<Setting, 'refusal'>[] {
+  list(): Omit<Setting, 'rejection'>[] {
     return [...this.#fields.keys()].map((property) => this.#show(property))
   }
 
-  find(name: string): Omit<Setting, 'refusal'> | undefined {
+  find(name: string): Omit<Setting, 'rejection'> | undefined {
     const property = name.slice(this.#prefix.length)
     return name.startsWith(this.#prefix) && this.#fields.has(property) ? this.#show(property) : undefined
   }
@@ -107,15 +107,15 @@ export class GroupSection implements Section, KeyFollower {
   async change(name: string, given: SettingValue | undefined, by: string): Promise<void> {
     const property = name.slice(this.#prefix.length)
     const { value, reason } = this.#read(property, given)
-    if (reason !== undefined) throw refuseValue(name, given, reason)
+    if (reason !== undefined) throw rejectValue(name, given, reason)
     const conflict = findConflict(this.#schema, { ...(await this.#readGroup()), [property]: value })
-    if (conflict !== null) throw refuseValue(name, given, conflict)
+    if (conflict !== null) throw rejectValue(name, given, conflict)
     await this.#commit({ [property]: value }, () => (given === undefined ? 'default' : 'command'), by)
   }
 
   started(): void {
     const isComparing = this.#atStart !== null
-    this.#refusals.clear()
+    this.#rejections.clear()
     this.#atStart = this.#readMap(this.keys.filter((key) => this.#host.map.get(key) !== undefined))
     if (!isComparing) void this.#compareStart()
   }
@@ -200,13 +200,13 @@ export class GroupSection implements Section, KeyFollower {
     for (const [property, given] of changes) {
       const { value, reason } = this.#read(property, given)
       if (reason === undefined) valid[property] = value
-      else this.#refuse(property, given, reason)
+      else this.#reject(property, given, reason)
     }
     const properties = Object.keys(valid)
     if (properties.length === 0) return
     const conflict = findConflict(this.#schema, { ...group, ...valid })
     if (conflict !== null) {
-      for (const property of properties) this.#refuse(property, changes.get(property), conflict)
+      for (const property of properties) this.#reject(property, changes.get(property), conflict)
       return
     }
     await this.#commit(valid, (property) => (changes.get(property) === undefined ? 'default' : source), null)
@@ -235,21 +235,21 @@ export class GroupSection implements Section, KeyFollower {
     })
     await Promise.all(noting).catch((cause) => {
       const message = `The value has changed, but its origin could not be recorded: ${cause.message}`
-      throw new QuorateError('Deadline', message, { outcome: 'unknown', cause })
+      throw new QuorateError('DeadlineExceeded', message, { outcome: 'unknown', cause })
     })
   }
 
-  #refuse(property: string, value: SettingValue | undefined, reason: string): void {
+  #reject(property: string, value: SettingValue | undefined, reason: string): void {
     // A deleted key needs no correction: the write-back restores it.
     if (value !== undefined)
-      this.#refusals.set(property, {
+      this.#rejections.set(property, {
         key: this.#toKey(property),
         value,
         reason,
         note: this.#findNote(property),
       })
     const name = this.#prefix + property
-    this.#host.record('warn', refuseValue(name, value, reason).message, { name, refused: value ?? null })
+    this.#host.record('warn', rejectValue(name, value, reason).message, { name, rejected: value ?? null })
   }
 
   #drop(changes: Changes, error: unknown): void {
@@ -258,7 +258,7 @@ export class GroupSection implements Section, KeyFollower {
     for (const [property, value] of changes) {
       const name = this.#prefix + property
       const change = `The change of ${name} to ${value === undefined ? 'its default' : formatValue(value)}`
-      if (error instanceof Rejection) this.#refuse(property, value, reason)
+      if (error instanceof Rejection) this.#reject(property, value, reason)
       else if (error instanceof QuorateError && error.outcome === 'unknown')
         this.#host.record(
           'warn',
@@ -300,13 +300,13 @@ export class GroupSection implements Section, KeyFollower {
   }
 
   #writeBack(): void {
-    for (const [property, { key, value, note }] of this.#refusals)
+    for (const [property, { key, value, note }] of this.#rejections)
       if (this.#host.map.get(key) !== value || this.#findNote(property) !== note)
-        this.#refusals.delete(property)
+        this.#rejections.delete(property)
     const find = (key: string): SettingValue | undefined => {
       const property = this.#toProperty(key)
       const isOpen = this.#atStart !== null || [...this.#inFlight].some((changes) => changes.has(property))
-      return isOpen || this.#refusals.has(property) ? undefined : this.#known?.[property]
+      return isOpen || this.#rejections.has(property) ? undefined : this.#known?.[property]
     }
     this.#host.map.writeBack(this.keys, find).catch((error) => {
       // The node starts over when the daemon is back.
@@ -319,11 +319,11 @@ export class GroupSection implements Section, KeyFollower {
     })
   }
 
-  #show(property: string): Omit<Setting, 'refusal'> {
+  #show(property: string): Omit<Setting, 'rejection'> {
     const { description, type, default: initial } = this.#fields.get(property) as Field
     const last = this.#findNote(property)
     const value = (this.#isOtherVersion ? last?.value : this.#values.peek()[property]) ?? null
-    // A application can also change the value by submitting the machine's command itself.
+    // An application can also change the value by submitting the machine's command itself.
     const note = last?.value === value ? last : undefined
     return {
       name: this.#prefix + property,

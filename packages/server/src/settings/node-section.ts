@@ -6,7 +6,7 @@ import type { ConfigProblem } from '@quorate/cmap-config'
 import type { z } from 'zod'
 import { RequestError } from '../http/failures.ts'
 import { type Field, listFields, readSetting, type Values } from './fields.ts'
-import { recordChange, refuseValue, type Section, type SettingsHost } from './section.ts'
+import { recordChange, rejectValue, type Section, type SettingsHost } from './section.ts'
 
 /** The code that follows the map, and applies its values. */
 export interface NodeValues {
@@ -47,7 +47,7 @@ export class NodeSection implements Section {
     return this.#values.problems()
   }
 
-  list(): Omit<Setting, 'refusal'>[] {
+  list(): Omit<Setting, 'rejection'>[] {
     const values = this.#values.read()
     return [...this.#fields].flatMap(([property, { isRecord }]) => {
       const entries = isRecord ? [anyEntry, ...Object.keys(values[property] as Values)] : [undefined]
@@ -55,7 +55,7 @@ export class NodeSection implements Section {
     })
   }
 
-  find(name: string): Omit<Setting, 'refusal'> | undefined {
+  find(name: string): Omit<Setting, 'rejection'> | undefined {
     const [property = '', entry, ...deeper] = name.slice(this.#prefix.length).split('.')
     const isKnown =
       name.startsWith(this.#prefix) && this.#fields.get(property)?.isRecord === (entry !== undefined)
@@ -73,14 +73,14 @@ export class NodeSection implements Section {
     }
     const field = this.#fields.get(property) as Field
     const { value, reason = null } = given === undefined ? {} : readSetting(property, field, given)
-    const refusal = reason ?? (entry === undefined ? this.#values.findConflict(property, value) : null)
-    if (refusal !== null) throw refuseValue(name, given, refusal)
+    const rejection = reason ?? (entry === undefined ? this.#values.findConflict(property, value) : null)
+    if (rejection !== null) throw rejectValue(name, given, rejection)
     await map.write(map.prefix + name, value)
     // `liveConfig` evaluates a change in microtasks.
     await nextTurn()
   }
 
-  #show(property: string, entry: string | undefined): Omit<Setting, 'refusal'> {
+  #show(property: string, entry: string | undefined): Omit<Setting, 'rejection'> {
     const { map, replica } = this.#host
     const { description, type, default: initial } = this.#fields.get(property) as Field
     const name = `${this.#prefix}${property}${entry === undefined ? '' : `.${entry}`}`

@@ -16,7 +16,7 @@ const setting = z
     name: z
       .string()
       .describe(
-        'Such as `locks.ttlMaxMs`. A name that ends with `.*` stands for settings whose names the operator chooses',
+        'Such as `locks.ttlMsMax`. A name that ends with `.*` stands for settings whose names the operator chooses',
       ),
     key: z.string().describe("Key in Corosync's map"),
     description: z.string(),
@@ -47,7 +47,7 @@ const setting = z
       })
       .nullable()
       .describe('The last change of a setting of the group; `null` if none is known'),
-    refusal: z
+    rejection: z
       .string()
       .nullable()
       .describe("Why the value in this node's map is not used; `null` if no value is rejected"),

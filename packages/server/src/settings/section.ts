@@ -22,9 +22,9 @@ export interface SettingsHost {
 /** The settings of one schema. Their names are the keys of the map without the service's prefix. */
 export interface Section {
   /** Returns all settings, as far as this node knows them. */
-  list(): Omit<Setting, 'refusal'>[]
+  list(): Omit<Setting, 'rejection'>[]
   /** Returns a setting; `undefined` if the section has none of this name. */
-  find(name: string): Omit<Setting, 'refusal'> | undefined
+  find(name: string): Omit<Setting, 'rejection'> | undefined
   /** Keys of the map whose values are not used, including misspelt ones. */
   readonly problems: readonly ConfigProblem[]
   /**
@@ -38,7 +38,7 @@ export interface Section {
   close(): unknown
 }
 
-export const refuseValue = (name: string, value: SettingValue | undefined, reason: string): RequestError =>
+export const rejectValue = (name: string, value: SettingValue | undefined, reason: string): RequestError =>
   new RequestError(
     400,
     'bad-request',

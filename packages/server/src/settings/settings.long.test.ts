@@ -96,8 +96,8 @@ class Group {
 
   async ask(nodeid: number, method: 'GET' | 'PUT' | 'DELETE', name: string, value?: unknown) {
     const request = { method, url: `/settings/${name}`, ...(value !== undefined && { payload: { value } }) }
-    const answer = await this.node(nodeid).app.inject(request)
-    return { status: answer.statusCode, ...answer.json<Setting & { error?: { message: string } }>() }
+    const response = await this.node(nodeid).app.inject(request)
+    return { status: response.statusCode, ...response.json<Setting & { error?: { message: string } }>() }
   }
 
   /** Waits until these nodes have the values in their states, and have written them into their maps. */
@@ -137,7 +137,7 @@ test('a new group takes the values of the file, and each node writes all values 
     node: null,
     value: 5,
     source: 'file',
-    refusal: null,
+    rejection: null,
   })
   is(change?.by, null)
 })
@@ -247,7 +247,7 @@ test('a change without a majority is reported and dropped, but settings of the n
 test('a refused value stays in the map with its reason, until the setting is changed on any node', async () => {
   await using group = await Group.open()
   await group.holds({ low: 1 })
-  const refusal = (name: string): string | null => group.node(2).service.settings.get(name).refusal
+  const rejection = (name: string): string | null => group.node(2).service.settings.get(name).rejection
   group.map(2).change({ 'q.low': 500 })
   group.map(2).change({ 'q.isOpen': 'maybe', 'q.isOpem': 'yes', 'q.limits.openBytesMax': 2 ** 30 })
   await group.logs(/^2: low cannot be 500: low must be at most high/)
@@ -256,17 +256,17 @@ test('a refused value stays in the map with its reason, until the setting is cha
   await group.logs(/^2: .*q\.limits\.openBytesMax .*queuedBytesMax must be at least/)
   const problems = (): string[] =>
     group.node(1).service.status.problems.map(({ code, node }) => `${code} ${node}`)
-  await until(() => problems().includes('setting-refused 2'))
-  match(`${refusal('low')}`, /^q\.low is 500: low must be/)
+  await until(() => problems().includes('setting-rejected 2'))
+  match(`${rejection('low')}`, /^q\.low is 500: low must be/)
   await group.ask(1, 'DELETE', 'low')
   await group.holds({ low: 1 })
-  is(refusal('low'), null)
-  is.not(refusal('isOpen'), null)
+  is(rejection('low'), null)
+  is.not(rejection('isOpen'), null)
   group.map(2).change({ 'q.isOpen': 'yes' })
   await group.holds({ isOpen: true })
-  is(refusal('isOpen'), null)
+  is(rejection('isOpen'), null)
   group.map(2).change({ 'q.isOpem': undefined, 'q.limits.openBytesMax': undefined })
-  await until(() => !problems().includes('setting-refused 2'))
+  await until(() => !problems().includes('setting-rejected 2'))
 })
 
 test('requests change the settings of one node, and bad ones change nothing', async () => {
@@ -293,9 +293,9 @@ test('requests change the settings of one node, and bad ones change nothing', as
     ['tags.*', 'ssd', 400, /Replace the end/],
     ['tags.0', 'ssd', 400, /Replace the end/],
   ] as const) {
-    const answer = await group.ask(2, 'PUT', name, given)
-    is(answer.status, status, name)
-    match(`${answer.error?.message}`, message)
+    const response = await group.ask(2, 'PUT', name, given)
+    is(response.status, status, name)
+    match(`${response.error?.message}`, message)
   }
   equal(group.node(2).replica.state.changes, [])
   not.match(group.lines.join('\n'), /rejected/)

@@ -51,10 +51,10 @@ export class Settings {
         ? `Run "quorate config set ${name} VALUE" or "quorate config unset ${name}"`
         : `Run "corosync-cmapctl -d ${key}"`
       return {
-        code: 'setting-refused',
+        code: 'setting-rejected',
         subject: { kind: 'settings', name },
         message: `A value in Corosync's map is not used: ${describeProblems([problem])}`,
-        remedy: `${command} on this node. If corosync.conf has the value, correct it there, too`,
+        hint: `${command} on this node. If corosync.conf has the value, correct it there, too`,
       }
     })
   }
@@ -67,7 +67,7 @@ export class Settings {
     const { map } = this.#host
     // This explains a faulty schema better than `liveConfig` would.
     const fields = listFields(prefix, schema, 'node')
-    const invalid = (): void => this.#recordRefusals()
+    const invalid = (): void => this.#recordRejections()
     const config = await liveConfig({
       map: withUnits(map.source, (key) => isNumber(fields.get(key.slice(map.prefix.length + prefix.length)))),
       prefix: map.prefix + prefix,
@@ -89,7 +89,7 @@ export class Settings {
   async addForReplica(): Promise<void> {
     const { replica, map } = this.#host
     const opened = replica.bounds
-    const warning = (): void => this.#recordRefusals()
+    const warning = (): void => this.#recordRejections()
     const tuning = await tuneReplica(replica, withUnits(map.source), { prefix: map.prefix, warning })
     this.#configs.push(tuning)
     for (const kind of ['limits', 'timeouts'] as const) {
@@ -144,7 +144,7 @@ export class Settings {
   /** Starts to exchange the group's settings with the map. Call it after all of them have been declared. */
   start(): void {
     this.#hasStarted = true
-    const check = (): void => this.#recordRefusals()
+    const check = (): void => this.#recordRejections()
     this.#host.map.follow([...this.#groupSections, { keys: [], started: check, changed: check }])
   }
 
@@ -153,7 +153,7 @@ export class Settings {
     const problems = this.#problems
     return this.#sections
       .flatMap((section) => section.list())
-      .map((setting) => addRefusal(setting, problems))
+      .map((setting) => addRejection(setting, problems))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
@@ -166,7 +166,7 @@ export class Settings {
 
   /** @throws {RequestError} `not-found` */
   get(name: string): Setting {
-    return addRefusal(this.#findSection(name).find(name) as Setting, this.#problems)
+    return addRejection(this.#findSection(name).find(name) as Setting, this.#problems)
   }
 
   /**
@@ -212,7 +212,7 @@ export class Settings {
   }
 
   /** Records the problems that are new. A section of the group records the rejections of its keys. */
-  #recordRefusals(): void {
+  #recordRejections(): void {
     if (!this.#hasStarted) return
     const groupKeys = this.#groupSections.flatMap(({ keys }) => keys)
     const before = this.#recorded
@@ -229,7 +229,7 @@ export class Settings {
   }
 }
 
-function addRefusal(setting: Omit<Setting, 'refusal'>, problems: readonly ConfigProblem[]): Setting {
+function addRejection(setting: Omit<Setting, 'rejection'>, problems: readonly ConfigProblem[]): Setting {
   const problem = problems.find(({ key }) => key === setting.key)
-  return { ...setting, refusal: problem === undefined ? null : describeProblems([problem]) }
+  return { ...setting, rejection: problem === undefined ? null : describeProblems([problem]) }
 }

@@ -3,11 +3,11 @@
 import type { NodeReport, Status } from '@quorate/client'
 import { askMajority, type Nodes, resultOf } from '@quorate/client/base'
 import type { Shell } from '../access/commands.ts'
-import { type Command, ProgramError, plain, table } from '../command-line/index.ts'
+import { CliError, type Command, plain, table } from '../command-line/index.ts'
 
-export function statusCommand(program: Command, shell: Shell): void {
+export function statusCommand(cli: Command, shell: Shell): void {
   showStatus(
-    program.command('status').description('show whether the group works, its load, and what needs attention'),
+    cli.command('status').description('show whether the group works, its load, and what needs attention'),
     shell,
     loadText,
   )
@@ -21,7 +21,7 @@ export function showStatus(command: Command, shell: Shell, textOf: (status: Stat
         const status = await askAll(nodes, shell)
         const parts = [standingText(status), textOf(status), ...problemsText(status)]
         await shell.out(json ? JSON.stringify(status) : parts.join('\n\n'))
-        if (!status.standing.ok) throw new ProgramError(1)
+        if (!status.standing.ok) throw new CliError(1)
       }),
     ),
   )
@@ -61,7 +61,7 @@ const standingText = ({ standing, group, node }: Status): string =>
 /** Lists the problems, unless the first line has said everything. */
 function problemsText({ problems }: Status): string[] {
   if (problems.length <= (problems[0]?.isCritical ? 1 : 0)) return []
-  const items = problems.map(({ message, remedy }) => `- ${plain(message)}.\n  ${plain(remedy)}.`)
+  const items = problems.map(({ message, hint }) => `- ${plain(message)}.\n  ${plain(hint)}.`)
   return [['Problems:', ...items].join('\n')]
 }
 

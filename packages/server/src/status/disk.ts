@@ -33,7 +33,7 @@ async function checkDisk(path: string): Promise<FoundProblem[]> {
     if (bavail >= freeShareMin * blocks || bavail * bsize >= freeBytesEnough) return []
     const message = `The disk of ${path} has only ${formatBytes(bavail * bsize)} of ${formatBytes(blocks * bsize)} free`
     return [
-      { code: 'disk-nearly-full', message, remedy: 'Free some space. The node stops when the disk is full' },
+      { code: 'disk-nearly-full', message, hint: 'Free some space. The node stops when the disk is full' },
     ]
   } catch (error) {
     const message = `The disk of ${path} cannot be checked: ${(error as Error).message}`
@@ -41,7 +41,7 @@ async function checkDisk(path: string): Promise<FoundProblem[]> {
       {
         code: 'disk-unreadable',
         message,
-        remedy: 'Check that the folder exists, and see the log of the kernel',
+        hint: 'Check that the folder exists, and see the log of the kernel',
       },
     ]
   }

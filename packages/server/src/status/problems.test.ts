@@ -10,7 +10,7 @@ import { Timeline } from './timeline.ts'
 const failing = (name: string): FoundProblem => ({
   code: 'failing',
   message: `${name} fails`,
-  remedy: 'Fix it',
+  hint: 'Fix it',
   subject: { kind: 'jobs', name },
 })
 
@@ -57,7 +57,7 @@ test('many problems are counted, and a check that throws hides no others', () =>
   const many = () => Array.from({ length: 25 }, (_, place) => failing(`${place}`))
   const found = watch(
     fail(new Error('a bug')),
-    fail(new QuorateError('Refused', 'Other version')),
+    fail(new QuorateError('Rejected', 'Other version')),
     many,
   ).check()
   is(found.length, 12)

@@ -37,12 +37,12 @@ export function checkQuota(
   title: string,
   bytes: number,
   bytesMax: number,
-  remedy: string,
+  hint: string,
 ): FoundProblem[] {
   if (bytes < 0.9 * bytesMax) return []
   const state = bytes < bytesMax ? 'nearly full' : 'full'
   const message = `${title} is ${state}, with ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
-  return [{ code: `${kind}-${state.replace(' ', '-')}`, message, remedy }]
+  return [{ code: `${kind}-${state.replace(' ', '-')}`, message, hint }]
 }
 
 const listedMax = 10
@@ -130,18 +130,18 @@ function collect(find: FindProblems): FoundProblem[] {
   try {
     const all: FoundProblem[] = []
     for (const each of find()) {
-      all.push({ ...each, message: shorten(each.message), remedy: shorten(each.remedy) })
+      all.push({ ...each, message: shorten(each.message), hint: shorten(each.hint) })
       if (all.length === listedMax + countedMax) break
     }
     const [next, ...more] = all.splice(listedMax)
     if (next === undefined) return all
     const count = more.length + 1
     const message = `${count === countedMax ? 'At least ' : ''}${count} more problems of this kind are not listed`
-    return [...all, { code: next.code, message, remedy: 'Fix the listed ones first' }]
+    return [...all, { code: next.code, message, hint: 'Fix the listed ones first' }]
   } catch (error) {
     // During an upgrade, the state does not have the version that the service expects.
     if (error instanceof QuorateError) return []
     const message = shorten(`A check for problems has failed: ${error}`)
-    return [{ code: 'check-failed', message, remedy: 'Look for a bug in the function given to addProblems' }]
+    return [{ code: 'check-failed', message, hint: 'Look for a bug in the function given to addProblems' }]
   }
 }

@@ -60,7 +60,7 @@ export class Reports {
   #channel: Channel | null = null
   #view: View | null = null
   /** When this node sent its first report since Corosync last delivered anything; `null` if it has sent none. */
-  #unansweredMs: number | null = null
+  #pendingMs: number | null = null
   /** The last event that the channel has not accepted yet. */
   #unshared: NewEvent | null = null
 
@@ -88,7 +88,7 @@ export class Reports {
    * of this process before that report does not count, because Corosync had nothing to deliver.
    */
   get quietMs(): number {
-    return this.#unansweredMs === null ? 0 : performance.now() - this.#unansweredMs + intervalMs
+    return this.#pendingMs === null ? 0 : performance.now() - this.#pendingMs + intervalMs
   }
 
   /** URLs of the nodes that have reported. */
@@ -99,7 +99,7 @@ export class Reports {
   /** Sends the report of this node. If the queue is full, the report is dropped, because the next one follows soon. */
   send(): void {
     if (this.#channel === null) return
-    this.#unansweredMs ??= performance.now()
+    this.#pendingMs ??= performance.now()
     if (this.#unshared !== null) this.share(this.#unshared)
     this.#channel.send(encode(this.#present()))
   }
@@ -145,7 +145,7 @@ export class Reports {
   }
 
   readonly #event = (event: TransportEvent): void => {
-    this.#unansweredMs = null
+    this.#pendingMs = null
     if (event.type === 'message') this.#receive(event)
     else if (event.type === 'down') this.#view = null
     else if (event.type === 'view') {

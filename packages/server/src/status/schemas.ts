@@ -14,7 +14,7 @@ const problem = z
   .object({
     code: z.string().describe('Kind of the problem, for applications, such as `job-failing`'),
     message: z.string().describe('The cause, without a full stop at the end'),
-    remedy: z.string().describe('The action that fixes the problem, without a full stop at the end'),
+    hint: z.string().describe('The action that fixes the problem, without a full stop at the end'),
     node: z.int().nullable().describe('The node that has the problem; `null` if it concerns the whole group'),
     subject: z
       .object({ kind: z.string(), name: z.string() })

@@ -47,7 +47,7 @@ const nodeOf = (node: number, changes: Partial<NodeReport> = {}): NodeReport => 
 const trouble = {
   code: 'diverged',
   message: 'It differs',
-  remedy: 'Look for a bug',
+  hint: 'Look for a bug',
   node: 2,
   isCritical: true,
 }

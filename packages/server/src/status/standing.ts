@@ -23,8 +23,8 @@ const formatSeconds = (ms: number): string => `${Math.max(1, Math.round(ms / 100
  */
 export function* findNodeProblems(status: ReplicaStatus, appliedBefore: number): Iterable<Problem> {
   const { self, stored, primary, ended, divergences, slowConsumers, hasWrongClock } = status
-  const own = (code: string, message: string, remedy: string): Problem =>
-    critical(self.nodeid, { code, message, remedy })
+  const own = (code: string, message: string, hint: string): Problem =>
+    critical(self.nodeid, { code, message, hint })
   if (ended === null && stored !== null && stored.last < appliedBefore)
     yield own(
       'slow-disk',
@@ -45,9 +45,9 @@ export function* findNodeProblems(status: ReplicaStatus, appliedBefore: number):
       'Look for a bug in the application, and restart the service',
     )
   if (!hasWrongClock) return
-  const remedy = 'Synchronize it with NTP. If it is right, correct the clocks of the other hosts'
+  const hint = 'Synchronize it with NTP. If it is right, correct the clocks of the other hosts'
   yield {
-    ...own('wrong-clock', "The clock of this host differs from the group's time by a minute or more", remedy),
+    ...own('wrong-clock', "The clock of this host differs from the group's time by a minute or more", hint),
     isCritical: false,
   }
 }
@@ -74,9 +74,9 @@ export class BlockedNodes {
       .map(([node]) => node)
     if (blocked.length === 0) return []
     const message = `The direct channel does not reach node ${blocked.join(' or ')}, so reads and state transfers may be slower`
-    const remedy =
+    const hint =
       'Allow the TCP port of --direct-port (5405 for "quorate serve") between the hosts. If a log says that the port is in use, free it and restart that service'
-    return [{ code: 'direct-blocked', message, remedy }]
+    return [{ code: 'direct-blocked', message, hint }]
   }
 }
 
@@ -140,23 +140,23 @@ function describeStall(quietMs: number, failureDetectionMs: number): Problem {
   return critical(null, {
     code: 'ring-stalled',
     message: `Corosync has delivered nothing for ${formatSeconds(quietMs)}, so a host has probably died or was cut off`,
-    remedy: `Wait until Corosync has excluded it${limit}. If this lasts, run "corosync-cfgtool -s"`,
+    hint: `Wait until Corosync has excluded it${limit}. If this lasts, run "corosync-cfgtool -s"`,
   })
 }
 
 function describeSilence({ node, heardMs }: NodeReport, ring: readonly number[]): Problem {
   const since = heardMs === null ? 'has not reported yet' : `has not reported for ${formatSeconds(heardMs)}`
-  const remedy = ring.includes(node)
+  const hint = ring.includes(node)
     ? 'Corosync runs there, so start or restart the service'
     : 'Start the node and its Corosync, or restore the network to it'
-  return critical(node, { code: 'silent', message: `Node ${node} ${since}`, remedy })
+  return critical(node, { code: 'silent', message: `Node ${node} ${since}`, hint })
 }
 
 const describeLag = ({ node }: NodeReport): Problem =>
   critical(node, {
     code: 'lagging',
     message: `Node ${node} lags by more than ${lagText}`,
-    remedy: 'Check its CPU and its network',
+    hint: 'Check its CPU and its network',
   })
 
 function findDifferentLists(heard: readonly NodeReport[]): Problem[] {
@@ -165,12 +165,12 @@ function findDifferentLists(heard: readonly NodeReport[]): Problem[] {
   if (first === undefined || differing === undefined) return []
   const describe = ({ node, nodeList }: NodeReport): string => `node ${node} lists ${nodeList?.join(', ')}`
   const message = `The node lists differ: ${describe(first)}, and ${describe(differing)}`
-  const remedy = 'Make corosync.conf equal on all hosts, and run "corosync-cfgtool -R"'
-  return [critical(null, { code: 'node-lists', message, remedy })]
+  const hint = 'Make corosync.conf equal on all hosts, and run "corosync-cfgtool -R"'
+  return [critical(null, { code: 'node-lists', message, hint })]
 }
 
 const allDrained = critical(null, {
   code: 'drained',
   message: 'All nodes are drained, so no work is done',
-  remedy: 'Run "quorate node resume NODE"',
+  hint: 'Run "quorate node resume NODE"',
 })

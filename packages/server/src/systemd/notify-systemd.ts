@@ -201,8 +201,8 @@ function senderTo(socket: string): Send {
     } catch (error) {
       if (isFailing) return
       isFailing = true
-      const remedy = 'If this process does not belong to a unit with Type=notify, unset NOTIFY_SOCKET'
-      const message = `Messages to systemd fail: ${(error as Error).message}. ${remedy}`
+      const hint = 'If this process does not belong to a unit with Type=notify, unset NOTIFY_SOCKET'
+      const message = `Messages to systemd fail: ${(error as Error).message}. ${hint}`
       process.emitWarning(message, { code: 'QUORATE_SYSTEMD' })
     }
   }

@@ -7,10 +7,10 @@ import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { certifyClient, certifyNode, createAuthority } from './certificates.ts'
+import { certifyClient, certifyNode, createCa } from './certificates.ts'
 import { listNames } from './names.ts'
 
-const authority = await createAuthority()
+const issuer = await createCa()
 const names = listNames([
   'Node1.Example.',
   'bücher.example',
@@ -21,13 +21,13 @@ const names = listNames([
   '::',
   '',
 ])
-const node = (await certifyNode(authority, 1, names)).cert
+const node = (await certifyNode(issuer, 1, names)).cert
 const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-const client = await certifyClient(authority, 'ann_b@example', publicKey, null)
+const client = await certifyClient(issuer, 'ann_b@example', publicKey, null)
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-certificates-'))
 const ca = join(folder, 'ca.pem')
-writeFileSync(ca, authority.cert)
+writeFileSync(ca, issuer.cert)
 test.after(() => rmSync(folder, { recursive: true }))
 
 function isValid(cert: string, ...options: string[]): boolean {
@@ -60,7 +60,7 @@ test('certificates are valid for clients whose clock is wrong', async () => {
   const at = (days: number): string[] => ['-attime', `${Math.round(Date.now() / 1_000 + days * 86_400)}`]
   const days = [-2, -0.9, 89, 91, 36_500]
   const validDays = (cert: string): number[] => days.filter((day) => isValid(cert, ...at(day)))
-  const expiring = await certifyClient(authority, 'ann', publicKey, Date.now() + 86_400_000)
+  const expiring = await certifyClient(issuer, 'ann', publicKey, Date.now() + 86_400_000)
   equal([validDays(node), validDays(client), validDays(expiring)], [[-0.9, 89], days, [-2, -0.9]])
 })
 

@@ -32,7 +32,7 @@ const dayMs = 86_400_000
 
 /** A node's certificate is valid from a day before its creation, for clients whose clock is behind. */
 const skewMs = dayMs
-const nodeLifetimeMs = 90 * dayMs
+const nodeTtlMs = 90 * dayMs
 
 /** Start of a certificate that must be valid whatever the clock showed at its creation. */
 const always = new Date('2000-01-01T00:00:00Z')
@@ -43,7 +43,7 @@ const never = new Date('9999-12-31T23:59:59Z')
  * Creates a CA. It does not expire: that would lock out all clients one day, and would come years too late for
  * a key that has leaked.
  */
-export async function createAuthority(): Promise<Certified> {
+export async function createCa(): Promise<Certified> {
   const keys = await createKeys()
   const certificate = await X509CertificateGenerator.createSelfSigned({
     // Clients find a CA by its name, so each needs its own.
@@ -67,16 +67,16 @@ export async function createAuthority(): Promise<Certified> {
  * @param names IP addresses and host names
  */
 export async function certifyNode(
-  authority: Certified,
+  ca: Certified,
   nodeid: number,
   names: readonly string[],
 ): Promise<Certified> {
   const keys = await createKeys()
-  const cert = await issue(authority, {
+  const cert = await issue(ca, {
     name: `Quorate node ${nodeid}`,
     publicKey: await PublicKey.create(keys.publicKey),
     notBefore: new Date(Date.now() - skewMs),
-    notAfter: new Date(Date.now() + nodeLifetimeMs),
+    notAfter: new Date(Date.now() + nodeTtlMs),
     extensions: [
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth]),
       new SubjectAlternativeNameExtension(
@@ -93,12 +93,12 @@ export async function certifyNode(
  * @param expiresAtMs `null` if it does not expire
  */
 export function certifyClient(
-  authority: Certified,
+  ca: Certified,
   name: string,
   publicKey: KeyObject,
   expiresAtMs: number | null,
 ): Promise<string> {
-  return issue(authority, {
+  return issue(ca, {
     name,
     publicKey: new PublicKey(publicKey.export({ type: 'spki', format: 'pem' })),
     notBefore: always,
@@ -115,9 +115,9 @@ interface Subject {
   readonly extensions: readonly Extension[]
 }
 
-async function issue(authority: Certified, { name, extensions, ...subject }: Subject): Promise<string> {
-  const issuer = new X509Certificate(authority.cert)
-  const key = createPrivateKey(authority.key).export({ type: 'pkcs8', format: 'der' })
+async function issue(ca: Certified, { name, extensions, ...subject }: Subject): Promise<string> {
+  const issuer = new X509Certificate(ca.cert)
+  const key = createPrivateKey(ca.key).export({ type: 'pkcs8', format: 'der' })
   const certificate = await X509CertificateGenerator.create({
     ...subject,
     subject: [{ CN: [name] }],

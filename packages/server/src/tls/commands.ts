@@ -21,12 +21,10 @@ Writes NAME.crt and NAME.key. The key is made here, and is never sent. The certi
 expires, or until "token revoke" revokes it.`
 
 /** A node loads its library for certificates at the first use, which takes seconds on a busy host. */
-const answerMs = 30_000
+const responseTimeoutMs = 30_000
 
-export function tlsCommands(program: Command, shell: Shell): void {
-  const group = program
-    .command('tls')
-    .description('open the service to the network, with its own certificates')
+export function tlsCommands(cli: Command, shell: Shell): void {
+  const group = cli.command('tls').description('open the service to the network, with its own certificates')
 
   group
     .command('enable')
@@ -34,8 +32,10 @@ export function tlsCommands(program: Command, shell: Shell): void {
     .addHelpText('after', enableNotes)
     .action((_, self) =>
       shell.withNodes(self, async (nodes) => {
-        const enabled: Enabled = resultOf(await nodes.ask(() => ({ method: 'PUT', path: '/tls', answerMs })))
-        await shell.out(describeEnabled(enabled, program.name()))
+        const enabled: Enabled = resultOf(
+          await nodes.ask(() => ({ method: 'PUT', path: '/tls', responseTimeoutMs })),
+        )
+        await shell.out(describeEnabled(enabled, cli.name()))
       }),
     )
 
@@ -103,7 +103,9 @@ async function issue(nodes: Nodes, name: string, fields: object, out: string): P
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
   })
   const body = { publicKey, ...fields }
-  const { cert }: Issued = resultOf(await nodes.ask(() => ({ method: 'POST', path, body, answerMs })))
+  const { cert }: Issued = resultOf(
+    await nodes.ask(() => ({ method: 'POST', path, body, responseTimeoutMs })),
+  )
   await keyFile.write(privateKey)
   await certFile.write(cert)
 }

@@ -6,7 +6,7 @@ import type { Replica } from '@quorate/core'
 import type { FastifyBaseLogger } from 'fastify'
 import { isWildcard, urlOf } from '../http/listen.ts'
 import type { Port } from '../http/port.ts'
-import { findAuthority, loadCertificates } from './authority.ts'
+import { findCa, loadCertificates } from './ca.ts'
 import type { Certified } from './certificates.ts'
 import type { Tls, TlsPair } from './files.ts'
 import { listNames } from './names.ts'
@@ -96,7 +96,7 @@ export class Endpoint {
 
   /** Whether clients on other hosts must use TLS. */
   get isSecure(): boolean {
-    return this.hasOwnCertificate || findAuthority(this.#replica) !== undefined
+    return this.hasOwnCertificate || findCa(this.#replica) !== undefined
   }
 
   /** URL at which the node listens; `null` until it does. */
@@ -133,9 +133,9 @@ export class Endpoint {
   update(): Promise<void> {
     this.#updated = this.#updated.then(async () => {
       try {
-        const authority = findAuthority(this.#replica)
-        await this.#secure(authority)
-        await this.#move(this.#host ?? (authority && !this.#settings.insecure ? null : loopback))
+        const ca = findCa(this.#replica)
+        await this.#secure(ca)
+        await this.#move(this.#host ?? (ca && !this.#settings.insecure ? null : loopback))
         this.#problem = null
       } catch (error) {
         const problem = `This node cannot offer TLS to the network, and keeps trying: ${(error as Error).message}`
@@ -153,19 +153,19 @@ export class Endpoint {
     for (const end of this.#ends) end()
   }
 
-  async #secure(authority: Certified | undefined): Promise<void> {
-    const pair = this.#settings.tls?.pair ?? (authority === undefined ? null : await this.#certify(authority))
-    if (pair === this.#inUse.pair && authority?.cert === this.#inUse.ca) return
-    this.#port.secure(pair, authority?.cert)
-    this.#inUse = { pair, ca: authority?.cert }
+  async #secure(ca: Certified | undefined): Promise<void> {
+    const pair = this.#settings.tls?.pair ?? (ca === undefined ? null : await this.#certify(ca))
+    if (pair === this.#inUse.pair && ca?.cert === this.#inUse.ca) return
+    this.#port.secure(pair, ca?.cert)
+    this.#inUse = { pair, ca: ca?.cert }
   }
 
   /** Returns the node's certificate, which it first renews if necessary. Its key never leaves the process. */
-  async #certify(authority: Certified): Promise<Certified> {
+  async #certify(ca: Certified): Promise<Certified> {
     const { addresses = [], allowedHosts, advertise, log } = this.#settings
     const advertised = advertise && URL.canParse(advertise) ? [new URL(advertise).hostname] : []
     const names = listNames([...addresses, ...allowedHosts, ...advertised, this.#host ?? loopback])
-    const basis = [authority.cert, ...names].join()
+    const basis = [ca.cert, ...names].join()
     if (this.#issued?.basis === basis) {
       // The age is negative after the clock was set back.
       const ageMs = Date.now() - this.#issued.atMs
@@ -173,7 +173,7 @@ export class Endpoint {
     }
     const { certifyNode } = await loadCertificates()
     const atMs = Date.now()
-    const pair = await certifyNode(authority, this.#replica.status.self.nodeid, names)
+    const pair = await certifyNode(ca, this.#replica.status.self.nodeid, names)
     this.#issued = { pair, basis, atMs }
     log.info(`This node has a new certificate for ${names.join(', ')}`)
     return pair

@@ -99,7 +99,10 @@ test('after SIGHUP with a key of another type, a node serves its old certificate
     log += more
   })
   const isReported = async (ca: string): Promise<boolean> => {
-    const nodes = new Nodes([`${/listens on (\S+)/.exec(log)?.[1]}`], { ca: read(ca), answerMs: 60_000 })
+    const nodes = new Nodes([`${/listens on (\S+)/.exec(log)?.[1]}`], {
+      ca: read(ca),
+      responseTimeoutMs: 60_000,
+    })
     const response = await nodes.ask(() => ({ method: 'GET', path: '/status' })).finally(() => nodes.close())
     return JSON.stringify(resultOf(response)).includes('certificate-rejected')
   }

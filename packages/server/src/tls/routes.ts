@@ -11,7 +11,7 @@ import { RequestError } from '../http/failures.ts'
 import { isExposed } from '../http/port.ts'
 import { failures, nothing, type Routes, strict } from '../http/schemas.ts'
 import type { ServiceNode } from '../node/service-node.ts'
-import { deleteAuthority, ensureAuthority, findAuthority, loadCertificates } from './authority.ts'
+import { deleteCa, ensureCa, findCa, loadCertificates } from './ca.ts'
 import type { Certified } from './certificates.ts'
 import type { Endpoint } from './endpoint.ts'
 
@@ -41,7 +41,7 @@ export function tlsRoutes(app: Routes, node: ServiceNode, endpoint: Endpoint): v
     async ({ identity }) => {
       checkProven(identity, 'enable TLS')
       await node.barrier()
-      const { cert } = await ensureAuthority(replica, node.limits.deadlineMs)
+      const { cert } = await ensureCa(replica, node.limits.deadlineMs)
       await endpoint.update()
       if (endpoint.problem !== null)
         throw new RequestError(409, 'port-closed', `TLS is enabled. ${endpoint.problem}`)
@@ -60,7 +60,7 @@ export function tlsRoutes(app: Routes, node: ServiceNode, endpoint: Endpoint): v
     async ({ identity }, reply) => {
       checkProven(identity, 'disable TLS')
       await node.barrier()
-      await deleteAuthority(replica, node.limits.deadlineMs)
+      await deleteCa(replica, node.limits.deadlineMs)
       await endpoint.update()
       return reply.code(204).send()
     },
@@ -74,7 +74,7 @@ export function tlsRoutes(app: Routes, node: ServiceNode, endpoint: Endpoint): v
       },
       ...allow(null),
     },
-    () => needAuthority(node).cert,
+    () => needCa(node).cert,
   )
 }
 
@@ -92,15 +92,15 @@ export function certificateRoute(app: Routes, node: ServiceNode, prefixKinds: re
         response: { 201: issued, ...failures },
       },
       ...allow('operator', 'unrestricted'),
-      audit: ['role', 'prefixes', 'lifetimeMs'],
+      audit: ['role', 'prefixes', 'ttlMs'],
     },
     async ({ identity, params: { identity: name }, body }, reply) => {
       checkProven(identity, 'issue certificates')
       const [key, permissions] = [parsePublicKey(body.publicKey), readPermissions(name, body)]
       await node.barrier()
-      const authority = needAuthority(node)
-      const expiresAtMs = body.lifetimeMs === undefined ? null : Date.now() + body.lifetimeMs
-      const cert = await (await loadCertificates()).certifyClient(authority, name, key, expiresAtMs)
+      const ca = needCa(node)
+      const expiresAtMs = body.ttlMs === undefined ? null : Date.now() + body.ttlMs
+      const cert = await (await loadCertificates()).certifyClient(ca, name, key, expiresAtMs)
       const sha256 = hashCertificate(new X509Certificate(cert))
       const credential = { kind: 'certificate', sha256, expiresAtMs } as const
       const added = await node.identities.add(name, permissions, credential, identity.name)
@@ -111,28 +111,28 @@ export function certificateRoute(app: Routes, node: ServiceNode, prefixKinds: re
 
 /** @throws {RequestError} `bad-request`. Its message does not show the value, which could be a private key */
 function parsePublicKey(pem: string): KeyObject {
-  const refuse = (why: string): RequestError =>
+  const deny = (why: string): RequestError =>
     new RequestError(400, 'bad-request', `publicKey must be a public key of ECDSA P-256 in PEM, but ${why}`)
   // Node.js would also accept a private key, and derive the public one.
   if (!pem.startsWith('-----BEGIN PUBLIC KEY-----'))
-    throw refuse('it does not start with -----BEGIN PUBLIC KEY-----')
+    throw deny('it does not start with -----BEGIN PUBLIC KEY-----')
   let key: KeyObject
   try {
     key = createPublicKey(pem)
   } catch (error) {
-    throw refuse(`it cannot be read: ${(error as Error).message}`)
+    throw deny(`it cannot be read: ${(error as Error).message}`)
   }
-  if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1') throw refuse('it is another kind of key')
+  if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1') throw deny('it is another kind of key')
   return key
 }
 
-/** @throws {RequestError} `no-authority` */
-function needAuthority({ replica }: ServiceNode): Certified {
-  const authority = findAuthority(replica)
-  if (authority !== undefined) return authority
+/** @throws {RequestError} `no-ca` */
+function needCa({ replica }: ServiceNode): Certified {
+  const ca = findCa(replica)
+  if (ca !== undefined) return ca
   throw new RequestError(
     404,
-    'no-authority',
+    'no-ca',
     'This node knows no certificate authority. Create one with the command "tls enable"',
   )
 }

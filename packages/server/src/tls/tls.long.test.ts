@@ -27,7 +27,7 @@ import {
 } from '../counter.test-support.ts'
 import { listen } from '../http/listen.ts'
 import { type NodeOptions, type OpenNode, openNode } from '../node/node.ts'
-import { ensureAuthority, findAuthority } from './authority.ts'
+import { ensureCa, findCa } from './ca.ts'
 import { certifyClient, certifyNode } from './certificates.ts'
 import { Tls } from './files.ts'
 
@@ -95,9 +95,9 @@ const enable = async (): Promise<string> => ((await (await send('PUT', '/tls')).
 
 async function issue(name: string, fields: object = { role: 'client' }): Promise<Pair> {
   const { publicKey, privateKey: key } = createKeys()
-  const answer = await send('POST', `/identities/${name}/certificates`, { publicKey, ...fields })
-  is(answer.status, 201)
-  return { cert: ((await answer.json()) as Pair).cert, key }
+  const response = await send('POST', `/identities/${name}/certificates`, { publicKey, ...fields })
+  is(response.status, 201)
+  return { cert: ((await response.json()) as Pair).cert, key }
 }
 
 const identify = (pair: Partial<Pair>, options: RequestOptions = {}) =>
@@ -126,8 +126,8 @@ test('only an operator without restrictions manages TLS', async () => {
     is((await send('DELETE', '/tls', undefined, token)).status, status)
     is((await send('POST', '/identities/x/certificates', body, token)).status, status)
   }
-  match(await (await fetch(`${group.url(1)}/tls/ca`)).text(), 'no-authority')
-  match(await (await send('POST', '/identities/x/certificates', body)).text(), 'no-authority')
+  match(await (await fetch(`${group.url(1)}/tls/ca`)).text(), 'no-ca')
+  match(await (await send('POST', '/identities/x/certificates', body)).text(), 'no-ca')
 })
 
 test('all nodes get a certificate and a key of their own from one authority, however often it is enabled', async () => {
@@ -149,7 +149,7 @@ test('a blank node gets a certificate when it has joined', async () => {
 
 test('a client certificate stands for its identity until it is revoked, which also ends its streams', async () => {
   const pair = await issue('shop')
-  const nodes = new Nodes([secure(group.url(2))], { ca, ...pair, answerMs: 60_000 })
+  const nodes = new Nodes([secure(group.url(2))], { ca, ...pair, responseTimeoutMs: 60_000 })
   const identity = resultOf(await nodes.ask(() => ({ method: 'GET', path: '/identity' })))
   equal(identity, { name: 'shop', role: 'client', prefixes: null, isProven: true })
   const stream = await begin(`${group.url(2)}/changes`, { ca, ...pair })
@@ -162,18 +162,18 @@ test('a client certificate stands for its identity until it is revoked, which al
 })
 
 test('a client certificate expires, and a token takes precedence over it', async () => {
-  const expired = await issue('brief', { role: 'client', lifetimeMs: 1 })
+  const expired = await issue('brief', { role: 'client', ttlMs: 1 })
   match((await identify(expired))[1], /certificate expired/)
   const headers = { authorization: `Bearer ${operator}` }
   match((await identify(await issue('both'), { headers }))[1], '"name":"root"')
 })
 
 test('not even the key of the authority makes a client certificate', async () => {
-  const authority = findAuthority(group.node(1).replica) as Pair
+  const issuer = findCa(group.node(1).replica) as Pair
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const key = `${keys.privateKey.export({ type: 'pkcs8', format: 'pem' })}`
-  const forged = { cert: await certifyClient(authority, 'root', keys.publicKey, null), key }
-  for (const pair of [{}, forged, authority, await certifyNode(authority, 1, ['localhost'])])
+  const forged = { cert: await certifyClient(issuer, 'root', keys.publicKey, null), key }
+  for (const pair of [{}, forged, issuer, await certifyNode(issuer, 1, ['localhost'])])
     is((await identify(pair))[0], 401)
 })
 
@@ -189,15 +189,15 @@ test('a foreign web page cannot use the certificate that a browser sends by itse
 test('only a public key of P-256 is certified', async () => {
   const other = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' })
   for (const publicKey of [createKeys().privateKey, other, '-----BEGIN PUBLIC KEY-----\nx', '']) {
-    const answer = await send('POST', '/identities/odd/certificates', { publicKey, role: 'client' })
-    is(answer.status, 400)
-    not.match(await answer.text(), 'PRIVATE')
+    const response = await send('POST', '/identities/odd/certificates', { publicKey, role: 'client' })
+    is(response.status, 400)
+    not.match(await response.text(), 'PRIVATE')
   }
 })
 
 test('no answer and no line of the log contains a private key, a token or its hash', async () => {
   const { app, replica } = group.node(1)
-  const [, ...lines] = (findAuthority(replica) as Pair).key.trim().split('\n')
+  const [, ...lines] = (findCa(replica) as Pair).key.trim().split('\n')
   const paths = Object.entries(app.swagger().paths ?? {}).flatMap(([path, { get }]) =>
     get && !/events$|^\/(changes|backup)$/.test(path) ? [path] : [],
   )
@@ -292,7 +292,7 @@ alone(
     await listen(other, port, second)
     const { error } = await enable().finally(() => other.close())
     match(`${error?.message}`, /already in use/)
-    is(typeof (await lookAt(own, `${findAuthority(node.replica)?.cert}`)), 'object')
+    is(typeof (await lookAt(own, `${findCa(node.replica)?.cert}`)), 'object')
     is((await enable()).url, outer)
   },
 )
@@ -321,7 +321,7 @@ alone(
       open({ voters, transport: network.node(1), storage: disk.open() }),
       open({ voters, transport: network.node(2) }),
     ])
-    const { cert: ca } = await ensureAuthority(both[0].node.replica, 60_000)
+    const { cert: ca } = await ensureCa(both[0].node.replica, 60_000)
     await Promise.all(both.map(({ node }) => node.close()))
     const advertise = 'https://counter.example:444/below'
     const { outer, node } = await open({

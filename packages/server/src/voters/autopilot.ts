@@ -22,7 +22,7 @@ const intervalMs = 1_000
 const deadlineMs = 10_000
 
 /** After these errors, the group has changed or is about to. The next plan takes that into account. */
-const outdatedCodes: readonly string[] = ['Aborted', 'Deadline', 'NoQuorum', 'Refused']
+const outdatedCodes: readonly string[] = ['Aborted', 'DeadlineExceeded', 'NoQuorum', 'Rejected']
 
 export class Autopilot {
   readonly #options: AutopilotOptions

@@ -1,6 +1,6 @@
 // The route with which an operator changes the voters of the group.
 
-import type { VotersAnswer } from '@quorate/client'
+import type { VotersResponse } from '@quorate/client'
 import { type ChangeVotersOptions, QuorateError } from '@quorate/core'
 import { z } from 'zod'
 import { allow } from '../access/rules.ts'
@@ -14,7 +14,7 @@ const listedMax = 256
 
 const given = z.array(z.int().min(1).max(0xffff_ffff)).max(listedMax).optional()
 
-const answer = z
+const responseSchema = z
   .object({
     from: z.array(z.int()).readonly().describe('The voters before the change'),
     to: z.array(z.int()).readonly().describe('The voters after the change'),
@@ -22,7 +22,7 @@ const answer = z
     isDone: z.boolean().describe('False after a dry run, and while nodes catch up'),
   })
   .meta({
-    title: 'VotersAnswer',
+    title: 'VotersResponse',
     description: 'The response of POST /voters. All lists are ascending node ids',
   })
 
@@ -38,14 +38,14 @@ export function votersRoute(app: Routes, node: ServiceNode): void {
           remove: given.describe('Nodes that do not vote after the change'),
           dryRun: z.boolean().optional().describe('Only checks the change'),
         }),
-        response: { 200: answer, 202: answer, ...failures },
+        response: { 200: responseSchema, 202: responseSchema, ...failures },
       },
       ...allow('operator', 'unrestricted'),
       audit: ['add', 'remove', 'dryRun'],
     },
     async ({ body }, reply) => {
-      const answer = await changeVoters(node, body)
-      return reply.code(answer.isDone || body.dryRun ? 200 : 202).send(answer)
+      const response = await changeVoters(node, body)
+      return reply.code(response.isDone || body.dryRun ? 200 : 202).send(response)
     },
   )
 }
@@ -54,13 +54,13 @@ export function votersRoute(app: Routes, node: ServiceNode): void {
  * Carries out an operator's change of the voters, unless nodes must first catch up: that can take longer than a request
  * may. A removed node stays a standby until an operator adds it.
  *
- * @throws {RequestError} `refused`, `bad-request`
+ * @throws {RequestError} `rejected`, `bad-request`
  */
 export async function changeVoters(
   { replica, limits: { deadlineMs } }: Pick<ServiceNode, 'replica' | 'limits'>,
   { add = [], remove = [], dryRun = false }: Pick<ChangeVotersOptions, 'add' | 'remove' | 'dryRun'>,
-): Promise<VotersAnswer> {
-  const change = (dryRun: boolean) => replica.changeVoters({ add, remove, dryRun, deadlineMs }).catch(refuse)
+): Promise<VotersResponse> {
+  const change = (dryRun: boolean) => replica.changeVoters({ add, remove, dryRun, deadlineMs }).catch(fail)
   const planned = await change(true)
   const isDone = !dryRun && planned.waitingFor.length === 0
   // The record comes first. Otherwise, the autopilot could add a removed node again immediately.
@@ -70,9 +70,9 @@ export async function changeVoters(
   return { from: [...from], to: [...to], waitingFor: [...waitingFor], isDone }
 }
 
-function refuse(error: unknown): never {
+function fail(error: unknown): never {
   if (!(error instanceof QuorateError)) throw error
   const message = error.message.replace('replica.changeVoters: n', 'N')
-  if (error.code === 'Refused') throw new RequestError(409, 'refused', message)
+  if (error.code === 'Rejected') throw new RequestError(409, 'rejected', message)
   throw error.code === 'BadOption' ? new RequestError(400, 'bad-request', message) : error
 }

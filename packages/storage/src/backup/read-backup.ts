@@ -101,8 +101,8 @@ const unreadable = (file: string, cause: Error): QuorateError =>
 export class Damage extends Error {
   readonly problem: string
 
-  constructor(problem: string, remedy = 'Copy it again, or use another backup') {
-    super(`${problem}. ${remedy}`)
+  constructor(problem: string, hint = 'Copy it again, or use another backup') {
+    super(`${problem}. ${hint}`)
     this.problem = problem
   }
 }
@@ -136,7 +136,7 @@ async function checkDigest(
   const end = size - digestBytes
   if (end < prefix.length + endHead.length) throw new Damage(tooShort)
   const tail = new FileCursor(handle, end - endHead.length, size)
-  if (!(await tail.take(endHead.length)).equals(endHead)) await refuseEnd(handle, size)
+  if (!(await tail.take(endHead.length)).equals(endHead)) await rejectEnd(handle, size)
   const digest = await tail.take(digestBytes)
   const hash = createHash('sha256')
   const cursor = new FileCursor(handle, 0, end)
@@ -150,7 +150,7 @@ async function checkDigest(
 }
 
 /** Reports why the file does not end as a backup does: it was truncated or changed, or something follows its end. */
-async function refuseEnd(handle: FileHandle, size: number): Promise<never> {
+async function rejectEnd(handle: FileHandle, size: number): Promise<never> {
   const cursor = new FileCursor(handle, prefix.length, size)
   for (let head = await cursor.head(); head.kind !== kinds.end; head = await cursor.head())
     cursor.skip(head.bytes)

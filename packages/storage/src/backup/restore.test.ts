@@ -187,26 +187,26 @@ test('two storages restored from the same backup do not form a group', async () 
   const outcomes = await Promise.all(
     replicas.map((each) => each.ready({ deadlineMs: 1500 }).then(String, String)),
   )
-  for (const outcome of outcomes) match(outcome, /Deadline|deadline/)
+  for (const outcome of outcomes) match(outcome, /DeadlineExceeded|deadline/)
   await Promise.all(replicas.map((each) => each.close()))
 })
 
-async function refusal(path: string, options: NewGroupOptions = {}): Promise<string> {
+async function rejection(path: string, options: NewGroupOptions = {}): Promise<string> {
   const source = await openStored(folder.storage(1, '-small'))
   const outcome = restore(source.stored, path, options).then(() => 'restored', String)
   return outcome.finally(() => source.close())
 }
 
 test('restore overwrites nothing, and leaves nothing if it fails', async () => {
-  match(await refusal(folder.storage(2)), /node-2 is not empty\. Choose another directory/)
+  match(await rejection(folder.storage(2)), /node-2 is not empty\. Choose another directory/)
   const path = folder.file('dir')
   mkdirSync(path)
-  match(await refusal(path, { nodeid: 4 }), /not among the voters/)
+  match(await rejection(path, { nodeid: 4 }), /not among the voters/)
   equal(readdirSync(path), [])
   const below = folder.file('file')
   writeFileSync(below, '')
-  match(await refusal(below), /file is not a directory\. Choose another directory/)
-  match(await refusal(`${below}/x`), /cannot be created/)
+  match(await rejection(below), /file is not a directory\. Choose another directory/)
+  match(await rejection(`${below}/x`), /cannot be created/)
   for (const at of [path, folder.file('none')]) {
     const source = await openStored(folder.storage(1, '-small'))
     const { snapshot } = source.stored
@@ -321,8 +321,8 @@ test('a restore leaves nothing if only a part of the storage can be moved into p
 test('if two restores write to one directory at once, one succeeds and the other changes nothing', async () => {
   const path = folder.file('twice')
   const source = await openStored(folder.storage(1))
-  const answers = await Promise.allSettled([1, 2].map(() => restore(source.stored, path, {})))
-  equal(answers.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
+  const responses = await Promise.allSettled([1, 2].map(() => restore(source.stored, path, {})))
+  equal(responses.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
   await source.close()
   await (await openStored(path)).close()
 })

@@ -40,7 +40,7 @@ export async function restore(
   checkOwners(path)
   const group = newGroup(stored, options)
   const before = namesIn(path)
-  if (before !== null && before.length > 0) refuse(`${path} is not empty`)
+  if (before !== null && before.length > 0) fail(`${path} is not empty`)
   const unfinished = join(path, `unfinished-restore-${randomUUID()}`)
   try {
     const storage = await openStorage({ path: unfinished })
@@ -81,7 +81,7 @@ function reworded(path: string, error: unknown): unknown {
 /** Returns the names in a directory, or `null` if it does not exist. */
 function namesIn(path: string): string[] | null {
   if (!existsSync(path)) return null
-  return statSync(path).isDirectory() ? listContents(path) : refuse(`${path} is not a directory`)
+  return statSync(path).isDirectory() ? listContents(path) : fail(`${path} is not a directory`)
 }
 
 /**
@@ -102,7 +102,7 @@ async function moveUp(unfinished: string, path: string): Promise<void> {
     // XFS reports `EEXIST`, and most other file systems `ENOTEMPTY`. If another restore has finished first, our `lock`
     // folder may have replaced the one from that restore. Do not move `lock` back: a replica may already use it.
     if (['EEXIST', 'ENOTEMPTY'].includes(`${(error as NodeJS.ErrnoException).code}`))
-      refuse(`${path} is not empty`)
+      fail(`${path} is not empty`)
     mkdirSync(unfinished, { recursive: true })
     for (const name of moved) renameSync(join(path, name), join(unfinished, name))
     throw error
@@ -146,7 +146,7 @@ async function writeAll(
 const writeTo = (storage: Storage, write: StorageWrite): Promise<void> =>
   promisify(storage.write.bind(storage))(write)
 
-function refuse(found: string): never {
+function fail(found: string): never {
   throw new QuorateError(
     'BadOption',
     `${found}. Choose another directory: a restore never overwrites anything`,

@@ -263,7 +263,7 @@ const acquire = (owner: string): LockInput => ({ type: 'acquire', owner })
 const release = (owner: string): LockInput => ({ type: 'release', owner })
 
 /** Returns a history of operations that do not overlap. */
-function inTurn(...steps: [LockInput, LockOutput | 'lost'][]): Operation<LockInput, LockOutput>[] {
+function schedule(...steps: [LockInput, LockOutput | 'lost'][]): Operation<LockInput, LockOutput>[] {
   return steps.map(([input, output], turn) =>
     output === 'lost' ? lost(1, input, turn * 2) : done(1, input, output, [turn * 2, turn * 2 + 1]),
   )
@@ -274,27 +274,27 @@ const lockVerdict = (history: readonly Operation<LockInput, LockOutput>[]): stri
 
 test('a lock has one holder', () => {
   assert.is(
-    lockVerdict(inTurn([acquire('a'), 1], [acquire('b'), null], [release('a'), true], [acquire('b'), 2])),
+    lockVerdict(schedule([acquire('a'), 1], [acquire('b'), null], [release('a'), true], [acquire('b'), 2])),
     'ok',
   )
-  assert.is(lockVerdict(inTurn([acquire('a'), 1], [acquire('b'), 2])), 'violation')
+  assert.is(lockVerdict(schedule([acquire('a'), 1], [acquire('b'), 2])), 'violation')
 })
 
 test('a free lock must be granted', () => {
-  assert.is(lockVerdict(inTurn([acquire('a'), null])), 'violation')
-  assert.is(lockVerdict(inTurn([acquire('a'), 1], [release('a'), true], [acquire('b'), null])), 'violation')
+  assert.is(lockVerdict(schedule([acquire('a'), null])), 'violation')
+  assert.is(lockVerdict(schedule([acquire('a'), 1], [release('a'), true], [acquire('b'), null])), 'violation')
 })
 
 test('only the holder releases a lock', () => {
-  assert.is(lockVerdict(inTurn([acquire('a'), 1], [release('b'), false])), 'ok')
-  assert.is(lockVerdict(inTurn([acquire('a'), 1], [release('b'), true])), 'violation')
+  assert.is(lockVerdict(schedule([acquire('a'), 1], [release('b'), false])), 'ok')
+  assert.is(lockVerdict(schedule([acquire('a'), 1], [release('b'), true])), 'violation')
 })
 
 test('each fencing token is higher than the last one, with or without a gap', () => {
-  assert.is(lockVerdict(inTurn([acquire('a'), 5], [release('a'), true], [acquire('b'), 9])), 'ok')
+  assert.is(lockVerdict(schedule([acquire('a'), 5], [release('a'), true], [acquire('b'), 9])), 'ok')
   for (const token of [5, 4]) {
     assert.is(
-      lockVerdict(inTurn([acquire('a'), 5], [release('a'), true], [acquire('b'), token])),
+      lockVerdict(schedule([acquire('a'), 5], [release('a'), true], [acquire('b'), token])),
       'violation',
     )
   }
@@ -302,7 +302,7 @@ test('each fencing token is higher than the last one, with or without a gap', ()
 
 test('an acquire with an unknown outcome may have used a token', () => {
   const history = (token: number) =>
-    inTurn([acquire('a'), 'lost'], [acquire('b'), null], [release('a'), true], [acquire('b'), token])
+    schedule([acquire('a'), 'lost'], [acquire('b'), null], [release('a'), true], [acquire('b'), token])
   assert.is(lockVerdict(history(2)), 'ok')
   assert.is(lockVerdict(history(1)), 'violation')
 })

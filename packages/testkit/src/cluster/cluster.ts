@@ -233,10 +233,10 @@ export function isRingOf(statuses: readonly (RingStatus | undefined)[], members:
 }
 
 function describeNode(node: ClusterNode, status: RingStatus | undefined): string {
-  const answer = !node.daemon.running
+  const result = !node.daemon.running
     ? 'its daemon is not running'
     : status === undefined
       ? 'no answer'
       : `ring ${status.ringId} of ${status.members.join(', ')}, ${status.quorate ? '' : 'not '}quorate`
-  return `node${node.id}: ${answer}. The last lines of its log:\n${node.logTail()}`
+  return `node${node.id}: ${result}. The last lines of its log:\n${node.logTail()}`
 }

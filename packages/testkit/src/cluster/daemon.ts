@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { confFile, hostnameOf, logFile } from './corosync-files.ts'
-import type { Namespace, ProgramOptions } from './namespace.ts'
+import type { Namespace, ProcessOptions } from './namespace.ts'
 import type { ClusterNode } from './node.ts'
 import { detach, ended, isAlive, waitFor, within } from './wait.ts'
 
@@ -96,7 +96,7 @@ export class Daemon {
     // The daemon logs to a file, because it would block on a pipe that nobody reads.
     const log = openSync(this.#node.path(logFile), 'a')
     try {
-      const options: ProgramOptions = { cwd: '/', stdio: ['ignore', log, log], detached: true }
+      const options: ProcessOptions = { cwd: '/', stdio: ['ignore', log, log], detached: true }
       const child = this.#namespace.spawn('corosync', ['-f', '-c', confFile], options)
       detach(child)
       return child

@@ -36,7 +36,7 @@ const holderScript = `
   done`
 
 /** Options of `child_process.spawn`. Programs run as the user of this process. */
-export interface ProgramOptions extends Omit<SpawnOptions, 'shell' | 'uid' | 'gid' | 'argv0'> {
+export interface ProcessOptions extends Omit<SpawnOptions, 'shell' | 'uid' | 'gid' | 'argv0'> {
   /** Working directory; by default that of this process. */
   readonly cwd?: string
   /** Environment; by default that of this process, with the system directories in PATH. */
@@ -91,7 +91,7 @@ export class Namespace {
   }
 
   /** Starts a program, which is killed when this process ends. The child's `pid` is that of the program. */
-  spawn(command: string, args: readonly string[], options: ProgramOptions = {}): ChildProcess {
+  spawn(command: string, args: readonly string[], options: ProcessOptions = {}): ChildProcess {
     const { cwd = process.cwd(), env = environment(), ...rest } = options
     const entered = this.command([command, ...args], cwd)
     const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...entered], { env, ...rest })

@@ -7,13 +7,13 @@ import { type CorosyncConf, formatCorosyncConf, parseCorosyncConf } from '@quora
 import type { WaitOptions } from './cluster.ts'
 import { addressOf, confFile, hostnameOf, logFile } from './corosync-files.ts'
 import { Daemon } from './daemon.ts'
-import type { Namespace, ProgramOptions } from './namespace.ts'
+import type { Namespace, ProcessOptions } from './namespace.ts'
 import { hangLimitMs, type Output, output, waitFor } from './wait.ts'
 
 /** Time limit in ms for asking a daemon, which may hang. */
 const statusTimeoutMs = 10_000
 
-export interface ExecOptions extends Pick<ProgramOptions, 'cwd' | 'env'> {
+export interface ExecOptions extends Pick<ProcessOptions, 'cwd' | 'env'> {
   readonly input?: string | Uint8Array
   /** Time in ms after which the program is killed; 300,000 by default. */
   readonly timeoutMs?: number
@@ -48,14 +48,14 @@ export class ClusterNode {
   spawn(
     command: string,
     args?: readonly string[],
-    options?: ProgramOptions & { stdio?: 'pipe' | undefined },
+    options?: ProcessOptions & { stdio?: 'pipe' | undefined },
   ): ChildProcessWithoutNullStreams
   spawn(
     command: string,
     args: readonly string[],
-    options: ProgramOptions & { stdio: StdioOptions },
+    options: ProcessOptions & { stdio: StdioOptions },
   ): ChildProcess
-  spawn(command: string, args: readonly string[] = [], options: ProgramOptions = {}): ChildProcess {
+  spawn(command: string, args: readonly string[] = [], options: ProcessOptions = {}): ChildProcess {
     return this.#namespace.spawn(command, args, options)
   }
 

@@ -151,10 +151,10 @@ export class MachineStage<M extends AnyMachine> {
    * @returns the fencing token of the attempt
    * @throws {Error} `effects` does not contain this key
    */
-  beginEffect(key: string): number {
+  startEffect(key: string): number {
     const effect = this.#replicated.effects.get(key)
     if (effect === undefined) throw new Error(`No effect with the key '${key}' has started, or it has ended`)
-    if (effect.performer === null) {
+    if (effect.worker === null) {
       const offered = { concurrency: Number.POSITIVE_INFINITY, attemptsIfLost: 0 }
       this.#offer({ [effect.name]: offered }, effect.labels)
       this.#offer({}, []) // Ends the offer.
@@ -172,7 +172,7 @@ export class MachineStage<M extends AnyMachine> {
    * @throws {Error} `effects` does not contain this key, or the function that handles the outcome threw
    */
   endEffect(key: string, outcome: EffectOutcome): void {
-    const token = this.beginEffect(key)
+    const token = this.startEffect(key)
     this.#submit(this.#nodeids[0] as number, '$settle', { key, token, outcome, retryAfterMs: null })
   }
 

@@ -5,7 +5,7 @@ import { equal, is, match, ok } from 'uvu/assert'
 import { type Bystander, BystanderRule } from './bystanders.ts'
 import { connectedGroups, nodeCondition, Schedule } from './faults.ts'
 import { Journal } from './journal.ts'
-import { wasBusy } from './patience.ts'
+import { wasBusy } from './wait-budget.ts'
 
 /** Returns work on the nodes 1 to 3. It was ended on the given nodes. */
 const endedOn = (...nodes: number[]): Bystander[] =>

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { Journal } from './journal.ts'
-import { NotJudged } from './patience.ts'
+import { NotJudged } from './wait-budget.ts'
 
 test('a violation is recorded in full, and the progress output only says that there is one', () => {
   const output: string[] = []

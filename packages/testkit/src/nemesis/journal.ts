@@ -1,6 +1,6 @@
 // The log of a nemesis run, and its violations.
 
-import { NotJudged } from './patience.ts'
+import { NotJudged } from './wait-budget.ts'
 
 /** `undecided` if there is no violation, but a check was impossible. */
 export type Verdict = 'ok' | 'violation' | 'undecided'

@@ -3,7 +3,7 @@ import { is } from 'uvu/assert'
 import type { CorosyncCluster } from '../cluster/cluster.ts'
 import { Journal } from './journal.ts'
 import { Nemesis } from './nemesis.ts'
-import type { ControlledProcess } from './steered.ts'
+import type { ControlledProcess } from './reconciler.ts'
 
 class FakeProcess implements ControlledProcess {
   pid = 1

@@ -17,8 +17,8 @@ import {
   type ScheduleOptions,
 } from './faults.ts'
 import { instantMs, type Journal } from './journal.ts'
-import { type Conditions, processorWaits, waitPatiently, wasBusy } from './patience.ts'
-import { bringInto, type ControlledProcess, Steered } from './steered.ts'
+import { bringInto, type ControlledProcess, Reconciler } from './reconciler.ts'
+import { type Conditions, cpuWaits, waitWithBudget, wasBusy } from './wait-budget.ts'
 
 export interface NemesisPlan<Service extends ControlledProcess> extends ScheduleOptions {
   /** Determines the order and the duration of the faults. */
@@ -58,7 +58,7 @@ export class Nemesis<Service extends ControlledProcess> {
   readonly #schedule: Schedule
   readonly #bystanderRule: BystanderRule
   /** The parts of the cluster that faults change, such as its daemons. */
-  readonly #parts: readonly Pick<Steered<unknown>, 'want' | 'renew' | 'settled'>[]
+  readonly #parts: readonly Pick<Reconciler<unknown>, 'want' | 'renew' | 'settled'>[]
 
   /** Starts a service on each node. There are no faults before `play`. */
   constructor(cluster: CorosyncCluster, plan: NemesisPlan<Service>) {
@@ -70,28 +70,28 @@ export class Nemesis<Service extends ControlledProcess> {
     this.#bystanderRule = new BystanderRule(plan.journal)
     const onTrouble = (error: Error): void => plan.journal.addTrouble(error)
     this.#parts = [
-      new Steered(
+      new Reconciler(
         (faults) => connectedGroups(this.#nodes, faults),
         (groups) => cluster.partition(groups),
         onTrouble,
       ),
       ...cluster.nodes.flatMap(({ id, daemon }, place) => [
-        new Steered(
+        new Reconciler(
           (faults) => nodeCondition(id, faults).daemon,
           (condition) => bringInto(daemon, condition),
           onTrouble,
         ),
-        new Steered(
+        new Reconciler(
           (faults) => nodeCondition(id, faults).replica,
           (condition) => bringInto(this.services[place] as Service, condition),
           onTrouble,
         ),
-        new Steered(
+        new Reconciler(
           (faults) => nodeCondition(id, faults).link,
           (link) => (link === null ? cluster.unimpair([id]) : cluster.impair({ ...link, from: [id] })),
           onTrouble,
         ),
-        new Steered(
+        new Reconciler(
           (faults) => nodeCondition(id, faults).direct,
           (link) =>
             link === null
@@ -170,7 +170,7 @@ export class Nemesis<Service extends ControlledProcess> {
    * @throws {Error} it takes too long
    */
   untilDone<T>(wait: Wait<T>): Promise<T> {
-    return waitPatiently(wait, () => this.#conditions())
+    return waitWithBudget(wait, () => this.#conditions())
   }
 
   /**
@@ -278,7 +278,7 @@ export class Nemesis<Service extends ControlledProcess> {
     return {
       atMs: instantMs(),
       ringId: isRingOf(statuses, this.#nodes) ? statuses[0]?.ringId : undefined,
-      waitedMs: processorWaits(processes.map(({ pid }) => pid)),
+      waitedMs: cpuWaits(processes.map(({ pid }) => pid)),
     }
   }
 }

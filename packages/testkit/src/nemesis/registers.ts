@@ -174,7 +174,7 @@ export interface OrderMessage {
   readonly asked: unknown
 }
 
-export type AnswerMessage =
-  | { readonly number: number; readonly answer: unknown }
+export type ResponseMessage =
+  | { readonly number: number; readonly response: unknown }
   | { readonly number: number; readonly error: string }
   | Report

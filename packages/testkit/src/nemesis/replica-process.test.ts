@@ -24,7 +24,7 @@ test('waitForStatus fails at once if the replica has stopped, unless the test wa
 })
 
 test('an order fails if the process hangs', async () => {
-  const replica = new ReplicaProcess(node, { program, settings, answerTimeoutMs: 50 })
+  const replica = new ReplicaProcess(node, { program, settings, responseTimeoutMs: 50 })
   await replica.kill('SIGSTOP')
   const error = await replica.order('status', null).catch(String)
   match(String(error), /Waited 50 ms for the process on node 2 to answer 'status'/)

@@ -5,21 +5,21 @@ import { nodeArguments } from '../cluster/namespace.ts'
 import type { ClusterNode } from '../cluster/node.ts'
 import { ended, hangLimitMs, isAlive, waitFor, within } from '../cluster/wait.ts'
 import { instantMs } from './journal.ts'
+import type { ControlledProcess } from './reconciler.ts'
 import type {
-  AnswerMessage,
   ClientInput,
   Orders,
   Outcome,
   ReplicaSettings,
   Report,
+  ResponseMessage,
   StatusSummary,
 } from './registers.ts'
-import type { ControlledProcess } from './steered.ts'
 
 const stderrCharsMax = 100_000
 
 interface Waiting {
-  resolve(answer: unknown): void
+  resolve(response: unknown): void
   reject(error: Error): void
 }
 
@@ -31,7 +31,7 @@ export interface ReplicaProcessOptions {
   /** Called if the process ends before the order `close` or a `kill` with SIGKILL. */
   readonly onCrash?: (lastWords: string) => void
   /** Time in ms after which an order without an answer fails. Must exceed the deadlines of all orders. */
-  readonly answerTimeoutMs?: number
+  readonly responseTimeoutMs?: number
 }
 
 export class ReplicaProcess {
@@ -41,7 +41,7 @@ export class ReplicaProcess {
   stderr = ''
   readonly #child: ChildProcess
   readonly #onReport: (report: Report) => void
-  readonly #answerTimeoutMs: number
+  readonly #responseTimeoutMs: number
   readonly #waiting = new Map<number, Waiting>()
   #lastNumber = 0
   #mayEnd = false
@@ -52,10 +52,10 @@ export class ReplicaProcess {
     const { program, settings, onReport = () => {}, onCrash = () => {} } = options
     this.nodeid = node.id
     this.#onReport = onReport
-    this.#answerTimeoutMs = options.answerTimeoutMs ?? 2 * hangLimitMs
+    this.#responseTimeoutMs = options.responseTimeoutMs ?? 2 * hangLimitMs
     const args = [...nodeArguments(program), JSON.stringify(settings)]
     this.#child = node.spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] })
-    this.#child.on('message', (message) => this.#take(message as AnswerMessage))
+    this.#child.on('message', (message) => this.#take(message as ResponseMessage))
     this.#child.stderr?.on('data', (text: Buffer) => {
       this.stderr = (this.stderr + text.toString()).slice(-stderrCharsMax)
     })
@@ -87,13 +87,13 @@ export class ReplicaProcess {
   ): Promise<ReturnType<Orders[Kind]>> {
     const number = ++this.#lastNumber
     if (kind === 'close') this.#mayEnd = true
-    const answer = new Promise<ReturnType<Orders[Kind]>>((resolve, reject) => {
-      this.#waiting.set(number, { resolve: resolve as (answer: unknown) => void, reject })
+    const response = new Promise<ReturnType<Orders[Kind]>>((resolve, reject) => {
+      this.#waiting.set(number, { resolve: resolve as (response: unknown) => void, reject })
       // If the message cannot be sent, the process is ending. Its end then rejects all pending orders.
       if (this.#child.connected) this.#child.send({ number, kind, asked }, () => {})
       else if (this.#hasClosed) this.#failAll()
     })
-    return within(answer, `the process on node ${this.nodeid} to answer '${kind}'`, this.#answerTimeoutMs)
+    return within(response, `the process on node ${this.nodeid} to answer '${kind}'`, this.#responseTimeoutMs)
   }
 
   /** Performs an operation of a client. If the process ends first, the outcome of a command is unknown. */
@@ -142,7 +142,7 @@ export class ReplicaProcess {
     if (signal === 'SIGKILL') await ended(this.#child)
   }
 
-  #take(message: AnswerMessage): void {
+  #take(message: ResponseMessage): void {
     if ('event' in message) {
       this.reports.push(message)
       // Reports that arrive after the process was killed are outdated.
@@ -152,7 +152,7 @@ export class ReplicaProcess {
     const waiting = this.#waiting.get(message.number)
     this.#waiting.delete(message.number)
     if ('error' in message) waiting?.reject(new Error(`Node ${this.nodeid}: ${message.error}`))
-    else waiting?.resolve(message.answer)
+    else waiting?.resolve(message.response)
   }
 
   #failAll(): void {

@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { Journal } from './journal.ts'
-import { NotJudged } from './patience.ts'
 import { play, type Workload } from './run.ts'
+import { NotJudged } from './wait-budget.ts'
 
 /** Plays one episode, and returns the phases that have begun. */
 async function playWith(mishaps: Record<string, (journal: Journal) => void>): Promise<[string, Journal]> {

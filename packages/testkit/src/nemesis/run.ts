@@ -4,13 +4,13 @@ import { type ClusterOptions, CorosyncCluster } from '../cluster/cluster.ts'
 import type { BystanderCounts } from './bystanders.ts'
 import { Journal, type Verdict } from './journal.ts'
 import type { Nemesis } from './nemesis.ts'
-import type { ControlledProcess } from './steered.ts'
+import type { ControlledProcess } from './reconciler.ts'
 
 /**
  * A service on each node, its clients, and the rules for their history. The runner calls the methods in this order.
  * Workloads write violations into the journal. An error of a method counts as one, too, unless the host was busy.
  */
-export interface Workload<Figures = object> {
+export interface Workload<Stats = object> {
   /** Controls the services. The workload creates it, and the runner plays and closes it. */
   readonly nemesis: Nemesis<ControlledProcess>
   /** Prepares the random faults. Its time does not count towards their duration. */
@@ -24,26 +24,26 @@ export interface Workload<Figures = object> {
   /** Ends the clients. The services have been killed. */
   close(): Promise<void>
   /** Returns the results so far. */
-  findings(): Findings<Figures>
+  findings(): Findings<Stats>
   /** Returns the contents of the files that show what has happened, by file name. */
   evidence(): Readonly<Record<string, string>>
 }
 
-export interface Findings<Figures> {
+export interface Findings<Stats> {
   /** Become fields of the result. */
-  readonly figures: Figures
+  readonly stats: Stats
   /** Lines of the summary, by their labels. The first one also reports the progress. */
   readonly summary: Readonly<Record<string, string>>
   /** Number of faults that the workload has caused itself, by kind. */
   readonly faults?: Readonly<Record<string, number>>
 }
 
-export interface RunOptions<Figures> {
+export interface RunOptions<Stats> {
   /** The daemons always run without real-time priority. */
   readonly cluster: ClusterOptions
   /** Duration of the random faults. They come in episodes, and the last episode is played to its end. */
   readonly durationMs: number
-  readonly createWorkload: (cluster: CorosyncCluster, journal: Journal) => Workload<Figures>
+  readonly createWorkload: (cluster: CorosyncCluster, journal: Journal) => Workload<Stats>
   /** Receives a line for each fault, and one about the progress every 10 s. Each line begins with its time. */
   readonly log: (line: string) => void
 }
@@ -68,8 +68,8 @@ export interface RunResult {
   readonly bystanders: BystanderCounts
 }
 
-export interface RunReport<Figures = object> {
-  readonly result: RunResult & Figures
+export interface RunReport<Stats = object> {
+  readonly result: RunResult & Stats
   /** The result for people, in several lines. */
   readonly summary: string
   /** Returns the workload's evidence, the journal and the logs of the daemons, by file name. */
@@ -83,19 +83,19 @@ const progressEveryMs = 10_000
  *
  * @throws {Error} the cluster cannot be started
  */
-export async function runNemesis<Figures>(options: RunOptions<Figures>): Promise<RunReport<Figures>> {
+export async function runNemesis<Stats>(options: RunOptions<Stats>): Promise<RunReport<Stats>> {
   const { durationMs } = options
   await using cluster = await CorosyncCluster.start({ ...options.cluster, realtime: false })
   const journal = new Journal(options.log)
   const workload = options.createWorkload(cluster, journal)
   await play(workload, journal, durationMs)
-  const { figures, summary, faults } = workload.findings()
+  const { stats, summary, faults } = workload.findings()
   const { seed, counts, leftOut, bystanders } = workload.nemesis
   const { verdict, violations, notJudged, troubles } = journal
   const result = {
     ...{ verdict, violations, notJudged, seed, nodes: cluster.nodes.length, durationMs },
     ...{ faults: { ...counts, ...faults }, leftOut, troubles, bystanders },
-    ...figures,
+    ...stats,
   }
   const logs = Object.fromEntries(cluster.nodes.map((node) => [`corosync-${node.id}.log`, node.log()]))
   return {

@@ -57,7 +57,7 @@ export async function serveReplica(
   process.on('disconnect', () => process.exit())
   const settings = JSON.parse(process.argv[2] ?? '') as ReplicaSettings
   let replica: RegisterReplica | undefined
-  process.on('message', (order: OrderMessage) => answer(order, replica))
+  process.on('message', (order: OrderMessage) => respond(order, replica))
   const { group, voters, limits } = settings
   // A failed attempt closes the storage, so each attempt opens it again.
   replica = await untilOpen(async () =>
@@ -94,10 +94,10 @@ function textOf(event: unknown): string {
   })
 }
 
-async function answer({ number, kind, asked }: OrderMessage, replica: RegisterReplica | undefined) {
+async function respond({ number, kind, asked }: OrderMessage, replica: RegisterReplica | undefined) {
   try {
     const handler = handlers[kind] as (replica: RegisterReplica | undefined, asked: unknown) => unknown
-    process.send?.({ number, answer: await handler(replica, asked) })
+    process.send?.({ number, response: await handler(replica, asked) })
   } catch (error) {
     process.send?.({ number, error: (error as Error).message })
   }
@@ -134,8 +134,8 @@ async function perform(
   const invokedAt = instantMs()
   if (replica === undefined) return { invokedAt, returnedAt: invokedAt, became: 'unapplied', code: 'NotOpen' }
   try {
-    const answer = await call(replica, input, deadlineMs)
-    return { ...answer, invokedAt, returnedAt: instantMs(), became: 'ok' }
+    const response = await call(replica, input, deadlineMs)
+    return { ...response, invokedAt, returnedAt: instantMs(), became: 'ok' }
   } catch (error) {
     if (!isQuorateError(error)) throw error
     // A read without an answer has no effect in any case.

@@ -1,5 +1,5 @@
 // Answers each order of a `ReplicaProcess` as if the replica in this process had stopped.
 
 process.on('message', ({ number }: { readonly number: number }) =>
-  process.send?.({ number, answer: { primary: false, ended: 'Its disk is full.' } }),
+  process.send?.({ number, response: { primary: false, ended: 'Its disk is full.' } }),
 )

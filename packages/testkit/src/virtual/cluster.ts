@@ -4,7 +4,7 @@ import { VirtualClock } from './clock.ts'
 import { VirtualProcess } from './process.ts'
 
 /** Virtual time in ms within which services must start or close. */
-const patienceMs = 600_000
+const waitMsMax = 600_000
 
 /** The ports of a replica. Pass them on to `openReplica`. */
 export interface VirtualPorts {
@@ -210,7 +210,7 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
 
   async #until(problem: string, isDone: () => boolean): Promise<void> {
     for (let passedMs = 0; !isDone(); passedMs += 100) {
-      if (passedMs >= patienceMs) throw new Error(`After ten minutes of virtual time, ${problem}.`)
+      if (passedMs >= waitMsMax) throw new Error(`After ten minutes of virtual time, ${problem}.`)
       await this.clock.advance(100)
     }
   }

@@ -57,7 +57,7 @@ const machine = defineMachine({
 
 type Jobs = Replica<typeof machine>
 
-interface Begun {
+interface StartedAttempt {
   readonly process: VirtualProcess
   readonly key: string
   readonly attempt: EffectAttempt
@@ -71,7 +71,7 @@ const leapEveryMs = 30_000
 
 class Run {
   readonly #random: Random
-  readonly #begun = new Set<Begun>()
+  readonly #begun = new Set<StartedAttempt>()
   /** Highest token with which somebody has worked, by key. */
   readonly #tokens = new Map<string, number>()
   readonly problems: string[] = []
@@ -131,7 +131,7 @@ class Run {
   }
 
   /** Works in steps. Checks before each step whether it may continue, as a careful handler does. */
-  async #work(begun: Begun): Promise<string> {
+  async #work(begun: StartedAttempt): Promise<string> {
     const { process, key, attempt } = begun
     this.#begun.add(begun)
     try {
@@ -152,7 +152,7 @@ class Run {
     }
   }
 
-  #checkAlone(begun: Begun): void {
+  #checkAlone(begun: StartedAttempt): void {
     const { process, key, attempt } = begun
     if (labelsOfJobs[key]?.some((label) => !labelsOfNodes[process.nodeid]?.includes(label)))
       this.problems.push(`${key}: node ${process.nodeid} lacks a label`)

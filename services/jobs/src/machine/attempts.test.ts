@@ -147,7 +147,7 @@ test('a run waits for a busy lock until its first deadline, however often it tri
 
 test('if a job is changed while its run waits for a lock, the run starts over', () => {
   const jobs = started({ lock: 'a' })
-  jobs.stage.beginEffect(jobs.effect(1))
+  jobs.stage.startEffect(jobs.effect(1))
   jobs.put('a', { lock: 'b' })
   is(jobs.begin(1), false)
   jobs.fail(1)
@@ -159,7 +159,7 @@ test('if a job is changed while its run waits for a lock, the run starts over', 
 
 test('a new schedule or description of a job does not restart a run that waits for a node', () => {
   const jobs = started()
-  jobs.stage.beginEffect(jobs.effect(1))
+  jobs.stage.startEffect(jobs.effect(1))
   jobs.put('a', { description: 'Backup', every: '1h', retries: 3, keepRuns: 5 })
   equal([jobs.get(1).stopAs, jobs.begin(1)], [null, true])
 })
@@ -257,7 +257,7 @@ test('a node must not begin an attempt that was stopped or lost, or that has an 
   equal(ask(2), [1])
   equal(ask(2), [1], 'The answer may have been lost')
   jobs.lose(1)
-  jobs.stage.beginEffect(jobs.effect(1))
+  jobs.stage.startEffect(jobs.effect(1))
   jobs.stop(1)
   equal(ask(3), [])
   equal(submit.report({ begun: [{ run: 7, attempt: 1, token: 5 }], output: [] }).begun, [])

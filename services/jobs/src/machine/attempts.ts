@@ -104,12 +104,12 @@ export function giveUp(state: Draft, id: number, ctx: Context): void {
 }
 
 /** A runner's report that it starts an attempt. */
-export interface Begun extends Pick<Run, 'attempt' | 'token'> {
+export interface StartedAttempt extends Pick<Run, 'attempt' | 'token'> {
   readonly run: number
 }
 
 /** Returns whether the attempt may start. It may not if the run was stopped, or given to another node. */
-export function noteBegun(state: Draft, { run: id, attempt, token }: Begun, ctx: Context): boolean {
+export function noteBegun(state: Draft, { run: id, attempt, token }: StartedAttempt, ctx: Context): boolean {
   const run = state.runs.get(runKey(id))
   const isExpected =
     run !== undefined &&

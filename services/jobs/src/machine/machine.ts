@@ -10,7 +10,15 @@ import {
 } from '@quorate/core'
 // The built declarations of this machine name types of immer.
 import type {} from 'immer'
-import { attemptEnded, type Begun, beginAttempt, giveUp, lockAwaited, noteBegun, stop } from './attempts.ts'
+import {
+  attemptEnded,
+  beginAttempt,
+  giveUp,
+  lockAwaited,
+  noteBegun,
+  type StartedAttempt,
+  stop,
+} from './attempts.ts'
 import { type Config, config, timersMax } from './config.ts'
 import { overdue } from './dependents.ts'
 import { clientName, due, put, remove, run, setPaused, startAfter } from './jobs.ts'
@@ -45,7 +53,7 @@ export interface ReportInput {
    * Attempts that are about to start. The runner starts them only after the response, so that the history contains
    * every attempt that has started.
    */
-  readonly begun: readonly Begun[]
+  readonly begun: readonly StartedAttempt[]
   readonly output: readonly { readonly run: number; readonly token: number; readonly text: string }[]
 }
 

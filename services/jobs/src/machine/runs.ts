@@ -45,7 +45,7 @@ export function startJob(state: Draft, ctx: Context, job: Job, occasion: Omit<Oc
   const targets = isForEvery ? chooseTargets(state, ctx, job, occasion) : [null]
   if (targets.length > 0) return targets.map((target) => startRun(state, ctx, job, { ...occasion, target }))
   const message = `No present node has all labels that the job needs: ${labelsOf(job.spec).join(', ')}`
-  return [refuse(state, ctx, job, { ...occasion, target: null }, { status: 'missed', message })]
+  return [rejectRun(state, ctx, job, { ...occasion, target: null }, { status: 'missed', message })]
 }
 
 /**
@@ -79,7 +79,7 @@ function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): num
     (decision === 'skip'
       ? `Run ${first?.id} has not finished. Stop it, wait, or change the job's overlap`
       : null)
-  if (obstacle !== null) return refuse(state, ctx, job, occasion, { status: 'skipped', message: obstacle })
+  if (obstacle !== null) return rejectRun(state, ctx, job, occasion, { status: 'skipped', message: obstacle })
   const others = decision === 'replace' ? [...runsBeside(state, job, occasion)] : []
   const run = newRun(state, job, occasion)
   if (decision === 'start' && mayLaunch(state, run.account)) launch(state, ctx, run)
@@ -105,7 +105,7 @@ function* runsBeside(
 }
 
 /** Records why a run does not start. If a person wants to start it, the command is rejected instead. */
-function refuse(state: Draft, ctx: Context, job: Job, occasion: Occasion, ending: Ending): number {
+function rejectRun(state: Draft, ctx: Context, job: Job, occasion: Occasion, ending: Ending): number {
   if (occasion.cause.type === 'person') reject('not-startable', ending.message)
   return recordNotBegun(state, ctx, job, occasion, ending)
 }

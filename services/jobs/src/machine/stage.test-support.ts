@@ -54,7 +54,7 @@ export class Jobs {
 
   /** Lets a node begin the present attempt of a run. Returns false if the group refuses this. */
   begin(run: number, nodeid = 1): boolean {
-    const begun = [{ run, attempt: this.get(run).attempt, token: this.stage.beginEffect(this.effect(run)) }]
+    const begun = [{ run, attempt: this.get(run).attempt, token: this.stage.startEffect(this.effect(run)) }]
     return this.stage.from(nodeid).report({ begun, output: [] }).begun.length === 1
   }
 

@@ -42,7 +42,7 @@ const leaseMsMax = 5_000
  * If the group has not recorded the start of a run within this time, in milliseconds, the application gets a lease
  * of 0 ms and asks again. So it can tell a group that is stalled from a node that is gone.
  */
-const beginAnswerMs = 1_000
+const startResponseMs = 1_000
 
 /** Names an attempt, and the identity that claims it. */
 export interface Claim {
@@ -133,7 +133,7 @@ export class Applications {
   async renew(claim: Claim, output = ''): Promise<RunLease | null> {
     const found = this.#find(claim)
     found?.attempt.output.add(output)
-    const hasBegun = await Promise.race([found?.begin(), sleep(beginAnswerMs, 'later', { ref: false })])
+    const hasBegun = await Promise.race([found?.begin(), sleep(startResponseMs, 'later', { ref: false })])
     if (hasBegun === 'later') return { leaseMs: 0, isStopped: false }
     // The run may have ended meanwhile.
     return hasBegun === true ? (this.#find(claim)?.renew() ?? null) : null

@@ -75,10 +75,10 @@ export class Permissions {
     const labels = [...this.labels([spec.user ?? '']), ...this.#formerLabels]
     const isPermitted = (needed: string): boolean =>
       labels.includes(needed) || (this.permitsHandlers && needed === label.handler(`${spec.handler}`))
-    const refused = labelsOf(spec, target).filter((needed) => !isPermitted(needed))
-    if (refused.length === 0) return spec
+    const rejected = labelsOf(spec, target).filter((needed) => !isPermitted(needed))
+    if (rejected.length === 0) return spec
     throw new Error(
-      `The configuration of node ${this.#nodeid} does not permit this job: ${refused.join(', ')}`,
+      `The configuration of node ${this.#nodeid} does not permit this job: ${rejected.join(', ')}`,
     )
   }
 }

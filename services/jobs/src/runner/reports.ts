@@ -18,39 +18,39 @@ const outputMax = 16 * 1024
  */
 export const waitingMax: number = outputSizeMax - 100
 /** Longest wait for the response to the last report of an attempt that has ended, in milliseconds. */
-const lastAnswerMsMax = 1_000
+const lastResponseMsMax = 1_000
 /** Time before a report is repeated after a temporary error, in milliseconds. */
 const repeatAfterMs = 500
 
 /** Errors after which a repeated report can succeed. */
 const temporary: readonly QuorateErrorCode[] = ['SessionExpired', 'Overloaded']
 
-type Begun = ReportInput['begun'][number]
-type AttemptId = Pick<Begun, 'run' | 'token'>
+type StartedAttempt = ReportInput['begun'][number]
+type AttemptId = Pick<StartedAttempt, 'run' | 'token'>
 
 /** Sends reports one after the other. Several calls of `next` can wait for the same report. */
-class Turns<Answer> {
-  readonly #report: () => Promise<Answer>
+class ReportQueue<Result> {
+  readonly #report: () => Promise<Result>
   readonly #everyMs: number
-  #next: Promise<Answer> | null = null
+  #next: Promise<Result> | null = null
   /** Fulfilled when the last report has its response. */
-  answered: Promise<unknown> = Promise.resolve()
+  responded: Promise<unknown> = Promise.resolve()
   /** Fulfilled when the next report may be sent. */
   #free: Promise<unknown> = Promise.resolve()
 
-  constructor(report: () => Promise<Answer>, everyMs: number) {
+  constructor(report: () => Promise<Result>, everyMs: number) {
     this.#report = report
     this.#everyMs = everyMs
   }
 
   /** Returns the response to the next report. */
-  next(): Promise<Answer> {
+  next(): Promise<Result> {
     this.#next ??= this.#free.then(() => {
       this.#next = null
-      const answered = this.#report()
-      this.answered = answered
-      this.#free = Promise.all([answered, sleep(this.#everyMs)])
-      return answered
+      const responded = this.#report()
+      this.responded = responded
+      this.#free = Promise.all([responded, sleep(this.#everyMs)])
+      return responded
     })
     return this.#next
   }
@@ -58,25 +58,25 @@ class Turns<Answer> {
 
 export class Reports {
   readonly #replica: JobsReplica
-  #begun: Begun[] = []
-  readonly #beginTurns = new Turns(() => this.#reportBegun(), 0)
+  #begun: StartedAttempt[] = []
+  readonly #startReports = new ReportQueue(() => this.#reportBegun(), 0)
   readonly #outputs = new Map<Output, AttemptId>()
-  readonly #outputTurns = new Turns(() => this.#reportOutput(), outputEveryMs)
+  readonly #outputReports = new ReportQueue(() => this.#reportOutput(), outputEveryMs)
 
   constructor(replica: JobsReplica) {
     this.#replica = replica
   }
 
   /** @throws {Error} the attempt must not start */
-  async begin(begun: Begun): Promise<void> {
+  async begin(begun: StartedAttempt): Promise<void> {
     this.#begun.push(begun)
-    if (!(await this.#beginTurns.next()).includes(begun.run))
+    if (!(await this.#startReports.next()).includes(begun.run))
       throw new Error('The run was stopped before it started')
   }
 
   /** Returns the output of an attempt. Everything that is written to it is reported. */
   open(attempt: AttemptId): Output {
-    const output = new Output(waitingMax, () => void this.#outputTurns.next())
+    const output = new Output(waitingMax, () => void this.#outputReports.next())
     this.#outputs.set(output, attempt)
     return output
   }
@@ -88,20 +88,20 @@ export class Reports {
    */
   async close(output: Output): Promise<string> {
     this.#outputs.delete(output)
-    await Promise.race([this.#outputTurns.answered, sleep(lastAnswerMsMax, null, { ref: false })])
+    await Promise.race([this.#outputReports.responded, sleep(lastResponseMsMax, null, { ref: false })])
     return output.take(Number.POSITIVE_INFINITY)
   }
 
   /** Reports the whole output, and then stops reporting it. */
   async flush(output: Output): Promise<void> {
-    while (output.length > 0) await this.#outputTurns.next()
+    while (output.length > 0) await this.#outputReports.next()
     this.#outputs.delete(output)
   }
 
   #reportBegun(): Promise<readonly number[]> {
     const begun = this.#begun
     this.#begun = []
-    return this.#untilAnswered({ begun, output: [] })
+    return this.#untilResponse({ begun, output: [] })
   }
 
   async #reportOutput(): Promise<unknown> {
@@ -110,13 +110,13 @@ export class Reports {
     if (waiting.length === 0) return
     const share = Math.ceil(outputMax / waiting.length)
     const output = waiting.map(([output, attempt]) => ({ ...attempt, text: output.take(share) }))
-    return this.#untilAnswered({ begun: [], output }).finally(() => {
-      if ([...this.#outputs.keys()].some(({ length }) => length > 0)) void this.#outputTurns.next()
+    return this.#untilResponse({ begun: [], output }).finally(() => {
+      if ([...this.#outputs.keys()].some(({ length }) => length > 0)) void this.#outputReports.next()
     })
   }
 
   /** Repeats a report after temporary errors. It is better to have some output twice than not at all. */
-  async #untilAnswered(report: ReportInput): Promise<readonly number[]> {
+  async #untilResponse(report: ReportInput): Promise<readonly number[]> {
     for (;;)
       try {
         return (await this.#replica.submit.report(report)).begun

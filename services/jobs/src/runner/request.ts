@@ -44,10 +44,10 @@ export async function sendRequest(attempt: RunAttempt, launcher: Launcher): Prom
   // Without a listener, an error would end the process. Errors are thrown by `once`, or by the loop below.
   request.on('error', () => {})
   request.end(sent)
-  const [answer]: IncomingMessage[] = await Promise.race([once(request, 'response'), closed(request)])
-  const { statusCode = 0, headers: received } = answer as IncomingMessage
+  const [response]: IncomingMessage[] = await Promise.race([once(request, 'response'), closed(request)])
+  const { statusCode = 0, headers: received } = response as IncomingMessage
   try {
-    for await (const data of answer as IncomingMessage) output.write(data)
+    for await (const data of response as IncomingMessage) output.write(data)
   } catch (error) {
     throw new Error(`The response with the status ${statusCode} broke off: ${reasonOf(error as Error)}`)
   }

@@ -355,8 +355,8 @@ test('a request fails with a reason if its host has several addresses, and all r
 })
 
 /** Runs a request to a server that answers like this. */
-async function requestTo(context: Context, answer: RequestListener, spec: JobSpec = {}) {
-  const server = createServer(answer).listen(0, '127.0.0.1')
+async function requestTo(context: Context, respond: RequestListener, spec: JobSpec = {}) {
+  const server = createServer(respond).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
   return runOnce(context, { request: { url }, ...spec }).finally(() => server.close())

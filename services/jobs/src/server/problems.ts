@@ -24,7 +24,7 @@ export function reportProblems(node: JobsNode): () => void {
 const onHold: FoundProblem = {
   code: 'restored',
   message: 'No jobs run, because the group was restored from a backup',
-  remedy: 'Make sure that the old group runs nowhere, and then run "quorate cluster resume"',
+  hint: 'Make sure that the old group runs nowhere, and then run "quorate cluster resume"',
 }
 
 /** Calls `ended` for each run that ends from now on. Returns a function that stops this. */
@@ -52,10 +52,10 @@ function describeEnd({ status, node, message, exitCode }: Run): string {
   return `${failures[status]}${node === null ? '' : ` on node ${node}`}${why && `: ${why}`}`
 }
 
-const describeJob = (code: string, { name }: Job, what: string, remedy: string): FoundProblem => ({
+const describeJob = (code: string, { name }: Job, what: string, hint: string): FoundProblem => ({
   code,
   message: `The job '${name}' ${what}`,
-  remedy,
+  hint,
   subject: { kind: 'jobs', name },
 })
 
@@ -70,12 +70,12 @@ function* findFailing({ jobs, runs }: ReadonlyJobsState): Iterable<FoundProblem>
       last = isFailure(run) ? run : undefined
       if (last !== undefined) break
     }
-    const remedy = 'See its output with "quorate job logs", and correct or pause the job'
+    const hint = 'See its output with "quorate job logs", and correct or pause the job'
     yield describeJob(
       'job-failing',
       job,
       `is failing${last ? `. Run ${last.id} ${describeEnd(last)}` : ''}`,
-      remedy,
+      hint,
     )
   }
 }
@@ -104,13 +104,13 @@ function* findUnrunnable(state: ReadonlyJobsState): Iterable<FoundProblem> {
     const labels = labelsOf(job.spec).join(', ')
     if (!isOffered.has(labels)) isOffered.set(labels, nodesFor(state, job.spec).length > 0)
     if (isOffered.get(labels)) continue
-    const remedy =
+    const hint =
       'Start the application with its handler, give a node its tag, or list its user in /etc/quorate/job-users. Or change the job'
     yield describeJob(
       'job-unrunnable',
       job,
       `cannot run, because no present node has all of: ${labels}`,
-      remedy,
+      hint,
     )
   }
 }

@@ -27,6 +27,6 @@ export async function openJobs(options: DevOptions = {}): Promise<Context> {
   const group = await DevGroup.open({ machine: jobs, routes }, { ...patient, ...options })
   await group.createToken('ann', { role: 'operator', token })
   const urls = [3, 1, 2].map((nodeid) => group.url(nodeid))
-  const open = (options: { token?: string }) => new JobClient({ urls, answerMs: 60_000, ...options })
+  const open = (options: { token?: string }) => new JobClient({ urls, responseTimeoutMs: 60_000, ...options })
   return { group, client: open({ token }), stranger: open({}) }
 }

@@ -5,7 +5,7 @@ import { suite, type Test } from 'uvu'
 import { Nodes } from '../server/service.test-support.ts'
 
 /** Options of a client that gives up only if a request hangs, and not because the host is slow. */
-export const patience = { answerMs: 60_000, deadlineMs: 60_000 }
+export const timeouts = { responseTimeoutMs: 60_000, deadlineMs: 60_000 }
 
 export interface ClientContext {
   nodes: Nodes
@@ -18,7 +18,7 @@ export function clientSuite(name: string): Test<ClientContext> {
   test.before(async (context) => {
     context.nodes = await Nodes.open()
     context.urls = context.nodes.urls
-    context.client = new LockClient({ urls: context.urls, ...patience })
+    context.client = new LockClient({ urls: context.urls, ...timeouts })
   })
   test.after(async ({ client, nodes }) => {
     await client.close()

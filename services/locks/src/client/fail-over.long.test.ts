@@ -10,7 +10,7 @@ import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
 import { Nodes } from '../server/service.test-support.ts'
-import { patience } from './client-suite.test-support.ts'
+import { timeouts } from './client-suite.test-support.ts'
 
 interface Context {
   nodes: Nodes
@@ -35,7 +35,7 @@ test.before.each(async (context) => {
   context.relay = await Relay.open(first)
   context.client = new LockClient({
     urls: [context.relay.url, ...others],
-    answerMs: 1_000,
+    responseTimeoutMs: 1_000,
     deadlineMs: 60_000,
   })
 })
@@ -86,7 +86,7 @@ test('if the first node does not answer, a session with a long grace still gets 
   relay.hang()
   const startMs = performance.now()
   const session = await client.openSession({ ttlMs: 60_000, graceMs: 58_000 })
-  // The second attempt begins after 1 s (`answerMs`). From then on, the lease lasts 2 s (`ttlMs` - `graceMs`).
+  // The second attempt begins after 1 s (`responseTimeoutMs`). From then on, the lease lasts 2 s (`ttlMs` - `graceMs`).
   ok(session.safeUntilMs > startMs + 2_900)
 })
 
@@ -119,8 +119,8 @@ test('if its node hangs, a client learns from another node that an operator took
   is(signal.reason.code, 'released-by-operator')
 })
 
-test('a session survives if its only node answers later than `answerMs`', async ({ relay }) => {
-  await using client = new LockClient({ urls: [relay.url], answerMs: 1_000, deadlineMs: 60_000 })
+test('a session survives if its only node answers later than `responseTimeoutMs`', async ({ relay }) => {
+  await using client = new LockClient({ urls: [relay.url], responseTimeoutMs: 1_000, deadlineMs: 60_000 })
   const session = await client.openSession({ ttlMs })
   relay.delayMs = 1_500
   const { safeUntilMs } = session
@@ -129,14 +129,17 @@ test('a session survives if its only node answers later than `answerMs`', async 
 })
 
 /** Forwards all requests that `answer` does not handle. */
-function proxyOf(url: string, answer: (asked: IncomingMessage, response: ServerResponse) => boolean): Server {
+function proxyOf(
+  url: string,
+  respond: (asked: IncomingMessage, response: ServerResponse) => boolean,
+): Server {
   return createServer((asked, response) => {
-    if (answer(asked, response)) return
+    if (respond(asked, response)) return
     const { method = '', headers } = asked
     asked.pipe(
-      request(`${url}${asked.url}`, { method, headers }, (answered) => {
-        response.writeHead(answered.statusCode ?? 0, answered.headers)
-        answered.pipe(response)
+      request(`${url}${asked.url}`, { method, headers }, (responded) => {
+        response.writeHead(responded.statusCode ?? 0, responded.headers)
+        responded.pipe(response)
       }),
     )
   })
@@ -146,7 +149,7 @@ test('if a client cannot find out whether it was granted a lock, it gives the lo
   nodes,
   urls,
 }) => {
-  await using other = new LockClient({ urls, ...patience })
+  await using other = new LockClient({ urls, ...timeouts })
   const held = await (await other.openSession({ ttlMs: 60_000 })).acquire('x')
   const proxy = proxyOf(urls[0] ?? '', (asked, response) => {
     // After `holdMs`, the service answers that the client must still wait for the lock. The client then asks again.
@@ -173,8 +176,8 @@ function refusingProxy(url: string, max: number, refused: string[] = []): Server
     // The client then sends each call separately, so that its path shows the command.
     if (path === '/batch') {
       void text(incoming).then((body) => {
-        const answers = JSON.parse(body).calls.map(() => 'not-run')
-        response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ answers }))
+        const responses = JSON.parse(body).calls.map(() => 'not-run')
+        response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ responses }))
       })
       return true
     }
@@ -187,7 +190,7 @@ function refusingProxy(url: string, max: number, refused: string[] = []): Server
 
 test('a failed release is never ignored, and can be repeated', async ({ nodes, urls }) => {
   const proxy = refusingProxy(urls[0] ?? '', 1)
-  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...patience })
+  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...timeouts })
   const lock = await (await client.openSession({ ttlMs: 60_000 })).acquire('refused')
   const unhandled = once(process, 'unhandledRejection')
   void lock.release()
@@ -201,7 +204,7 @@ test('a failed release is never ignored, and can be repeated', async ({ nodes, u
 
 test('a release that fails at the end of a `using` block is repeated', async ({ urls }) => {
   const proxy = refusingProxy(urls[0] ?? '', 2)
-  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...patience })
+  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...timeouts })
   const session = await client.openSession({ ttlMs: 60_000 })
   {
     using _ = await session.acquire('block')
@@ -215,7 +218,7 @@ test('a release that fails at the end of a `using` block is repeated', async ({ 
 test('a failed withdrawal from a lock queue is repeated', async ({ nodes, urls }) => {
   const refused: string[] = []
   const proxy = refusingProxy(urls[0] ?? '', 2, refused)
-  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...patience })
+  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...timeouts })
   const session = await client.openSession({ ttlMs: 60_000 })
   await session.acquire('queue')
   const controller = new AbortController()
@@ -233,7 +236,7 @@ test('a failed withdrawal from a lock queue is repeated', async ({ nodes, urls }
 })
 
 test('an aborted call does not wait for nodes that hang', async ({ nodes, relay }) => {
-  const options = { urls: [relay.url], answerMs: 1_000, deadlineMs: 0 }
+  const options = { urls: [relay.url], responseTimeoutMs: 1_000, deadlineMs: 0 }
   await using client = new LockClient(options)
   const session = await client.openSession({ ttlMs: 60_000 })
   const held = await session.acquire('hung')
@@ -250,7 +253,7 @@ test('an aborted call does not wait for nodes that hang', async ({ nodes, relay 
 })
 
 test('`close` with a signal that has fired does not wait for nodes that hang', async ({ relay }) => {
-  const client = new LockClient({ urls: [relay.url], ...patience })
+  const client = new LockClient({ urls: [relay.url], ...timeouts })
   const session = await client.openSession({ ttlMs })
   relay.hang()
   // Without the signal, the client would try for a minute.
@@ -260,7 +263,7 @@ test('`close` with a signal that has fired does not wait for nodes that hang', a
 
 test('a client closes all sessions even if one of them cannot be closed', async ({ nodes, urls }) => {
   const proxy = refusingProxy(urls[0] ?? '', 1)
-  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...patience })
+  const client = new LockClient({ urls: [`http://127.0.0.1:${await listen(proxy, 0)}`], ...timeouts })
   for (const name of ['first', 'second']) await (await client.openSession({ ttlMs: 60_000 })).acquire(name)
   is((await client.close().catch((error) => error)).code, 'unauthorized')
   equal((await lockOf({ nodes }, 'second')).holders, [])
@@ -278,20 +281,20 @@ const proxies: Readonly<Record<string, (response: ServerResponse) => void>> = {
   },
 }
 
-for (const [name, answer] of Object.entries(proxies))
+for (const [name, respond] of Object.entries(proxies))
   test(`a holder learns that an operator took its lock, even if a proxy ${name}`, async ({
     nodes,
     urls: [url = ''],
   }) => {
     const proxy = proxyOf(url, (asked, response) => {
       if (!asked.url?.startsWith('/watches/')) return false
-      answer(response)
+      respond(response)
       return true
     })
     const urls = [`http://127.0.0.1:${await listen(proxy, 0)}`]
     // With these short limits, the client soon gives up requests for events, and checks its locks instead. Other calls
     // succeed at the first attempt, so the limits do not affect them.
-    const client = new LockClient({ urls, ...patience, deadlineMs: 100, silenceMs: 100 })
+    const client = new LockClient({ urls, ...timeouts, deadlineMs: 100, silenceMs: 100 })
     const session = await client.openSession({ ttlMs: 60_000 })
     const { signal } = await session.acquire('taken')
     await nodes.submit('forceRelease', { lock: 'taken' })

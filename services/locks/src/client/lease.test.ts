@@ -39,7 +39,11 @@ test('the signals of a session and its lock fire after a pause, even if they wer
 test('a session follows the default lifetime, keeps what it was granted, and warns if it asks for less', async () => {
   const nodes = await Nodes.open()
   const warnings: string[] = []
-  const client = new LockClient({ urls: nodes.urls, answerMs: 60_000, warn: (text) => warnings.push(text) })
+  const client = new LockClient({
+    urls: nodes.urls,
+    responseTimeoutMs: 60_000,
+    warn: (text) => warnings.push(text),
+  })
   const reload = async (ms: number): Promise<void> => {
     nodes.network.setFailureDetection(3, ms)
     while (nodes.replica(1).status.failureDetectionMs !== ms) await sleep(2)
@@ -82,7 +86,7 @@ test('a client that was paused until its lease had ended does not renew the sess
   } finally {
     performance.now = now
   }
-  await client.look('x')
+  await client.get('x')
   equal(urls, ['/commands/locks/openSession', '/queries/locks/get'])
   server.close()
 })
@@ -108,7 +112,7 @@ test('`acquire` fails if the client was paused until its lease had ended, even i
 
 // Fencing protects against a holder that is paused (SIGSTOP) until its session has expired, and then continues.
 
-const program = fileURLToPath(new URL('./lock-holder.test-support.ts', import.meta.url))
+const application = fileURLToPath(new URL('./lock-holder.test-support.ts', import.meta.url))
 
 interface HolderReport {
   readonly token: number
@@ -118,7 +122,7 @@ interface HolderReport {
 test('when a paused holder continues, its signal has already fired, and a fence refuses its token', async () => {
   const nodes = await Nodes.open()
   const { urls } = nodes
-  const paused = fork(program, urls)
+  const paused = fork(application, urls)
   const nextReport = async (): Promise<HolderReport> => (await once(paused, 'message'))[0]
   const { token, isLost } = await nextReport()
   const fence = new Fence()

@@ -2,12 +2,12 @@
 
 import { LockClient, permits, ServiceError, type Session, shared } from '@quorate/client'
 import { equal, is, ok } from 'uvu/assert'
-import { type ClientContext, clientSuite, openSessions, patience } from './client-suite.test-support.ts'
+import { type ClientContext, clientSuite, openSessions, timeouts } from './client-suite.test-support.ts'
 
 const test = clientSuite('client sessions')
 
 /** Returns the error of a call that must fail. */
-const refusal = async (act: Promise<unknown>): Promise<ServiceError> => {
+const rejection = async (act: Promise<unknown>): Promise<ServiceError> => {
   const error = await act.then(
     () => null,
     (reason: unknown) => reason,
@@ -62,7 +62,7 @@ test('a request may combine exclusive and shared locks and permits', async (cont
 test('a request leaves the queue when it times out or its signal fires', async (context) => {
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
   const held = await a.acquire('busy')
-  is((await refusal(b.acquire('busy', { waitMs: 20 }))).code, 'timeout')
+  is((await rejection(b.acquire('busy', { waitMs: 20 }))).code, 'timeout')
   const controller = new AbortController()
   const reason = new Error('enough')
   const waits = b.acquire('busy', { signal: controller.signal })
@@ -98,11 +98,11 @@ test('an owner can reenter its lock, but never waits for itself', async (context
   await a.acquire('x', { owner })
   await a.acquire('x', { owner, reentrant: true })
   await a.acquire(shared('y'), { owner })
-  is((await refusal(a.acquire('y', { owner }))).code, 'upgrade-refused')
+  is((await rejection(a.acquire('y', { owner }))).code, 'upgrade-rejected')
   await b.acquire('z', { owner })
   const waits = b.acquire('x', { owner })
   await untilWaiting(context, 'x')
-  const { code, details, outcome } = await refusal(a.acquire('z', { owner }))
+  const { code, details, outcome } = await rejection(a.acquire('z', { owner }))
   equal([code, outcome], ['deadlock', 'unapplied'])
   equal(
     (details['cycle'] as Record<string, string>[]).map(({ session, lock }) => [session, lock]),
@@ -129,12 +129,12 @@ test('when a session ends, its locks and its waiting calls are notified', async 
   const [a, b] = (await openSessions(context, 2)) as [Session, Session]
   await b.acquire('waited for')
   const lock = await a.acquire('held')
-  const waits = refusal(a.acquire('waited for'))
+  const waits = rejection(a.acquire('waited for'))
   await untilWaiting(context, 'waited for')
   await context.nodes.submit('endSession', { session: a.id })
   is((await waits).code, 'session-ended')
   is(lock.signal.reason.code, 'session-ended')
-  is((await refusal(a.acquire('another'))).code, 'session-ended')
+  is((await rejection(a.acquire('another'))).code, 'session-ended')
   // Releasing and closing have no effect now.
   await lock.release()
   await a.close()
@@ -145,7 +145,7 @@ test('others see the value of a holder and the named values of a lock', async (c
   await using lock = await a.acquire('told', { value: 'first' })
   await lock.proclaim('second')
   await lock.setValue('last run', 'today')
-  const { holders, values } = await context.client.look('told')
+  const { holders, values } = await context.client.get('told')
   equal([holders[0]?.value, values], ['second', { 'last run': 'today' }])
 })
 
@@ -160,12 +160,12 @@ test('a client releases all locks even if it and its sessions are closed at the 
   urls,
   client: other,
 }) => {
-  const client = new LockClient({ urls, ...patience })
+  const client = new LockClient({ urls, ...timeouts })
   const sessions = await Promise.all([1, 2].map(() => client.openSession({ ttlMs: 60_000 })))
   await Promise.all(sessions.map((session) => session.acquire(shared('closed twice'))))
   const closed = [sessions[0]?.close(), client.close()]
   await client.close()
-  is((await other.look('closed twice')).sharers, 0)
+  is((await other.get('closed twice')).sharers, 0)
   await Promise.all(closed)
 })
 
@@ -173,10 +173,10 @@ test('closing a client ends its waits, and nothing is sent afterwards', async ({
   const client = new LockClient({ urls })
   const leaders = client.observe('nobody leads')
   is((await leaders.next()).value, null)
-  const next = refusal(leaders.next())
+  const next = rejection(leaders.next())
   await client.close()
   is((await next).code, 'unavailable')
-  is((await refusal(client.openSession())).message, 'The client was closed')
+  is((await rejection(client.openSession())).message, 'The client was closed')
 })
 
 test.run()

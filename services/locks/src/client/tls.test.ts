@@ -10,7 +10,7 @@ import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
 import { lockService } from '../server/service.ts'
-import { patience } from './client-suite.test-support.ts'
+import { timeouts } from './client-suite.test-support.ts'
 
 test('a client sends its token only to a node whose certificate it trusts', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lock-tls-'))
@@ -31,7 +31,7 @@ test('a client sends its token only to a node whose certificate it trusts', asyn
     readonly ca?: Buffer
     readonly token?: string
   }): Promise<ServiceError> => {
-    await using client = new LockClient({ urls, ...patience, deadlineMs: 0, ...options })
+    await using client = new LockClient({ urls, ...timeouts, deadlineMs: 0, ...options })
     return await client.openSession().catch((error) => error)
   }
   equal(
@@ -42,7 +42,7 @@ test('a client sends its token only to a node whose certificate it trusts', asyn
   equal([untrusted.code, untrusted.outcome], ['unavailable', 'unapplied'])
   match(untrusted.message, 'self-signed certificate')
 
-  await using client = new LockClient({ urls, ...patience, ca, token: 'secret' })
+  await using client = new LockClient({ urls, ...timeouts, ca, token: 'secret' })
   const session = await client.openSession()
   match(session.id, /^ann:/)
   is((await client.forceRelease('x').catch((error) => error)).code, 'forbidden')

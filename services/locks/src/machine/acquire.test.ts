@@ -252,7 +252,7 @@ test('an owner that shares a lock cannot get it exclusively as well', () => {
   const stage = stageOf('a')
   acquire(stage, 'a', shared('x'))
   for (const reentrant of [true, false])
-    isRejected(() => ask(stage, 'a', exclusive('x'), { id: 'more', reentrant }), 'upgrade-refused')
+    isRejected(() => ask(stage, 'a', exclusive('x'), { id: 'more', reentrant }), 'upgrade-rejected')
 })
 
 test('requests of missing and expired sessions are refused', () => {

@@ -207,7 +207,7 @@ function checkWant(state: Draft, request: Request, want: Want): void {
   if (want.mode !== 'exclusive' || reentered(state, request, want) !== undefined) return
   if (holdOf(state, request, want.lock, 'shared')?.want.mode === 'shared')
     reject(
-      'upgrade-refused',
+      'upgrade-rejected',
       `This owner holds '${want.lock}' in shared mode. Release it, and then acquire it in exclusive mode. ` +
         'Others may change the protected data in between, so read it again',
       { lock: want.lock },

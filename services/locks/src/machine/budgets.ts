@@ -24,8 +24,8 @@ export const bytesOfName = (...names: readonly string[]): number => 3 * (entryBy
 
 export const bytesOfSession = (
   id: string,
-  { client, program }: Pick<Session, 'client' | 'program'>,
-): number => bytesOfName(id, client) + textBytes(program ?? '')
+  { client, application }: Pick<Session, 'client' | 'application'>,
+): number => bytesOfName(id, client) + textBytes(application ?? '')
 
 export const bytesOfValue = (place: string, value: string): number => bytesOfName(place) + textBytes(value)
 

@@ -23,12 +23,12 @@ export const timersPerEntryMax = 1_000
 
 export const config = z
   .object({
-    ttlMinMs: milliseconds(2_000, 'Shortest TTL that a session may have without a renewal'),
-    ttlMaxMs: milliseconds(
+    ttlMsMin: milliseconds(2_000, 'Shortest TTL that a session may have without a renewal'),
+    ttlMsMax: milliseconds(
       300_000,
       'Longest TTL of a session. A client that dies keeps its locks for this long',
     ),
-    lockDelayMaxMs: milliseconds(
+    lockDelayMsMax: milliseconds(
       60_000,
       'Longest time for which a lock stays blocked after its session has expired',
     ),
@@ -42,8 +42,8 @@ export const config = z
     bytesPerClientMax: count(64 * 1024 * 1024, 'Estimated bytes of everything that one client has stored'),
     auditMax: count(10_000, 'Audit records that are kept'),
   })
-  .refine(({ ttlMinMs, ttlMaxMs }) => ttlMinMs <= ttlMaxMs, {
-    message: 'ttlMinMs must be at most ttlMaxMs',
+  .refine(({ ttlMsMin, ttlMsMax }) => ttlMsMin <= ttlMsMax, {
+    message: 'ttlMsMin must be at most ttlMsMax',
   })
 
 export type Config = Readonly<z.infer<typeof config>>

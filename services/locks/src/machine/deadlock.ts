@@ -61,7 +61,7 @@ export function findCycle(state: Draft, ctx: LockContext, request: Request): Cyc
 }
 
 /** @throws {Rejection} `deadlock` */
-export function refuseDeadlock({ length, steps: cycle }: Cycle): never {
+export function rejectDeadlock({ length, steps: cycle }: Cycle): never {
   return reject(
     'deadlock',
     `The request would deadlock, in a cycle of ${length} waits. Release what its owner holds, then start over`,

@@ -20,7 +20,7 @@ export const rejections = [
   /** The request would deadlock. `cycle` has the first 8 steps. */
   'deadlock',
   /** The owner holds the lock in shared mode. It must release it before it acquires it in exclusive mode. */
-  'upgrade-refused',
+  'upgrade-rejected',
   /** The lock is in use with another number of permits. */
   'permits-differ',
   /** `locks.sessionsMax` or `locks.sessionsPerClientMax` is reached. */

@@ -207,9 +207,9 @@ test('when a session is closed, its locks are free without a delay', () => {
 
 test('the configuration limits how long a lease can be', () => {
   const stage = stageOf()
-  const { ttlMinMs, ttlMaxMs } = stage.state.config
-  is(stage.submit.openSession({ ...open, id: 'a', ttlMs: 1 }).ttlMs, ttlMinMs)
-  is(stage.submit.openSession({ ...open, id: 'b', ttlMs: 1e12 }).ttlMs, ttlMaxMs)
+  const { ttlMsMin, ttlMsMax } = stage.state.config
+  is(stage.submit.openSession({ ...open, id: 'a', ttlMs: 1 }).ttlMs, ttlMsMin)
+  is(stage.submit.openSession({ ...open, id: 'b', ttlMs: 1e12 }).ttlMs, ttlMsMax)
   for (const wrong of [Number.NaN, -1, Number.POSITIVE_INFINITY])
     isRejected(() => stage.submit.openSession({ ...open, id: 'c', ttlMs: wrong }), 'bad-request')
 })

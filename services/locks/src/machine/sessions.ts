@@ -13,7 +13,7 @@ export interface OpenSessionInput {
   readonly id: string
   readonly client: string
   /** Names the holder to people. Default: no name. */
-  readonly program?: string | null
+  readonly application?: string | null
   /** `null` stands for the group's default, which each renewal reads again. */
   readonly ttlMs: number | null
   readonly lockDelayMs: number
@@ -26,7 +26,7 @@ export interface SessionLease {
   readonly expiresAtMs: number
 }
 
-export const programLengthMax = 200
+export const applicationLengthMax = 200
 
 /** Maximum number of sessions that one command can renew. A replica does nothing else while it applies a command. */
 export const renewalsMax = 500
@@ -41,7 +41,7 @@ export function openSession(state: Draft, input: OpenSessionInput, ctx: LockCont
   const { id, client } = input
   checkName('id', id, idLengthMax)
   checkName('client', client, idLengthMax)
-  if (input.program != null) checkName('program', input.program, programLengthMax)
+  if (input.application != null) checkName('application', input.application, applicationLengthMax)
   if (input.isExact) checkDurations(state, input)
   const before = state.sessions.get(id)
   if (state.ended.has(id) || (before !== undefined && isExpired(state, id, ctx)))
@@ -131,13 +131,13 @@ export function revoke(
 }
 
 const permittedTtlMs = ({ config }: Draft, ttlMs: number): number =>
-  Math.round(Math.min(Math.max(ttlMs, config.ttlMinMs), config.ttlMaxMs))
+  Math.round(Math.min(Math.max(ttlMs, config.ttlMsMin), config.ttlMsMax))
 
 /** A holder may rely on exactly the time that it has asked for. */
 function checkDurations({ config }: Draft, { ttlMs, lockDelayMs }: OpenSessionInput): void {
   for (const [field, ms, least, most, setting] of [
-    ['ttlMs', ttlMs, config.ttlMinMs, config.ttlMaxMs, 'ttlMinMs and ttlMaxMs'],
-    ['lockDelayMs', lockDelayMs, 0, config.lockDelayMaxMs, 'lockDelayMaxMs'],
+    ['ttlMs', ttlMs, config.ttlMsMin, config.ttlMsMax, 'ttlMsMin and ttlMsMax'],
+    ['lockDelayMs', lockDelayMs, 0, config.lockDelayMsMax, 'lockDelayMsMax'],
   ] as const)
     if (ms !== null && (ms < least || ms > most))
       reject(
@@ -147,7 +147,7 @@ function checkDurations({ config }: Draft, { ttlMs, lockDelayMs }: OpenSessionIn
 }
 
 function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): Session {
-  const { client, program = null, lockDelayMs } = input
+  const { client, application = null, lockDelayMs } = input
   const ttlMs = input.ttlMs === null ? ctx.leaseMs : input.ttlMs
   for (const each of [ttlMs, lockDelayMs])
     if (!Number.isFinite(each) || each < 0)
@@ -155,24 +155,24 @@ function makeSession(state: Draft, input: OpenSessionInput, ctx: LockContext): S
   const lease = permittedTtlMs(state, ttlMs)
   return {
     client,
-    program,
+    application,
     ttlMs: lease,
     hasDefaultTtl: input.ttlMs === null,
     expiresAtMs: ctx.now + lease,
     requests: 0,
     generation: 0,
-    lockDelayMs: Math.round(Math.min(lockDelayMs, state.config.lockDelayMaxMs)),
+    lockDelayMs: Math.round(Math.min(lockDelayMs, state.config.lockDelayMsMax)),
   }
 }
 
-function checkRoom(state: Draft, { id, client, program = null }: OpenSessionInput): void {
+function checkRoom(state: Draft, { id, client, application = null }: OpenSessionInput): void {
   const { sessions, config } = state
   const { sessionsMax, sessionsPerClientMax } = config
   if (sessions.size >= sessionsMax)
     reject('too-many-sessions', `There are already ${sessionsMax} sessions (sessionsMax): try again later`)
   if (clientOf(state, client).sessions >= sessionsPerClientMax)
     reject('too-many-sessions', `'${client}' already has ${sessionsPerClientMax} sessions: close some first`)
-  checkBytes(state, client, bytesOfSession(id, { client, program }))
+  checkBytes(state, client, bytesOfSession(id, { client, application }))
 }
 
 const leaseOf = ({ ttlMs, expiresAtMs }: Session): SessionLease => ({ ttlMs, expiresAtMs })

@@ -4,7 +4,7 @@ import { Rejection, Table, type TableRange } from '@quorate/core'
 import { MachineStage } from '@quorate/testkit'
 import { is } from 'uvu/assert'
 import type { AcquireInput, RequestStatus } from './acquire.ts'
-import { refuseDeadlock } from './deadlock.ts'
+import { rejectDeadlock } from './deadlock.ts'
 import type { LockEvent } from './events.ts'
 import { locks } from './machine.ts'
 import type { RejectionCode } from './rejections.ts'
@@ -52,7 +52,7 @@ export function ask(
     ...options,
     wants: Array.isArray(wants) ? wants : [wants as Want],
   })
-  return status.status === 'deadlock' ? refuseDeadlock(status.cycle) : status
+  return status.status === 'deadlock' ? rejectDeadlock(status.cycle) : status
 }
 
 export const release = (stage: Stage, session: string, id: string = session): boolean =>

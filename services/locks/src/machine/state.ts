@@ -7,7 +7,7 @@ import { type Config, defaultConfig } from './config.ts'
 export interface Session {
   readonly client: string
   /** Program and host that opened the session, as its client has stated them; `null` if it has not. */
-  readonly program: string | null
+  readonly application: string | null
   /** TTL that the last grant or renewal named. */
   readonly ttlMs: number
   /** Whether each renewal takes the group's default TTL, because the client has named none. */

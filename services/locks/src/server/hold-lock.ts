@@ -1,7 +1,7 @@
 // Locks for code that runs in the node itself, such as scheduled jobs. Other applications use the client library.
 
 import { randomUUID } from 'node:crypto'
-import { describeProgram, pause } from '@quorate/client/base'
+import { describeApplication, pause } from '@quorate/client/base'
 import { defaultGraceMs, renewalPart } from '@quorate/client/shared'
 import { type HeldLease, Rejection } from '@quorate/core'
 import { RenewableLease } from '@quorate/lease'
@@ -51,7 +51,7 @@ export function lockHolder({ replica, nodeid }: LockNode, ttlMs: number | null =
     const opened = await replica.submit.openSession({
       id: session,
       client,
-      program: describeProgram('quorate') ?? null,
+      application: describeApplication('quorate') ?? null,
       ttlMs,
       lockDelayMs: 0,
     })
@@ -113,7 +113,7 @@ async function acquire(
   signal: AbortSignal,
 ): Promise<number> {
   const request = { session, id: 'lock', owner: '' }
-  const answer = await replica.submit.acquire({
+  const result = await replica.submit.acquire({
     ...request,
     wants: [{ mode: 'exclusive', lock }],
     waitMs: wait ? null : 0,
@@ -121,7 +121,7 @@ async function acquire(
     detectDeadlock: false,
     value,
   })
-  if (!wait && answer.status === 'none') throw new Rejection('busy', `The lock '${lock}' is not free`)
+  if (!wait && result.status === 'none') throw new Rejection('busy', `The lock '${lock}' is not free`)
   // The listeners below miss a signal that has already fired, so check both signals first.
   const { signal: lost } = lease
   signal.throwIfAborted()

@@ -20,9 +20,9 @@ export function measure(node: LockNode, topics: Topics<LockEvent>): void {
     quota_bytes: ['Size at which the service rejects new data', () => node.state.config.bytesMax],
     paused: ['1 while an operator has paused all grants', () => Number(node.state.paused)],
   })
-  const remedy = 'Look for clients that do not release their locks, or raise the setting locks.bytesMax'
+  const hint = 'Look for clients that do not release their locks, or raise the setting locks.bytesMax'
   node.addProblems(() =>
-    checkQuota('locks', 'The memory for locks', node.state.bytes, node.state.config.bytesMax, remedy),
+    checkQuota('locks', 'The memory for locks', node.state.bytes, node.state.config.bytesMax, hint),
   )
   const grants = new Counter({
     name: 'quorate_locks_grants_total',

@@ -29,7 +29,7 @@ export const want = z
 
 export const tokens = z.record(z.string(), z.number())
 
-export const program = z
+export const application = z
   .string()
   .nullable()
   .describe('Program and host that opened the session, as its client has stated them; `null` if it has not')
@@ -39,7 +39,7 @@ export const holderValue = value.describe('String that describes the holder to o
 const requestInfo = z
   .object({
     session: z.string(),
-    program,
+    application,
     id: z.string(),
     owner: z.string(),
     mode: z.enum(['exclusive', 'shared', 'permits']),

@@ -13,7 +13,7 @@ const patientLimits = { deadlineMs: 60_000 }
 // biome-ignore lint/suspicious/noExplicitAny: tests read any field of an answer.
 type Body = any
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, unknown>>
   readonly body: Body
@@ -61,34 +61,34 @@ export class Nodes {
     url: string,
     body?: object,
     { node, token }: AskOptions = {},
-  ): Promise<Answer> => {
-    const answer = await this.node(node).app.inject({
+  ): Promise<HttpResponse> => {
+    const response = await this.node(node).app.inject({
       method,
       url,
       ...(body && { body }),
       ...(token !== undefined && { headers: { authorization: `Bearer ${token}` } }),
     })
-    const { statusCode: status, headers, payload } = answer
+    const { statusCode: status, headers, payload } = response
     const isJson = `${headers['content-type']}`.startsWith('application/json')
     return { status, headers, body: isJson ? JSON.parse(payload) : payload }
   }
 
   /** Calls a command. The body of the response is its result, or else has the `error`. */
-  readonly submit = (name: string, input?: object, options?: CallOptions): Promise<Answer> =>
+  readonly submit = (name: string, input?: object, options?: CallOptions): Promise<HttpResponse> =>
     this.#call(`/commands/locks/${name}`, input, options)
 
   /** Like `submit`, for a query. */
-  readonly query = (name: string, input?: object, options?: CallOptions): Promise<Answer> =>
+  readonly query = (name: string, input?: object, options?: CallOptions): Promise<HttpResponse> =>
     this.#call(`/queries/locks/${name}`, input, options)
 
-  async #call(path: string, input?: object, { holdMs, ...options }: CallOptions = {}): Promise<Answer> {
-    const answer = await this.ask(
+  async #call(path: string, input?: object, { holdMs, ...options }: CallOptions = {}): Promise<HttpResponse> {
+    const response = await this.ask(
       'POST',
       holdMs === undefined ? path : `${path}?holdMs=${holdMs}`,
       input,
       options,
     )
-    return answer.status === 200 ? { ...answer, body: answer.body.result } : answer
+    return response.status === 200 ? { ...response, body: response.body.result } : response
   }
 
   /** Opens a session, and returns its name. */
@@ -103,7 +103,7 @@ export class Nodes {
    *
    * @param more replaces or extends the body of the request
    */
-  acquire(session: string, lock: string, more: object = {}, options?: CallOptions): Promise<Answer> {
+  acquire(session: string, lock: string, more: object = {}, options?: CallOptions): Promise<HttpResponse> {
     return this.submit(
       'acquire',
       { session, id: lock, wants: [{ mode: 'exclusive', lock }], ...more },
@@ -111,7 +111,7 @@ export class Nodes {
     )
   }
 
-  release(session: string, lock: string, options?: AskOptions): Promise<Answer> {
+  release(session: string, lock: string, options?: AskOptions): Promise<HttpResponse> {
     return this.submit('release', { session, id: lock }, options)
   }
 

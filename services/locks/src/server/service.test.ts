@@ -60,9 +60,9 @@ test('an unknown key is refused, and the answer lists the known ones', async ({ 
       /wants\.0: unknown parameter count; known parameters: mode, lock$/,
     ],
   ] as const) {
-    const answer = await nodes.ask('POST', url, body)
-    equal([answer.status, answer.body.error.code], [400, 'bad-request'], url)
-    match(answer.body.error.message, message)
+    const response = await nodes.ask('POST', url, body)
+    equal([response.status, response.body.error.code], [400, 'bad-request'], url)
+    match(response.body.error.message, message)
   }
   const { body: document } = await nodes.ask('GET', '/openapi.json')
   const { schema } =
@@ -88,8 +88,8 @@ test('a request that would exceed a configured limit is refused with the right s
     ['waitersMax', 'too-many-waiters', 429, () => nodes.acquire(waits, 'bound/held', { id: '2' })],
   ] as const) {
     await set({ [bound]: 1 })
-    const answer = await act()
-    equal([answer.status, answer.body.error.code], [status, code], bound)
+    const response = await act()
+    equal([response.status, response.body.error.code], [status, code], bound)
   }
   await set({})
 })

@@ -87,15 +87,15 @@ function* showRequests(
 ): Iterable<RequestInfo> {
   for (const [, key] of keys.prefix(lockPrefix(lock), { limit })) {
     const request = requests.get(key) as Request
-    const { program } = (sessions.get(request.session) ?? ended.get(request.session)) as Session
-    yield { ...showRequest(request, lock), program }
+    const { application } = (sessions.get(request.session) ?? ended.get(request.session)) as Session
+    yield { ...showRequest(request, lock), application }
   }
 }
 
 function showRequest(
   { session, id, owner, value, wants, tokens, sinceMs }: Request,
   lock: string,
-): Omit<RequestInfo, 'program'> {
+): Omit<RequestInfo, 'application'> {
   const place = wants.findIndex((want) => want.lock === lock)
   const want = wants[place] as Want
   const count = want.mode === 'permits' ? want.count : 1

@@ -4,9 +4,9 @@ import { isIPv6 } from 'node:net'
 import { JobClient, ServiceError } from '@quorate/client'
 import { pause, type Request } from '@quorate/client/base'
 import {
+  CliError,
   type Command,
   InvalidArgumentError,
-  ProgramError,
   plain,
   table,
   UsageError,
@@ -23,7 +23,6 @@ import { type JoinToken, parseToken } from './invitation.ts'
 import { refreshNodeList } from './peers.ts'
 import type { Removal, TokenInfo } from './routes.ts'
 import {
-  answerMs,
   createJoinToken,
   hostPattern,
   init,
@@ -31,6 +30,7 @@ import {
   lookMs,
   type Outcome,
   repeatWhileWaiting,
+  responseTimeoutMs,
   sayWaiting,
 } from './set-up.ts'
 
@@ -64,8 +64,8 @@ const collect = (address: string, earlier: readonly string[] = []): string[] => 
   address.toLowerCase(),
 ]
 
-export function clusterCommands(program: Command, io: Io): void {
-  const group = program
+export function clusterCommands(cli: Command, io: Io): void {
+  const group = cli
     .command('cluster')
     .description('create a cluster, and add and remove its hosts')
     .addHelpText('after', notes)
@@ -221,13 +221,13 @@ const ask = <T>(
 ): Promise<T> =>
   repeatWhileWaiting<T>(client.nodes, request, io).catch((error) => {
     if (!(error instanceof ServiceError && error.code === 'no-such-route')) throw error
-    throw new ProgramError(1, `"quorate cluster" does not manage the corosync.conf of this node. ${advice}`)
+    throw new CliError(1, `"quorate cluster" does not manage the corosync.conf of this node. ${advice}`)
   })
 
 /**
  * Removes a node, and waits until its host has left. The group completes this even without this command.
  *
- * @throws {ProgramError} a host that was reachable has not left
+ * @throws {CliError} a host that was reachable has not left
  */
 async function remove(client: GroupClient, nodeid: number, killJobs: boolean, io: Io): Promise<Removal> {
   const before = await client.status()
@@ -235,7 +235,7 @@ async function remove(client: GroupClient, nodeid: number, killJobs: boolean, io
   const request = {
     method: 'DELETE',
     path: `/cluster/nodes/${nodeid}?killJobs=${killJobs}`,
-    answerMs,
+    responseTimeoutMs,
   } as const
   const advice = 'Run "quorate members remove", and then delete the host from the node list yourself'
   const removal = await ask<Removal>(client, request, io, advice)
@@ -246,7 +246,7 @@ async function remove(client: GroupClient, nodeid: number, killJobs: boolean, io
     const step = await findRemovalStep(client, nodeid, before.node === nodeid, io)
     if (step === null) return removal
     if (performance.now() > endMs)
-      throw new ProgramError(
+      throw new CliError(
         1,
         `Node ${nodeid} has lost its vote, but its host has not confirmed that it has left. There, see "journalctl --unit='quorate*'"`,
       )
@@ -276,7 +276,7 @@ async function findRemovalStep(
     return null
   }
   const failure = status.problems.find(({ code, node }) => code === 'leave-failed' && node === nodeid)
-  if (failure !== undefined) throw new ProgramError(1, plain(`${failure.message}. ${failure.remedy}`))
+  if (failure !== undefined) throw new CliError(1, plain(`${failure.message}. ${failure.hint}`))
   const lister = status.nodes.find(({ state, nodeList }) => state !== 'silent' && nodeList?.includes(nodeid))
   if (lister === undefined) return null
   return status.ring?.nodeids.includes(nodeid) ? leaving : `node ${lister.node} to reload its node list`

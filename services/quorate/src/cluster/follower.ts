@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { pause } from '@quorate/client/base'
 import { findDaemon } from '@quorate/corosync-ffi'
 import { editNodeList, leaveCluster, type NodeListChanges } from '@quorate/privileged'
-import { type FoundProblem, findAuthority, type Routes, type ServiceNode } from '@quorate/server'
+import { type FoundProblem, findCa, type Routes, type ServiceNode } from '@quorate/server'
 import { type HostPaths, leavingMs, replaceFile } from './conf.ts'
 import { fetchRosters, mergeRosters, type PeerAccess } from './peers.ts'
 import { findPending, isEmpty, listEntries, readRoster } from './roster.ts'
@@ -80,11 +80,11 @@ class Follower {
         // A stop of the service is the usual way that this call ends. An editor that was not reached has done nothing.
         if (this.#signal.aborted || 'code' in error) throw error
         const { message } = error
-        const remedy = 'Fix this, and run "systemctl restart quorate" on that host'
+        const hint = 'Fix this, and run "systemctl restart quorate" on that host'
         this.problems.push({
           code: 'leave-failed',
           message: `This host cannot leave its cluster: ${message}`,
-          remedy,
+          hint,
         })
       })
     }
@@ -133,10 +133,10 @@ class Follower {
   }
 
   #findAccess(): PeerAccess | null {
-    const authority = findAuthority(this.#node.replica)
-    if (authority === undefined) return null
+    const ca = findCa(this.#node.replica)
+    if (ca === undefined) return null
     const { nodeid } = this.#node
-    return { nodeid, port: this.#options.port, ca: authority.cert, token: derivePeerToken(authority.key) }
+    return { nodeid, port: this.#options.port, ca: ca.cert, token: derivePeerToken(ca.key) }
   }
 
   #save(access: PeerAccess): void {

@@ -10,7 +10,7 @@ import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { findDaemon } from '@quorate/corosync-ffi'
-import { ProgramError, plain, UsageError } from '@quorate/server/command-line'
+import { CliError, plain, UsageError } from '@quorate/server/command-line'
 import {
   findClusterId,
   formatClusterName,
@@ -29,25 +29,25 @@ import {
   seal,
 } from './invitation.ts'
 
-/** Returns the output of a command. @throws {ProgramError} it has failed; the message contains what it has printed */
+/** Returns the output of a command. @throws {CliError} it has failed; the message contains what it has printed */
 async function execute(program: string, ...args: string[]): Promise<string> {
   // `su` without `-` gives root a PATH that lacks Corosync's tools.
   const env = { ...process.env, PATH: '/usr/sbin:/usr/bin:/sbin:/bin' }
   try {
     return (await promisify(execFile)(program, args, { env })).stdout
   } catch (error) {
-    throw new ProgramError(1, (error as Error).message.trim())
+    throw new CliError(1, (error as Error).message.trim())
   }
 }
 
-/** @throws {ProgramError} this is not root on a host with the Debian package and systemd */
+/** @throws {CliError} this is not root on a host with the Debian package and systemd */
 export async function checkHost(): Promise<void> {
-  if (process.getuid?.() !== 0) throw new ProgramError(1, 'Run this command as root')
+  if (process.getuid?.() !== 0) throw new CliError(1, 'Run this command as root')
   try {
     await execute('systemctl', 'start', 'quorate-nodelist.socket')
   } catch (error) {
     const advice = 'Elsewhere, write corosync.conf yourself, and run "quorate serve"'
-    throw new ProgramError(
+    throw new CliError(
       1,
       `This command needs the Debian package of Quorate, and systemd. ${advice}. ${(error as Error).message}`,
     )
@@ -61,20 +61,20 @@ export const readOwnClusterId = (): string | null => findClusterId(`${readIfExis
 export const hasData = (): boolean =>
   existsSync(hostPaths.storage) && readdirSync(hostPaths.storage).some((name) => name !== 'lost+found')
 
-/** @throws {ProgramError} somebody has configured Corosync, or the service has data */
+/** @throws {CliError} somebody has configured Corosync, or the service has data */
 export async function checkUnused(): Promise<void> {
   const { conf, key, storage } = hostPaths
   const present = readIfExists(conf)
   const packaged = await execute('dpkg-query', '--status', 'corosync')
   if (present !== null && !packaged.includes(`${conf} ${createHash('md5').update(present).digest('hex')}`))
-    throw new ProgramError(
+    throw new CliError(
       1,
       `${conf} was not written by "quorate cluster", which therefore does not touch it. If this host is part of a ` +
         'cluster, Quorate already runs on it: see "quorate status". Otherwise, move the file away',
     )
-  if (existsSync(key)) throw new ProgramError(1, `${key} is the key of another cluster. Move it away`)
+  if (existsSync(key)) throw new CliError(1, `${key} is the key of another cluster. Move it away`)
   if (hasData())
-    throw new ProgramError(
+    throw new CliError(
       1,
       `${storage} contains the data of another group. Stop the service, and move the data away`,
     )

@@ -11,7 +11,7 @@ export interface JoinToken {
   readonly clusterId: string
   readonly secret: string
   /** The start of the SHA-256 of the CA's certificate. With it, the new host recognizes the cluster. */
-  readonly authority: string
+  readonly caHash: string
 }
 
 /** The files that a new host copies from the host that has invited it. */
@@ -33,21 +33,21 @@ export interface Invitation {
 export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex')
 
 /** @param ca certificate in PEM */
-export const pinAuthority = (ca: string): string => sha256(ca).slice(0, 32)
+export const hashCa = (ca: string): string => sha256(ca).slice(0, 32)
 
 export const createToken = (clusterId: string, ca: string): JoinToken => ({
   clusterId,
   secret: randomBytes(16).toString('hex'),
-  authority: pinAuthority(ca),
+  caHash: hashCa(ca),
 })
 
-export const formatToken = ({ clusterId, secret, authority }: JoinToken): string =>
-  `${clusterId}.${secret}.${authority}`
+export const formatToken = ({ clusterId, secret, caHash }: JoinToken): string =>
+  `${clusterId}.${secret}.${caHash}`
 
 /** Returns `null` if the text is no join token. */
 export function parseToken(text: string): JoinToken | null {
-  const [, clusterId, secret, authority] = /^([0-9a-f]{8})\.([0-9a-f]{32})\.([0-9a-f]{32})$/.exec(text) ?? []
-  return clusterId && secret && authority ? { clusterId, secret, authority } : null
+  const [, clusterId, secret, caHash] = /^([0-9a-f]{8})\.([0-9a-f]{32})\.([0-9a-f]{32})$/.exec(text) ?? []
+  return clusterId && secret && caHash ? { clusterId, secret, caHash } : null
 }
 
 const derive = ({ clusterId, secret }: JoinToken, purpose: string): Buffer =>

@@ -18,7 +18,7 @@ export interface PeerAccess {
 }
 
 /** Hosts that are down delay the start of Corosync by this time, in milliseconds. */
-const answerMs = 2_000
+const responseTimeoutMs = 2_000
 
 /** Returns the rosters of those hosts that respond. */
 export async function fetchRosters(
@@ -28,7 +28,7 @@ export async function fetchRosters(
 ): Promise<NodeListChanges[]> {
   const ask = async (address: string): Promise<NodeListChanges[]> => {
     const url = `https://${isIPv6(address) ? `[${address}]` : address}:${port}`
-    const nodes = new Nodes([url], { token, ca, answerMs, deadlineMs: 1 })
+    const nodes = new Nodes([url], { token, ca, responseTimeoutMs, deadlineMs: 1 })
     try {
       return [resultOf(await nodes.ask(() => ({ method: 'GET', path: '/cluster/nodes' }), { signal }))]
     } catch (error) {

@@ -87,19 +87,19 @@ export function findEntry(
   entries: readonly NodeEntry[],
   { name, addresses }: Applicant,
 ): NodeEntry | undefined {
-  const refuse = (message: string): RequestError => new RequestError(409, 'conflict', message)
+  const conflict = (message: string): RequestError => new RequestError(409, 'conflict', message)
   const links = entries[0]?.addresses ?? []
   const suits = (address: string, link: number): boolean =>
     [0, isIP(address)].includes(isIP(links[link] ?? ''))
   if (addresses.length !== links.length || !addresses.every(suits) || new Set(addresses).size < links.length)
-    throw refuse(
+    throw conflict(
       `A host needs one address for each link, like ${links.join(' and ')} (got ${addresses.join(' and ')}). Give them with --address`,
     )
   const found = entries.find(
     (each) => each.name === name || each.addresses.some((it) => addresses.includes(it)),
   )
   if (found === undefined || (found.name === name && `${found.addresses}` === `${addresses}`)) return found
-  throw refuse(
+  throw conflict(
     `Node ${found.nodeid} has the name ${found.name} and the address ${found.addresses.join(' and ')}. ` +
       `This host needs another ${found.name === name ? 'name: change it with hostnamectl' : 'address'}. Only if it replaces ` +
       `that node, first run "quorate cluster remove ${found.nodeid}" on a host of the cluster`,

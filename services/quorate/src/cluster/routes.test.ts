@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { MemoryNetwork } from '@quorate/core'
-import { findAuthority, openNode, type ServiceNode } from '@quorate/server'
+import { findCa, openNode, type ServiceNode } from '@quorate/server'
 import { test } from 'uvu'
 import { equal, is, match, not, throws } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
@@ -13,7 +13,7 @@ import { createToken, locateInvitation, proveToken, seal, sha256, unseal } from 
 import { fetchRosters, mergeRosters } from './peers.ts'
 import { readRoster, updateRoster } from './roster.ts'
 import { clusterRoutes, derivePeerToken, type TokenInfo } from './routes.ts'
-import { fetchAuthority } from './set-up.ts'
+import { fetchCa } from './set-up.ts'
 
 const clusterId = '0123abcd'
 const files = { conf: 'conf', key: 'the-key', jobUsers: 'users' }
@@ -48,8 +48,8 @@ async function open() {
   )
   await node.replica.ready()
   const request = async (method: 'POST' | 'DELETE', url: string, body?: object) => {
-    const answer = await node.app.inject({ method, url, ...(body && { body }) })
-    return { status: answer.statusCode, ...answer.json() }
+    const response = await node.app.inject({ method, url, ...(body && { body }) })
+    return { status: response.statusCode, ...response.json() }
   }
   const invite = async (expiresAtMs = Date.now() + 3_600_000, cluster = clusterId) => {
     const token = createToken(cluster, '')
@@ -75,10 +75,11 @@ test('a token gives the key to one host, until it expires, and the key never ent
   await using node = await open()
   const { token, fetch, join } = await node.invite()
   for (const _ of [1, 2]) equal(unseal(token, (await fetch('b')).sealed), files)
-  for (const answer of [await fetch('c'), await join('c', '10.0.0.3')]) is(answer.error.code, 'token-used')
+  for (const response of [await fetch('c'), await join('c', '10.0.0.3')])
+    is(response.error.code, 'token-used')
   const expired = await node.invite(Date.now() - 1)
-  for (const answer of [await expired.fetch('c'), await expired.join('c', '10.0.0.3')])
-    is(answer.error.code, 'unknown-token')
+  for (const response of [await expired.fetch('c'), await expired.join('c', '10.0.0.3')])
+    is(response.error.code, 'unknown-token')
   const { sealed } = await fetch('b')
   throws(() => unseal(expired.token, sealed))
   throws(() => unseal({ ...token, secret: proveToken(token) }, sealed))
@@ -179,15 +180,15 @@ test('only nodes get the roster, and a joining host trusts only the authority th
     async () =>
       (await finish('tls', 'enable', '--url', `http://127.0.0.1:${port}`, '--token', 'secret')).code === 0,
   )
-  const { cert: ca = '', key = '' } = findAuthority(node.replica) ?? {}
+  const { cert: ca = '', key = '' } = findCa(node.replica) ?? {}
   const ask = (token: string) =>
     fetchRosters({ nodeid: 2, port, ca, token }, ['127.0.0.1'], new AbortController().signal)
   await until(async () => (await ask(derivePeerToken(key))).length === 1)
   equal([await ask('secret'), await ask(derivePeerToken('other'))], [[], []])
   const url = new URL(`https://127.0.0.1:${port}`)
-  is(await fetchAuthority(url, createToken(clusterId, ca)), ca)
-  const refusal = await fetchAuthority(url, createToken(clusterId, 'other')).catch(({ message }) => message)
-  match(refusal, /does not have the certificate authority/)
+  is(await fetchCa(url, createToken(clusterId, ca)), ca)
+  const rejection = await fetchCa(url, createToken(clusterId, 'other')).catch(({ message }) => message)
+  match(rejection, /does not have the certificate authority/)
 })
 
 test('a group ignores the roster of another one, as after the restore of a backup', async () => {

@@ -6,7 +6,7 @@ import {
   allow,
   changeVoters,
   failures,
-  findAuthority,
+  findCa,
   RequestError,
   type Routes,
   type ServiceNode,
@@ -223,7 +223,7 @@ export function clusterRoutes(app: Routes, node: ServiceNode, clusterId: string,
       ...allow(null),
     },
     ({ headers: { authorization = '' } }) => {
-      const key = findAuthority(node.replica)?.key
+      const key = findCa(node.replica)?.key
       // Comparing hashes takes a time that says nothing about the token.
       if (!key || sha256(authorization) !== sha256(`Bearer ${derivePeerToken(key)}`))
         throw new RequestError(

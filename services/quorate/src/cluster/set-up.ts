@@ -7,7 +7,7 @@ import { get } from 'node:https'
 import { type NodeReport, ServiceError, type Status } from '@quorate/client'
 import { longWaitMs, type Nodes, pause, type Request, resultOf } from '@quorate/client/base'
 import { editNodeList, leaveCluster } from '@quorate/privileged'
-import { ProgramError, plain } from '@quorate/server/command-line'
+import { CliError, plain } from '@quorate/server/command-line'
 import { announceWait, defaultPort, operatorSocket, withoutRepeats } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { namesOwnRun } from '../node.ts'
@@ -25,7 +25,7 @@ import {
   startUnits,
   writeInvitation,
 } from './host.ts'
-import { createToken, formatToken, type JoinToken, pinAuthority, proveToken, unseal } from './invitation.ts'
+import { createToken, formatToken, hashCa, type JoinToken, proveToken, unseal } from './invitation.ts'
 import type { Admitted, Invited, TokenInfo, Waiting } from './routes.ts'
 
 /** The characters of `HOST` and `HOST:PORT`. */
@@ -45,16 +45,16 @@ export interface Outcome {
   readonly expiresAtMs: number
 }
 
-const tokenLifetimeMs = 3_600_000
+const tokenTtlMs = 3_600_000
 
 /** Pause between two looks at something that takes a while, in milliseconds. */
 export const lookMs = 300
 
 /** A node creates its first certificate, and changes the voters, within this time. In milliseconds. */
-export const answerMs = 30_000
+export const responseTimeoutMs = 30_000
 
 /** A step fails after this long without progress, in milliseconds. */
-const patienceMs = 120_000
+const progressTimeoutMs = 120_000
 
 /** A wait for another node is unusual after this time, in milliseconds. */
 const hintMs = 15_000
@@ -80,26 +80,26 @@ export async function init({ addresses: given, tokenMs, backup }: InitOptions, i
     const entry = { nodeid: 1, name: readHostName(), addresses: await chooseAddresses(given) }
     replaceFile(hostPaths.conf, formatFirstConf(clusterId, entry, tokenMs), 0o644)
   } else if (backup !== undefined && hasData())
-    throw new ProgramError(
+    throw new CliError(
       1,
       'This host already has the data of a cluster, so nothing was restored. To complete an interrupted command, repeat it without --from-backup',
     )
   else if (!lacksKey) io.problem('This host is part of a cluster already, and keeps its configuration')
   if (lacksKey && `${listValues(readFileSync(hostPaths.conf, 'utf8'), /name/)}` !== readHostName())
-    throw new ProgramError(1, 'This host lacks the key of its cluster. Run "quorate cluster join" again')
+    throw new CliError(1, 'This host lacks the key of its cluster. Run "quorate cluster join" again')
   if (backup !== undefined) await restoreFirstNode(backup, lacksKey, io)
   if (lacksKey) replaceFile(hostPaths.key, randomBytes(256), 0o400)
   io.problem('Starting Corosync and Quorate ...')
   await whileWaiting(io, 'systemd', startUnits(clusterId, lacksKey))
   await using client = connectLocally(io)
   await untilReady(client, io)
-  resultOf(await client.nodes.ask(() => ({ method: 'PUT', path: '/tls', answerMs })))
+  resultOf(await client.nodes.ask(() => ({ method: 'PUT', path: '/tls', responseTimeoutMs })))
   return await invite(client, clusterId)
 }
 
 /** Restores a backup as the only voter. The hosts that join then become voters as usual. */
 async function restoreFirstNode(backup: string, isNew: boolean, io: Io): Promise<void> {
-  if (!isNew) throw new ProgramError(1, 'This host is part of a cluster already, so nothing was restored')
+  if (!isNew) throw new CliError(1, 'This host is part of a cluster already, so nothing was restored')
   const { storage } = hostPaths
   // Root restores only into its own directories. systemd gives this one back to the service.
   if (existsSync(storage)) chownSync(storage, 0, 0)
@@ -122,16 +122,16 @@ export async function join({ url, token, addresses: given, ca }: JoinOptions, io
   const ownId = readOwnClusterId()
   if (ownId === null) await checkUnused()
   else if (ownId !== token.clusterId)
-    throw new ProgramError(
+    throw new CliError(
       1,
       plain(`This host is part of another cluster. First run "quorate cluster remove ${readHostName()}"`),
     )
   const name = readHostName()
-  const authority = await whileWaiting(io, url.origin, fetchAuthority(url, token))
+  const caPem = await whileWaiting(io, url.origin, fetchCa(url, token))
   await using inviter = new GroupClient({
     urls: [url.origin],
-    ca: ca ?? authority,
-    answerMs,
+    ca: ca ?? caPem,
+    responseTimeoutMs,
     onWait: io.problem,
   })
   const credentials = { proof: proveToken(token), secret: await ensureHostSecret() }
@@ -171,7 +171,7 @@ export async function createJoinToken(io: Io): Promise<Outcome> {
   await checkHost()
   const clusterId = readOwnClusterId()
   if (clusterId === null)
-    throw new ProgramError(
+    throw new CliError(
       1,
       `"quorate cluster" does not manage ${hostPaths.conf}. Run this command on a host of the cluster`,
     )
@@ -185,15 +185,12 @@ export async function repeatWhileWaiting<T>(nodes: Nodes, request: Request, io: 
   // The audit logs each request, and a job may take hours.
   for (let pauseMs = lookMs; ; pauseMs = Math.min(1.05 * pauseMs, longWaitMs)) {
     // Once the wait has started, an outage only prolongs it.
-    const patience = pauseMs > lookMs && { untilMs: Number.POSITIVE_INFINITY }
-    const answer = await nodes.ask(() => request, { signal: io.signal, ...patience })
-    if (answer.status !== 202) return resultOf(answer)
-    const { waitingFor } = resultOf<Waiting>(answer)
+    const retry = pauseMs > lookMs && { untilMs: Number.POSITIVE_INFINITY }
+    const response = await nodes.ask(() => request, { signal: io.signal, ...retry })
+    if (response.status !== 202) return resultOf(response)
+    const { waitingFor } = resultOf<Waiting>(response)
     if (namesOwnRun(waitingFor))
-      throw new ProgramError(
-        1,
-        plain(`This command would wait for its own job: ${waitingFor}. Add --kill-jobs`),
-      )
+      throw new CliError(1, plain(`This command would wait for its own job: ${waitingFor}. Add --kill-jobs`))
     say(waitingFor)
     await pause(pauseMs, io.signal)
   }
@@ -225,11 +222,11 @@ const connectLocally = ({ problem }: Io): GroupClient =>
 
 const findOwn = ({ node, nodes }: Status): NodeReport | undefined => nodes.find((each) => each.node === node)
 
-/** Waits until this host's node is up to date. @throws {ProgramError} it makes no progress */
+/** Waits until this host's node is up to date. @throws {CliError} it makes no progress */
 async function untilReady(client: GroupClient, io: Io): Promise<void> {
   let isAnnounced = false
   const [say, sayFromMs] = [withoutRepeats(io.problem), performance.now() + longWaitMs]
-  for (let endMs = performance.now() + patienceMs; ; ) {
+  for (let endMs = performance.now() + progressTimeoutMs; ; ) {
     const status = await client.status().catch((error) => {
       if (error instanceof ServiceError && error.code === 'unavailable') return null
       throw error
@@ -240,19 +237,19 @@ async function untilReady(client: GroupClient, io: Io): Promise<void> {
       if (!isAnnounced) io.problem('Fetching the data of the cluster ...')
       isAnnounced = true
       io.progress?.(plain(own.problems[0]?.message ?? ''))
-      endMs = performance.now() + patienceMs
-    } else if (performance.now() > sayFromMs) say(`Waiting for this node. ${explainStandstill(status)}`)
+      endMs = performance.now() + progressTimeoutMs
+    } else if (performance.now() > sayFromMs) say(`Waiting for this node. ${explainOutage(status)}`)
     if (performance.now() > endMs)
-      throw new ProgramError(1, plain(`${explainStandstill(status)}. Then repeat this command`))
+      throw new CliError(1, plain(`${explainOutage(status)}. Then repeat this command`))
     await pause(lookMs, io.signal)
     io.signal.throwIfAborted()
   }
 }
 
-function explainStandstill(status: Status | null): string {
+function explainOutage(status: Status | null): string {
   if (status === null) {
-    const { message, remedy } = findServiceProblem() ?? unresponsive
-    return `${message}. ${remedy}`
+    const { message, hint } = findServiceProblem() ?? unresponsive
+    return `${message}. ${hint}`
   }
   if (status.ring?.nodeids.length === 1)
     return 'Corosync reaches no other host. Allow port 5405, UDP and TCP, between all hosts'
@@ -275,19 +272,19 @@ async function invite(client: GroupClient, clusterId: string): Promise<Outcome> 
   const status = await client.status()
   const url = findOwn(status)?.url
   if (!url)
-    throw new ProgramError(
+    throw new CliError(
       1,
       'Other hosts cannot reach this node. See QUORATE_HOST in /etc/default/quorate, and "journalctl --unit=quorate"',
     )
   const { hostname, port } = new URL(url)
   // Root pastes the address into a shell, and a URL from the service may contain `;` or `$(`.
   if (!hostPattern.test(hostname))
-    throw new ProgramError(1, plain(`The URL of this node has no valid host name (got ${url})`))
-  const [token, expiresAtMs] = [createToken(clusterId, ca), Date.now() + tokenLifetimeMs]
+    throw new CliError(1, plain(`The URL of this node has no valid host name (got ${url})`))
+  const [token, expiresAtMs] = [createToken(clusterId, ca), Date.now() + tokenTtlMs]
   await writeInvitation(token, expiresAtMs)
   const request = { method: 'POST', path: '/cluster/tokens', body: { proof: proveToken(token) } } as const
   const { id }: Pick<TokenInfo, 'id'> = resultOf(
-    await client.nodes.ask(() => request, { untilMs: performance.now() + answerMs }),
+    await client.nodes.ask(() => request, { untilMs: performance.now() + responseTimeoutMs }),
   )
   return {
     node: status.node,
@@ -306,9 +303,9 @@ const certificateBytesMax = 16_384
  * Returns the certificate of the cluster's CA, in PEM. It comes from a host that is not trusted yet, so it
  * counts only if the token pins it.
  *
- * @throws {ProgramError} the host does not respond, or has another CA
+ * @throws {CliError} the host does not respond, or has another CA
  */
-export async function fetchAuthority(url: URL, { authority }: JoinToken): Promise<string> {
+export async function fetchCa(url: URL, { caHash }: JoinToken): Promise<string> {
   let ca = ''
   try {
     const request = get(new URL('/tls/ca', url), {
@@ -322,10 +319,10 @@ export async function fetchAuthority(url: URL, { authority }: JoinToken): Promis
     }
   } catch (error) {
     const advice = 'Check the address, and allow this TCP port between the hosts'
-    throw new ProgramError(1, `Cannot reach ${url.origin}: ${(error as Error).message.trim()}. ${advice}`)
+    throw new CliError(1, `Cannot reach ${url.origin}: ${(error as Error).message.trim()}. ${advice}`)
   }
-  if (pinAuthority(ca) === authority) return ca
-  throw new ProgramError(
+  if (hashCa(ca) === caHash) return ca
+  throw new CliError(
     1,
     `${url.origin} does not have the certificate authority that the token names. Check the address, or get a new token with "quorate cluster token create"`,
   )

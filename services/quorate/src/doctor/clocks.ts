@@ -7,10 +7,10 @@ const synchronize = 'Synchronize it with NTP, for example with "apt install chro
 
 /** timedatectl asks the kernel, so it does not matter which daemon sets the clock. */
 export async function checkSynchronized(signal: AbortSignal): Promise<Verdict> {
-  const answer = await runTool('timedatectl', ['show', '--property=NTPSynchronized', '--value'], { signal })
-  if (answer.end !== 'succeeded')
-    return skipped(`timedatectl cannot say whether the clock is synchronized: ${readReason(answer)}`)
-  if (answer.output === 'yes') return ok('The clock is synchronized')
+  const result = await runTool('timedatectl', ['show', '--property=NTPSynchronized', '--value'], { signal })
+  if (result.end !== 'succeeded')
+    return skipped(`timedatectl cannot say whether the clock is synchronized: ${readReason(result)}`)
+  if (result.output === 'yes') return ok('The clock is synchronized')
   return warning('The clock is not synchronized', synchronize)
 }
 
@@ -21,12 +21,12 @@ const wrongMsMin = 60_000
  * Compares this host's clock with that of the node, which knows whether its own agrees with the group. `clusterTimeMs` is
  * of no use here: it never jumps, so it still differs after the clocks of all hosts were corrected.
  *
- * @param askedMs reading of this host's clock before the request; `answeredMs` is one after the response
+ * @param askedMs reading of this host's clock before the request; `respondedMs` is one after the response
  */
 export function judgeGroupClock(
   { node, quorum, timeMs, problems }: Pick<Status, 'node' | 'quorum' | 'timeMs' | 'problems'>,
   askedMs: number,
-  answeredMs: number,
+  respondedMs: number,
 ): Verdict {
   if (!quorum)
     return skipped(
@@ -34,14 +34,14 @@ export function judgeGroupClock(
       'See "quorate status"',
     )
   // A slow response must not count as a difference.
-  const differenceMs = Math.max(0, askedMs - timeMs, timeMs - answeredMs)
+  const differenceMs = Math.max(0, askedMs - timeMs, timeMs - respondedMs)
   const isNodeWrong = problems.some((each) => each.code === 'wrong-clock' && each.node === node)
-  const remedy = `${synchronize}. If it is right, correct the clocks of the other hosts`
+  const hint = `${synchronize}. If it is right, correct the clocks of the other hosts`
   if (differenceMs < wrongMsMin)
     return isNodeWrong
-      ? failed("The clock differs from the group's time by a minute or more", remedy)
+      ? failed("The clock differs from the group's time by a minute or more", hint)
       : ok("The clock is within a minute of the group's time")
   if (isNodeWrong) return skipped(`Node ${node} has a wrong clock itself`, 'Name another node with --url')
   const side = askedMs > timeMs ? 'ahead of' : 'behind'
-  return failed(`The clock is ${Math.round(differenceMs / 1000)} s ${side} that of node ${node}`, remedy)
+  return failed(`The clock is ${Math.round(differenceMs / 1000)} s ${side} that of node ${node}`, hint)
 }

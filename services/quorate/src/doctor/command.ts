@@ -1,7 +1,7 @@
 // `quorate doctor`: checks this host before and after the set-up. It needs no running service, and changes nothing.
 
 import { resolve } from 'node:path'
-import { type Command, Option, ProgramError, plain, readEnvironment } from '@quorate/server/command-line'
+import { CliError, type Command, Option, plain, readEnvironment } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { hostPaths } from '../cluster/conf.ts'
 import { addConnectionOptions, announceWait, unlessAborted } from '../connection.ts'
@@ -23,9 +23,9 @@ const notes = `
 The command changes nothing, and needs no running service. Without root, it skips some checks and says
 which. The exit code is 1 if a check has failed. Warnings and skipped checks do not count.`
 
-export function doctorCommand(program: Command, io: Io): void {
+export function doctorCommand(cli: Command, io: Io): void {
   const storageOption = new Option('--storage <dir>', 'folder in which the storage is, or will be')
-  const command = program
+  const command = cli
     .command('doctor')
     .description('check Corosync, the service, the clock, /dev/shm and the disk of this host')
     .addOption(readEnvironment(storageOption.default(hostPaths.storage)))
@@ -47,16 +47,16 @@ export function doctorCommand(program: Command, io: Io): void {
       const findings = Object.entries(verdicts).map(([check, verdict]) => ({ check, ...verdict }))
       const diagnosis: Diagnosis = { ok: findings.every(({ result }) => result !== 'failed'), findings }
       await io.out(json ? JSON.stringify(diagnosis) : describeDiagnosis(diagnosis))
-      if (!diagnosis.ok) throw new ProgramError(1)
+      if (!diagnosis.ok) throw new CliError(1)
     })
   addConnectionOptions(command)
 }
 
 function describeDiagnosis({ findings }: Diagnosis): string {
   const width = Math.max(...findings.map(({ check }) => check.length))
-  const lines = findings.flatMap(({ check, result, message, remedy }) => {
+  const lines = findings.flatMap(({ check, result, message, hint }) => {
     const start = `${(result === 'failed' ? 'FAILED' : result).padEnd(7)}  ${check.padEnd(width)}  `
-    const advice = remedy === null ? [] : [`${' '.repeat(start.length)}${plain(remedy)}`]
+    const advice = hint === null ? [] : [`${' '.repeat(start.length)}${plain(hint)}`]
     return [`${start}${plain(message)}`, ...advice]
   })
   const count = (wanted: Result): number => findings.filter(({ result }) => result === wanted).length

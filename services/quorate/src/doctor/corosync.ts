@@ -12,9 +12,9 @@ import {
 } from '../cluster/conf.ts'
 import { listAddresses } from '../cluster/host.ts'
 import {
+  checkTimeoutMs,
   failed,
   ok,
-  patienceMs,
   readReason,
   runTool,
   skipped,
@@ -68,16 +68,16 @@ async function checkDaemon(isSetUp: boolean, signal: AbortSignal): Promise<Verdi
         ? failed('Corosync does not run', `Run "systemctl start corosync". If that fails, ${log}`)
         : ok('Corosync does not run yet. "quorate cluster" starts it'),
     )
-  const answer = await askDaemon({ signal })
+  const result = await askDaemon({ signal })
   const unknown =
-    answer.end === 'succeeded'
+    result.end === 'succeeded'
       ? null
-      : isRefused(answer)
+      : isRefused(result)
         ? skipped('Corosync does not admit this user', asRoot)
         : needsDaemon
   return {
-    daemon: judgeDaemon(answer),
-    access: unknown === null || isRefused(answer) ? await checkAccess(answer, signal) : unknown,
+    daemon: judgeDaemon(result),
+    access: unknown === null || isRefused(result) ? await checkAccess(result, signal) : unknown,
     links: unknown ?? judgeLinks(await runTool('corosync-cfgtool', ['-s'], { signal })),
     sandbox: checkSandbox(pid),
   }
@@ -161,15 +161,15 @@ const askDaemon = (options: ToolOptions): Promise<ToolRun> =>
 
 const isRefused = ({ output }: ToolRun): boolean => output.includes('CS_ERR_ACCESS')
 
-function judgeDaemon(answer: ToolRun): Verdict {
-  if (answer.end === 'succeeded' || isRefused(answer)) return ok('Corosync runs, and responds')
-  if (answer.end === 'missing') return skipped(answer.output)
-  if (answer.end === 'hung')
+function judgeDaemon(result: ToolRun): Verdict {
+  if (result.end === 'succeeded' || isRefused(result)) return ok('Corosync runs, and responds')
+  if (result.end === 'missing') return skipped(result.output)
+  if (result.end === 'hung')
     return failed(
-      `Corosync runs, but has not responded in ${patienceMs / 1000} s`,
+      `Corosync runs, but has not responded in ${checkTimeoutMs / 1000} s`,
       `Check the load of this host, and ${log}. If this lasts, run "systemctl restart corosync"`,
     )
-  return failed(`Corosync cannot be used: ${readReason(answer)}`, `Check the room in /dev/shm, and ${log}`)
+  return failed(`Corosync cannot be used: ${readReason(result)}`, `Check the room in /dev/shm, and ${log}`)
 }
 
 /** @param own the daemon's response to the user of this process */
@@ -182,10 +182,10 @@ async function checkAccess(own: ToolRun, signal: AbortSignal): Promise<Verdict> 
   const ownUid = process.getuid?.()
   if (ownUid !== 0 && ownUid !== uid)
     return skipped(`${ownAccess}. Only root can try the user ${serviceUser}`, asRoot)
-  const answer = ownUid === uid ? own : await askDaemon({ signal, uid, gid })
-  if (answer.end === 'succeeded') return ok(`Corosync admits the user ${serviceUser}`)
+  const result = ownUid === uid ? own : await askDaemon({ signal, uid, gid })
+  if (result.end === 'succeeded') return ok(`Corosync admits the user ${serviceUser}`)
   return failed(
-    `The user ${serviceUser} cannot use Corosync: ${readReason(answer)}`,
+    `The user ${serviceUser} cannot use Corosync: ${readReason(result)}`,
     `Write "uid: ${serviceUser}" into a section "uidgid" in /etc/corosync/uidgid.d/quorate, and run "corosync-cfgtool -R"`,
   )
 }

@@ -4,7 +4,7 @@ import { constants } from 'node:fs'
 import { open, readdir, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { formatBytes } from '@quorate/client/base'
-import { failed, ok, patienceMs, skipped, type Verdict, warning } from './findings.ts'
+import { checkTimeoutMs, failed, ok, skipped, type Verdict, warning } from './findings.ts'
 
 const shm = '/dev/shm'
 
@@ -19,11 +19,11 @@ export async function checkSharedMemory(): Promise<Verdict> {
     const patterns = leftovers.map((start) => `${shm}/${start}*`).join(' ')
     const clean = `Delete the files of processes that were killed: rm -r ${patterns}`
     const enlarge = `Delete files there, or enlarge it: mount -o remount,size=SIZE ${shm}`
-    const remedy = leftovers.length > 0 ? `${clean}. If that is not enough: ${enlarge}` : enlarge
+    const hint = leftovers.length > 0 ? `${clean}. If that is not enough: ${enlarge}` : enlarge
     // A tmpfs without a limit reports no blocks.
     if (blocks > 0 && bavail * bsize < shmFreeBytesMin)
-      return failed(`${room}, which is too little for new connections to Corosync`, remedy)
-    if (bavail < 0.2 * blocks) return warning(`${room}, which is less than 20 %`, remedy)
+      return failed(`${room}, which is too little for new connections to Corosync`, hint)
+    if (bavail < 0.2 * blocks) return warning(`${room}, which is less than 20 %`, hint)
     return leftovers.length > 0 ? warning(`${room}, but contains leftover qb-* files`, clean) : ok(room)
   } catch (error) {
     return failed(`${shm} cannot be read: ${(error as Error).message}`, 'Mount a tmpfs there')
@@ -66,8 +66,12 @@ const namelessFile = 0o20000000 | constants.O_DIRECTORY
 export async function checkDisk(storage: string): Promise<Verdict> {
   let timer: NodeJS.Timeout | undefined
   const hung = new Promise<Verdict>((resolve) => {
-    const message = `The disk of ${storage} has not responded in ${patienceMs / 1000} s`
-    timer = setTimeout(resolve, patienceMs, failed(message, 'Check the disk, and see the log of the kernel'))
+    const message = `The disk of ${storage} has not responded in ${checkTimeoutMs / 1000} s`
+    timer = setTimeout(
+      resolve,
+      checkTimeoutMs,
+      failed(message, 'Check the disk, and see the log of the kernel'),
+    )
   })
   try {
     return await Promise.race([findExisting(storage).then(measureDisk), hung])

@@ -10,7 +10,7 @@ export interface Verdict {
   /** The result, or the reason why nothing could be checked. No full stop at the end. */
   readonly message: string
   /** The action to take; `null` if there is nothing to do. */
-  readonly remedy: string | null
+  readonly hint: string | null
 }
 
 /** Verdicts by the name of their check, in the order in which they are shown. */
@@ -18,15 +18,15 @@ export type Verdicts = Readonly<Record<string, Verdict>>
 
 const verdict =
   (result: Result) =>
-  (message: string, remedy: string | null = null): Verdict => ({ result, message, remedy })
+  (message: string, hint: string | null = null): Verdict => ({ result, message, hint })
 
 export const ok: (message: string) => Verdict = verdict('ok')
-export const warning: (message: string, remedy: string) => Verdict = verdict('warning')
-export const failed: (message: string, remedy: string) => Verdict = verdict('failed')
-export const skipped: (message: string, remedy?: string) => Verdict = verdict('skipped')
+export const warning: (message: string, hint: string) => Verdict = verdict('warning')
+export const failed: (message: string, hint: string) => Verdict = verdict('failed')
+export const skipped: (message: string, hint?: string) => Verdict = verdict('skipped')
 
 /** A program or a disk that does not respond within this time counts as hung, in milliseconds. */
-export const patienceMs = 10_000
+export const checkTimeoutMs = 10_000
 
 export interface ToolRun {
   readonly end: 'succeeded' | 'failed' | 'missing' | 'hung'
@@ -41,7 +41,7 @@ export interface ToolOptions {
 }
 
 /**
- * Runs a program of the system, and kills it after `patienceMs`. Corosync's libraries wait for a hung daemon for ever, so
+ * Runs a program of the system, and kills it after `checkTimeoutMs`. Corosync's libraries wait for a hung daemon for ever, so
  * the checks never load them into this process.
  *
  * @throws {Error} the signal has fired
@@ -49,7 +49,7 @@ export interface ToolOptions {
 export function runTool(program: string, args: readonly string[], options: ToolOptions): Promise<ToolRun> {
   // Users other than root have a PATH that lacks Corosync's tools.
   const env = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' }
-  const limits = { timeout: patienceMs, killSignal: 'SIGKILL' } as const
+  const limits = { timeout: checkTimeoutMs, killSignal: 'SIGKILL' } as const
   return new Promise((resolve, reject) => {
     execFile(program, args, { ...options, ...limits, env, cwd: '/' }, (error, stdout, stderr) => {
       const output = `${stdout}${stderr}`.trim()
@@ -57,7 +57,7 @@ export function runTool(program: string, args: readonly string[], options: ToolO
       else if (options.signal.aborted) reject(error)
       else if (error.code === 'ENOENT') resolve({ end: 'missing', output: `${program} is not installed` })
       else if (error.killed)
-        resolve({ end: 'hung', output: `${program} has not finished in ${patienceMs / 1000} s` })
+        resolve({ end: 'hung', output: `${program} has not finished in ${checkTimeoutMs / 1000} s` })
       else resolve({ end: 'failed', output: output || error.message.trim() })
     })
   })

@@ -7,10 +7,10 @@ import { explain, operatorSocket } from '../connection.ts'
 import { findServiceProblem, hasServiceUnit, unresponsive } from '../service-unit.ts'
 import { GroupClient } from '../status.ts'
 import { judgeGroupClock } from './clocks.ts'
-import { failed, ok, patienceMs, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
+import { checkTimeoutMs, failed, ok, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
 
 export async function checkGroup(connection: ClientOptions): Promise<Verdicts> {
-  await using client = new GroupClient({ ...connection, deadlineMs: 1, answerMs: patienceMs })
+  await using client = new GroupClient({ ...connection, deadlineMs: 1, responseTimeoutMs: checkTimeoutMs })
   try {
     const askedMs = Date.now()
     const status = await client.status()
@@ -39,11 +39,11 @@ function judgeSilence({ urls }: ClientOptions): Verdict | null {
   if (!existsSync(hostPaths.key) || !hasServiceUnit()) return null
   // A user without the socket may not know the port.
   const problem = findServiceProblem() ?? (urls.includes(`unix:${operatorSocket}`) ? unresponsive : null)
-  return problem && failed(problem.message, problem.remedy)
+  return problem && failed(problem.message, problem.hint)
 }
 
 function judgeDirectChannel({ node, problems }: Status): Verdict {
   const problem = problems.find((each) => each.code === 'direct-blocked' && each.node === node)
   if (problem === undefined) return ok(`Node ${node} reports no problem with its direct channel`)
-  return warning(problem.message, problem.remedy)
+  return warning(problem.message, problem.hint)
 }

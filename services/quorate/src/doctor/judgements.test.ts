@@ -19,9 +19,9 @@ test('links that Corosync does not report do not count as connected', () => {
 })
 
 test("the clock is judged by that of a node, and by what the group says about the node's", () => {
-  const judge = (askedMs: number, answeredMs: number, wrongNode: number, quorum = true): string => {
-    const problems = [{ code: 'wrong-clock', message: '', remedy: '', node: wrongNode, isCritical: false }]
-    return judgeGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, askedMs, answeredMs).result
+  const judge = (askedMs: number, respondedMs: number, wrongNode: number, quorum = true): string => {
+    const problems = [{ code: 'wrong-clock', message: '', hint: '', node: wrongNode, isCritical: false }]
+    return judgeGroupClock({ node: 1, quorum, timeMs: 100_000, problems }, askedMs, respondedMs).result
   }
   is(judge(0, 200_000, 2), 'ok', 'a slow answer')
   is(judge(0, 10, 2), 'failed', 'this host is behind')

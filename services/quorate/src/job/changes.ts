@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type JobClient, type JobInfo, type JobSpec, ServiceError } from '@quorate/client'
 import { previewTimes } from '@quorate/jobs/spec'
-import { ProgramError, plain } from '@quorate/server/command-line'
+import { CliError, plain } from '@quorate/server/command-line'
 import { structuredPatch } from 'diff'
 import type { Io } from '../io.ts'
 import { nextTimesText } from './output.ts'
@@ -37,13 +37,13 @@ const comparable = (before: JobInfo | undefined, wanted: FileJob | undefined): F
  * Returns the names of the jobs in the order in which to change them. If A runs after B, B is changed first. In another
  * order, the old `after` of one job and the new `after` of another could form a cycle, which the service rejects.
  *
- * @throws {ProgramError} a job runs after itself
+ * @throws {CliError} a job runs after itself
  */
 function inOrder(specs: ReadonlyMap<string, JobSpec>): Set<string> {
   const ordered = new Set<string>()
   const visit = (name: string, path: readonly string[]): void => {
     if (path.includes(name))
-      throw new ProgramError(1, `'${name}' would run after itself: ${[...path, name].join(' after ')}`)
+      throw new CliError(1, `'${name}' would run after itself: ${[...path, name].join(' after ')}`)
     const { after } = specs.get(name) ?? {}
     if (after !== undefined && specs.has(after)) visit(after, [...path, name])
     ordered.add(name)
@@ -115,6 +115,6 @@ async function make(client: JobClient, { job, before, spec }: Change): Promise<v
     }
   } catch (error) {
     if (!(error instanceof ServiceError && error.code === 'revision-mismatch')) throw error
-    throw new ProgramError(4, `Somebody else has just changed '${job}'. Apply the file again`)
+    throw new CliError(4, `Somebody else has just changed '${job}'. Apply the file again`)
   }
 }

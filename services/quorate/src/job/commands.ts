@@ -3,10 +3,10 @@
 import { JobClient, type RunInfo, type RunStatus } from '@quorate/client'
 import { jobSpec } from '@quorate/jobs/spec'
 import {
+  CliError,
   type Command,
   InvalidArgumentError,
   Option,
-  ProgramError,
   UsageError,
   wholeNumber,
 } from '@quorate/server/command-line'
@@ -81,8 +81,8 @@ function addVariable(text: string, others: Readonly<Record<string, string>> = {}
   return { ...others, [name]: value }
 }
 
-export function jobCommands(program: Command, io: Io): void {
-  const group = program.command('job').description('schedule commands, and see how they ran')
+export function jobCommands(cli: Command, io: Io): void {
+  const group = cli.command('job').description('schedule commands, and see how they ran')
   const command = (name: string, description: string) =>
     group.command(name).description(description).option('--json', 'print one JSON object per line')
 
@@ -99,7 +99,7 @@ export function jobCommands(program: Command, io: Io): void {
       if (error !== undefined) throw new UsageError(problemsOf(error).join('\n'))
       await withClient(JobClient, self, io, async (client) => {
         if (!replace && (await client.get(name)) !== null)
-          throw new ProgramError(4, `The job '${name}' exists. To replace it, add --replace`)
+          throw new CliError(4, `The job '${name}' exists. To replace it, add --replace`)
         await client.put(name, spec, { condition: replace ? 'any' : 'absent' })
         const job = (await client.get(name)) ?? missing(name)
         await io.out(json ? JSON.stringify(job) : jobsText([job]))
@@ -147,7 +147,7 @@ export function jobCommands(program: Command, io: Io): void {
             return io.out(json ? JSON.stringify({ job: name, runs }) : `${name}: run ${runs.join(', ')}`)
           const codes = []
           for (const run of runs) codes.push(await follow(client, run, io))
-          if (codes.some((code) => code !== 0)) throw new ProgramError(Math.max(...codes))
+          if (codes.some((code) => code !== 0)) throw new CliError(Math.max(...codes))
         },
         wait && { role: 'client', prefixes: { jobs: [name] } },
       ),
@@ -241,21 +241,21 @@ export function jobCommands(program: Command, io: Io): void {
 type Change = (client: JobClient, job: string) => Promise<string>
 
 const missing = (job: string): never => {
-  throw new ProgramError(3, `There is no job '${job}'`)
+  throw new CliError(3, `There is no job '${job}'`)
 }
 
 async function findRun(client: JobClient, job: string, id: number): Promise<RunInfo> {
   const run = await client.getRun(id)
   if (run?.job === job) return run
   if ((await client.get(job)) === null) missing(job)
-  throw new ProgramError(3, `'${job}' has no run ${id}`)
+  throw new CliError(3, `'${job}' has no run ${id}`)
 }
 
 /** Returns the job's latest run that has started. If the job runs on every node, prefers the worst, and names it. */
 async function findLastRun(client: JobClient, job: string, io: Io): Promise<RunInfo> {
   const { spec, last, runs } = (await client.get(job)) ?? missing(job)
   const run = [...(last === null ? [] : [last]), ...runs].find(({ startedMs }) => startedMs !== null)
-  if (run === undefined) throw new ProgramError(3, `No run of '${job}' has started`)
+  if (run === undefined) throw new CliError(3, `No run of '${job}' has started`)
   if (spec.nodes === 'every')
     io.problem(
       `Run ${run.id} on node ${run.node}: ${run.status}. "quorate job history" lists those of the other nodes`,

@@ -5,7 +5,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { JobClient } from '@quorate/client'
 import { jobSpec } from '@quorate/jobs/spec'
-import { Argument, type Command, ProgramError, plain, UsageError } from '@quorate/server/command-line'
+import { Argument, CliError, type Command, plain, UsageError } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { decodeText, describeFile, readFileOrInput } from '../text.ts'
@@ -63,7 +63,7 @@ export function exportAndApply(group: Command, io: Io): void {
       const jobs = readJobs(await readInput(file, io), describeFile(file))
       // A failed generator can print `{}`, as can `job export` with a misspelt prefix.
       if (prune && Object.keys(jobs).length === 0)
-        throw new ProgramError(
+        throw new CliError(
           1,
           `${describeFile(file)} has no jobs, so --prune would delete all. Nothing was changed. To delete the last jobs, use quorate job delete`,
         )
@@ -76,7 +76,7 @@ export function exportAndApply(group: Command, io: Io): void {
           throw new UsageError('Add --yes to make these changes without a question.')
         const count = changes.length === 1 ? '1 job' : `${changes.length} jobs`
         if (!yes && !/^y(es)?$/i.test(await io.ask(`Change ${count}? [y/N] `)))
-          throw new ProgramError(1, 'Nothing was changed')
+          throw new CliError(1, 'Nothing was changed')
         await makeChanges(client, changes, io)
         await io.out(`${count} changed`)
         const present = await collect(client.list())
@@ -122,7 +122,7 @@ export function importCommand(group: Command, io: Io): void {
         }
         await io.out([importNotes, ...parts].join('\n').trimEnd())
         if (names.size === 0)
-          throw new ProgramError(1, `${describeFile(given)} has no line that can become a job`)
+          throw new CliError(1, `${describeFile(given)} has no line that can become a job`)
       },
     )
 }

@@ -7,7 +7,7 @@ import type { Io } from '../io.ts'
 import { messageOf, warnAbout } from './output.ts'
 
 /** If a run still waits after this time, `follow` says why, because the run may wait for hours. */
-const patienceMs = 2_000
+const explainAfterMs = 2_000
 
 /** Prints the output of a run until it ends, and the reason if it has failed. Returns its exit code. */
 export async function follow(client: JobClient, id: number, io: Io): Promise<number> {
@@ -20,7 +20,7 @@ export async function follow(client: JobClient, id: number, io: Io): Promise<num
     if (job !== null) warnAbout([job], io)
   }
   // Ignore errors of `explain`: if no node responds, `client.follow` below fails as well.
-  const timer = setTimeout(() => void explain().catch(() => {}), patienceMs)
+  const timer = setTimeout(() => void explain().catch(() => {}), explainAfterMs)
   using silence = announceWait(io, () => `the first output or the end of run ${id}`)
   try {
     let ended: RunInfo | undefined

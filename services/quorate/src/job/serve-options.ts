@@ -12,8 +12,8 @@ export interface JobOptions {
   readonly jobConcurrency?: number | undefined
 }
 
-export const addJobOptions = (program: Command): Command<[], JobOptions & Record<string, unknown>> =>
-  program
+export const addJobOptions = (cli: Command): Command<[], JobOptions & Record<string, unknown>> =>
+  cli
     .option(
       '--privileged <socket>',
       'let the privileged process at this socket run the commands of jobs, as the users that root has listed. Default: commands run as the user of this process',

@@ -3,7 +3,7 @@
 import type { JobInfo, JobSpec } from '@quorate/client'
 import { encodeJson } from '@quorate/client/base'
 import { type jobSpec, jobSpecs } from '@quorate/jobs/spec'
-import { ProgramError } from '@quorate/server/command-line'
+import { CliError } from '@quorate/server/command-line'
 import { parse, stringify, type YAMLParseError } from 'yaml'
 
 /** A job in a file. Without `paused`, applying the file neither pauses nor resumes it. */
@@ -20,18 +20,15 @@ export const toFileJob = ({ spec, isPaused }: JobInfo): FileJob =>
 
 const whereToSeeFile = 'quorate job apply --help shows a valid file, and lists all fields'
 
-/** Parses a file of jobs. @throws {ProgramError} the file is empty or invalid; the message names each wrong job and field */
+/** Parses a file of jobs. @throws {CliError} the file is empty or invalid; the message names each wrong job and field */
 export function readJobs(text: string, file: string): Jobs {
   const parsed = parseYaml(text, file)
   if (parsed === null)
-    throw new ProgramError(
-      1,
-      `${file} is empty, so nothing was changed. Has the program that writes it failed?`,
-    )
+    throw new CliError(1, `${file} is empty, so nothing was changed. Has the program that writes it failed?`)
   keepStrings(parsed, () => parseYaml(text, file, 'failsafe'))
   const { data, error } = jobSpecs.safeParse(parsed)
   if (data !== undefined) return data
-  throw new ProgramError(
+  throw new CliError(
     1,
     `${[`${file} is invalid, so nothing was changed:`, ...problemsOf(error)].join('\n  ')}\n${whereToSeeFile}`,
   )
@@ -71,7 +68,7 @@ function parseYaml(text: string, file: string, schema: 'core' | 'failsafe' = 'co
     const hint = needsQuotes
       ? "\n\nValues that start with *, @ or a quote, or contain ': ', need quotes, such as cron: '* * * * *'"
       : ''
-    throw new ProgramError(1, `${file}: ${message.trimEnd()}${hint}`)
+    throw new CliError(1, `${file}: ${message.trimEnd()}${hint}`)
   }
 }
 

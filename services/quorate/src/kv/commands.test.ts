@@ -28,27 +28,27 @@ async function printed(key: string): Promise<string> {
 }
 
 test('a key can be put, read, listed and deleted', async () => {
-  match((await done('put', 'app/size', '10'))[0] ?? '', /^app\/size: version \d+$/)
+  match((await done('put', 'app/size', '10'))[0] ?? '', /^app\/size: revision \d+$/)
   equal(await done('get', 'app/size'), ['10'])
   equal(await done('ls', 'app/'), ['app/size = 10'])
-  const { version, ...rest } = JSON.parse((await done('get', 'app/size', '--json'))[0] ?? '')
-  equal([version > 0, rest], [true, { key: 'app/size', value: '10', expiresAtMs: null }])
+  const { revision, ...rest } = JSON.parse((await done('get', 'app/size', '--json'))[0] ?? '')
+  equal([revision > 0, rest], [true, { key: 'app/size', value: '10', expiresAtMs: null }])
   equal(await done('delete', 'app/size'), ['app/size: deleted'])
   equal(await done('ls', 'app/'), [])
 })
 
-test('exit codes say whether a key is missing or has another version', async () => {
+test('exit codes say whether a key is missing or has another revision', async () => {
   for (const command of ['get', 'delete'])
     equal(await finish('kv', command, 'no/key'), {
       code: 3,
       out: [],
       problems: ["There is no key 'no/key'"],
     })
-  const { version } = JSON.parse((await done('put', 'cas', 'a', '--if-absent', '--json'))[0] ?? '')
+  const { revision } = JSON.parse((await done('put', 'cas', 'a', '--if-absent', '--json'))[0] ?? '')
   const late = await finish('kv', 'put', 'cas', 'b', '--if-absent')
-  equal([late.code, late.problems], [4, [`The key has version ${version}`]])
-  await done('put', 'cas', 'b', '--if-version', `${version}`)
-  is((await finish('kv', 'delete', 'cas', '--if-version', `${version}`)).code, 4)
+  equal([late.code, late.problems], [4, [`The key has revision ${revision}`]])
+  await done('put', 'cas', 'b', '--if-revision', `${revision}`)
+  is((await finish('kv', 'delete', 'cas', '--if-revision', `${revision}`)).code, 4)
   equal(await done('get', 'cas'), ['b'])
 })
 

@@ -1,14 +1,7 @@
 // `quorate kv`: reads and changes keys of the configuration store from the shell.
 
 import { decodeValue, type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
-import {
-  type Command,
-  Option,
-  ProgramError,
-  plain,
-  UsageError,
-  wholeNumber,
-} from '@quorate/server/command-line'
+import { CliError, type Command, Option, plain, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { duration } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
@@ -17,11 +10,15 @@ import { historyCommands } from './history.ts'
 import { countKeys, describeValue, previewDeletion } from './output.ts'
 import { exportAndImport } from './transfer.ts'
 
-export function kvCommands(program: Command, io: Io): void {
-  const group = program.command('kv').description('read, change and watch keys')
+export function kvCommands(cli: Command, io: Io): void {
+  const group = cli.command('kv').description('read, change and watch keys')
   const command = (name: string, description: string) =>
     group.command(name).description(description).option('--json', 'print one JSON object per line')
-  const ifVersion = ['--if-version <n>', 'only if the key has this version', wholeNumber({ min: 1 })] as const
+  const ifRevision = [
+    '--if-revision <n>',
+    'only if the key has this revision',
+    wholeNumber({ min: 1 }),
+  ] as const
 
   command('get', 'print the value of a key, exactly as it is')
     .argument('<key>')
@@ -36,9 +33,9 @@ export function kvCommands(program: Command, io: Io): void {
     .argument('<key>')
     .argument('[value]', 'default: the standard input, which may be any file')
     .option('--ttl <duration>', 'delete the key after this time, such as 5m', duration)
-    .option(...ifVersion)
-    .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifVersion'))
-    .action(async (key, given, { json, ttl: ttlMs, ifVersion: version, ifAbsent }, self) => {
+    .option(...ifRevision)
+    .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifRevision'))
+    .action(async (key, given, { json, ttl: ttlMs, ifRevision: revision, ifAbsent }, self) => {
       if (given === undefined && io.isStdinTerminal) throw new UsageError('VALUE is missing.')
       const value = given ?? (await io.input())
       // The user has probably forgotten VALUE. Under cron and systemd, the standard input is usually empty.
@@ -47,18 +44,18 @@ export function kvCommands(program: Command, io: Io): void {
           "VALUE is missing, and the standard input is empty. To set an empty value, give ''.",
         )
       await withClient(StoreClient, self, io, async (client) => {
-        const condition = ifAbsent ? 'absent' : version
-        const put = { key, version: await client.put(key, value, { condition, ttlMs }) }
-        await io.out(json ? JSON.stringify(put) : `${key}: version ${put.version}`)
+        const condition = ifAbsent ? 'absent' : revision
+        const put = { key, revision: await client.put(key, value, { condition, ttlMs }) }
+        await io.out(json ? JSON.stringify(put) : `${key}: revision ${put.revision}`)
       })
     })
 
   command('delete', 'delete a key, or all keys with a prefix')
     .argument('<key>')
-    .option(...ifVersion)
-    .addOption(new Option('--prefix', 'delete all keys that start with KEY').conflicts('ifVersion'))
+    .option(...ifRevision)
+    .addOption(new Option('--prefix', 'delete all keys that start with KEY').conflicts('ifRevision'))
     .option('--dry-run', 'only list the keys that would be deleted')
-    .action((key, { json = false, ifVersion: condition, prefix, dryRun }, self) =>
+    .action((key, { json = false, ifRevision: condition, prefix, dryRun }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         if (dryRun)
           return previewDeletion(
@@ -109,20 +106,20 @@ export function kvCommands(program: Command, io: Io): void {
 }
 
 const missing = (key: string): never => {
-  throw new ProgramError(3, `There is no key '${key}'`)
+  throw new CliError(3, `There is no key '${key}'`)
 }
 
 /** Returns a key, or fails as its deletion would. */
 async function findDeletable(
   client: StoreClient,
   key: string,
-  version: number | undefined,
+  revision: number | undefined,
 ): Promise<KeyValue> {
   const found = await client.get(key)
-  if (version !== undefined && found?.version !== version)
-    throw new ProgramError(
+  if (revision !== undefined && found?.revision !== revision)
+    throw new CliError(
       4,
-      found === null ? 'The key does not exist' : `The key has version ${found.version}`,
+      found === null ? 'The key does not exist' : `The key has revision ${found.revision}`,
     )
   return found ?? missing(key)
 }

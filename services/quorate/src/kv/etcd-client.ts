@@ -8,7 +8,7 @@ import type { SecureContext } from 'node:tls'
 import { reasonOf } from '@quorate/client/base'
 import { createClientContext } from '@quorate/client/system-trust'
 import { rpcCodes } from '@quorate/server'
-import { ProgramError, UsageError } from '@quorate/server/command-line'
+import { CliError, UsageError } from '@quorate/server/command-line'
 import { readEtcdProtocol } from '@quorate/store'
 import type { EtcdOptions } from './etcd-options.ts'
 
@@ -33,7 +33,7 @@ export interface EtcdKey extends Readonly<Record<'create_revision' | 'mod_revisi
   readonly lease?: string
 }
 
-type Answer<Result> = { readonly result: Result } | { readonly code: number; readonly message: string }
+type EtcdResponse<Result> = { readonly result: Result } | { readonly code: number; readonly message: string }
 
 /** Time that etcd may stay silent, in milliseconds. */
 const silenceMs = 60_000
@@ -59,13 +59,13 @@ export class EtcdClient implements Disposable {
     }
   }
 
-  /** @throws {ProgramError} etcd does not respond, or rejects */
+  /** @throws {CliError} etcd does not respond, or rejects */
   async call<Method extends keyof Responses>(method: Method, request: object): Promise<Responses[Method]> {
     const { user } = this.#options
     if (this.#token !== null || user === null) {
-      const answer = await this.#call(method, request)
-      if ('result' in answer || answer.code !== rpcCodes.unauthenticated || user === null)
-        return this.#accept(answer)
+      const response = await this.#call(method, request)
+      if ('result' in response || response.code !== rpcCodes.unauthenticated || user === null)
+        return this.#accept(response)
     }
     // There is no token yet, or it has expired.
     this.#token = null
@@ -80,7 +80,7 @@ export class EtcdClient implements Disposable {
   async #call<Method extends keyof Responses>(
     path: Method,
     request: object,
-  ): Promise<Answer<Responses[Method]>> {
+  ): Promise<EtcdResponse<Responses[Method]>> {
     const [, method] = path.split('/')
     const input = readEtcdProtocol().lookupType(`${method}Request`)
     const output = readEtcdProtocol().lookupType(`${method}Response`)
@@ -118,15 +118,12 @@ export class EtcdClient implements Disposable {
       this.#signal.throwIfAborted()
       const { cause = error } = error as Error
       const advice = 'Check the URL, --etcd-ca, and whether etcd needs --etcd-cert'
-      throw new ProgramError(
-        1,
-        `etcd does not respond at ${url}: ${reasonOf(cause as Error).trim()}. ${advice}`,
-      )
+      throw new CliError(1, `etcd does not respond at ${url}: ${reasonOf(cause as Error).trim()}. ${advice}`)
     }
   }
 
-  #accept<Result>(answer: Answer<Result>): Result {
-    if ('result' in answer) return answer.result
-    throw new ProgramError(1, `etcd at ${this.#options.url} has rejected the request: ${answer.message}`)
+  #accept<Result>(response: EtcdResponse<Result>): Result {
+    if ('result' in response) return response.result
+    throw new CliError(1, `etcd at ${this.#options.url} has rejected the request: ${response.message}`)
   }
 }

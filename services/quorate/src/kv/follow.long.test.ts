@@ -6,13 +6,13 @@ import { StoreClient } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import { temporaryFolder } from '../../../../scripts/temporary-folder.ts'
-import { type Nodes, openNodes, patience, start, token, until } from '../program.test-support.ts'
+import { type Nodes, openNodes, start, timeouts, token, until } from '../program.test-support.ts'
 
 const test = suite<{ nodes: Nodes; client: StoreClient }>('quorate kv follow')
 
 test.before(async (context) => {
   context.nodes = await openNodes()
-  context.client = new StoreClient({ urls: [context.nodes.url(2)], token, ...patience })
+  context.client = new StoreClient({ urls: [context.nodes.url(2)], token, ...timeouts })
 })
 test.after(async ({ nodes, client }) => {
   await client.close()

@@ -26,10 +26,10 @@ export function followCommand(group: Command, io: Io): void {
           const mirror = new Mirror(to, prefix)
           let known = new Map<string, string>()
           for await (const values of followValues(client, prefix, io)) {
-            const { changed, refusals } = mirror.update(values)
-            for (const [path, reason] of refusals)
+            const { changed, rejections } = mirror.update(values)
+            for (const [path, reason] of rejections)
               if (known.get(path) !== reason) io.problem(plain(`'${prefix}${path}' gets no file: ${reason}`))
-            known = refusals
+            known = rejections
             if (changed > 0) await io.out(`Updated ${changed} ${changed === 1 ? 'file' : 'files'}`)
             if (mirror.isUnsettled && (exec === undefined || (await runCommand(exec, io)))) mirror.settle()
           }

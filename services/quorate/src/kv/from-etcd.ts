@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ImportedKey, type ImportedLease, ServiceError, type StoreClient } from '@quorate/client'
-import { ProgramError, UsageError } from '@quorate/server/command-line'
+import { CliError, UsageError } from '@quorate/server/command-line'
 import { encodeKey, keyBytes, showName, showValue, withPrefix } from '@quorate/store'
 import type { Io } from '../io.ts'
 import { EtcdClient, type EtcdKey } from './etcd-client.ts'
@@ -27,7 +27,7 @@ export interface EtcdImport {
   readonly revision: number
 }
 
-/** @throws {ProgramError} etcd does not respond, rejects a request, or has changed; or the store has keys already */
+/** @throws {CliError} etcd does not respond, rejects a request, or has changed; or the store has keys already */
 export async function importEtcd(store: StoreClient, options: EtcdOptions, io: Io): Promise<EtcdImport> {
   using etcd = new EtcdClient(options, io.signal)
   const source = await Source.open(etcd, options)
@@ -83,7 +83,7 @@ async function checkEmpty(store: StoreClient, { prefix, replaces }: EtcdOptions)
   const { value: first } = await store.list(prefix).next()
   if (first === undefined) return
   const advice = 'Select other keys with --etcd-prefix, or delete those of the store with --replace'
-  throw new ProgramError(1, `The store already has keys, such as '${first.key}'. ${advice}.`)
+  throw new CliError(1, `The store already has keys, such as '${first.key}'. ${advice}.`)
 }
 
 /** For etcd, a zero byte is the first key, and also stands for a range without an end. */
@@ -108,12 +108,9 @@ class Source {
     const { header, count } = await etcd.call('KV/Range', { ...selectKeys(options), count_only: true })
     // In both cases, `--replace` would only erase the store. Unlike ours, etcd's members have peer URLs.
     if (!(await etcd.call('Cluster/MemberList', {})).members.some(({ peerURLs }) => peerURLs))
-      throw new ProgramError(1, `${options.url} is a node of Quorate. Give the address of etcd itself.`)
+      throw new CliError(1, `${options.url} is a node of Quorate. Give the address of etcd itself.`)
     if (count === undefined)
-      throw new ProgramError(
-        1,
-        `etcd at ${options.url} has no keys to import. Check the URL and --etcd-prefix.`,
-      )
+      throw new CliError(1, `etcd at ${options.url} has no keys to import. Check the URL and --etcd-prefix.`)
     const { leases = [] } = await etcd.call('Lease/LeaseLeases', {})
     if (leases.length > 0 && options.leaseOwner === undefined)
       throw new UsageError('etcd has leases. Use --lease-owner to name the identity that will renew them.')
@@ -153,7 +150,7 @@ class Source {
    * Returns etcd's current revision. Keys outside of the prefix may have raised it.
    *
    * @param count number of keys at the start
-   * @throws {ProgramError} a key was put or deleted since the start
+   * @throws {CliError} a key was put or deleted since the start
    */
   async checkUnchanged(count: number): Promise<number> {
     const selected = selectKeys(this.#options)
@@ -165,7 +162,7 @@ class Source {
     const { kvs: [changed] = [] } = await this.#etcd.call('KV/Range', newer)
     if (changed === undefined && Number(now.count ?? 0) === count) return revision
     const what = changed === undefined ? 'A key was deleted, or has expired,' : `'${changed.key}' was put`
-    throw new ProgramError(
+    throw new CliError(
       1,
       `${what} in etcd during the import, so the store's copy is out of date. Block etcd's clients. ${repeatAdvice}.`,
     )

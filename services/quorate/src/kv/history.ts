@@ -1,7 +1,7 @@
 // `quorate kv history`, `rollback` and `compact`.
 
 import { decodeValue, type KeyRevision, StoreClient } from '@quorate/client'
-import { type Command, ProgramError, table, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { CliError, type Command, table, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { collect, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { describeValue } from './output.ts'
@@ -19,7 +19,7 @@ export function historyCommands(group: Command, io: Io): void {
     .action((key, { json, limit }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         const changes = await collect(client.history(key), limit)
-        if (changes.length === 0) refuseUnknown(key)
+        if (changes.length === 0) rejectUnknown(key)
         const lines = json
           ? changes.map((change) => JSON.stringify(change))
           : table([['VERSION', 'TIME', 'BY', 'VALUE'], ...changes.map(showChange)]).split('\n')
@@ -29,22 +29,22 @@ export function historyCommands(group: Command, io: Io): void {
 
   group
     .command('rollback')
-    .description('undo the last change of a key, or return it to an earlier version')
+    .description('undo the last change of a key, or return it to an earlier revision')
     .argument('<key>')
-    .option('--to <n>', 'a version that "quorate kv history" shows', positive)
+    .option('--to <n>', 'a revision that "quorate kv history" shows', positive)
     .option(...json)
     .action((key, { json, to }, self) =>
       withClient(StoreClient, self, io, async (client) => {
         const { last, wanted } = await findRollback(client.history(key), key, to)
         // Nobody's change may be lost between reading the history and now.
-        const condition = last.value === null ? 'absent' : last.version
+        const condition = last.value === null ? 'absent' : last.revision
         const { value, encoding } = wanted
         if (value === null) {
           await client.delete(key, { condition })
-          return io.out(json ? JSON.stringify({ key, version: null }) : `${key}: deleted`)
+          return io.out(json ? JSON.stringify({ key, revision: null }) : `${key}: deleted`)
         }
-        const version = await client.put(key, decodeValue({ value, encoding }), { condition })
-        await io.out(json ? JSON.stringify({ key, version }) : `${key}: version ${version}`)
+        const revision = await client.put(key, decodeValue({ value, encoding }), { condition })
+        await io.out(json ? JSON.stringify({ key, revision }) : `${key}: revision ${revision}`)
       }),
     )
 
@@ -75,17 +75,17 @@ async function previewCompaction(
   await io.out(json ? JSON.stringify({ revision }) : `Would drop the history before revision ${revision}`)
 }
 
-function showChange({ version, timeMs, by, value, encoding }: KeyRevision): string[] {
+function showChange({ revision, timeMs, by, value, encoding }: KeyRevision): string[] {
   const gone = by === null ? '(expired)' : '(deleted)'
   const time = new Date(timeMs).toISOString().replace(/\.\d+/, '')
-  return [`${version}`, time, by ?? '-', value === null ? gone : describeValue({ value, encoding })]
+  return [`${revision}`, time, by ?? '-', value === null ? gone : describeValue({ value, encoding })]
 }
 
-function refuseUnknown(key: string): never {
-  throw new ProgramError(3, `There is no key '${key}', and no history of it`)
+function rejectUnknown(key: string): never {
+  throw new CliError(3, `There is no key '${key}', and no history of it`)
 }
 
-/** Returns the last change of a key, and what the key was at version `to`. Default: before the last change. */
+/** Returns the last change of a key, and what the key was at revision `to`. Default: before the last change. */
 async function findRollback(
   history: AsyncIterable<KeyRevision>,
   key: string,
@@ -94,13 +94,13 @@ async function findRollback(
   let last: KeyRevision | undefined
   for await (const change of history) {
     last ??= change
-    if (to === undefined ? change !== last : change.version === to) return { last, wanted: change }
+    if (to === undefined ? change !== last : change.revision === to) return { last, wanted: change }
     if (to === undefined && change.created) return { last, wanted: { value: null } }
-    if (to !== undefined && change.version < to) break
+    if (to !== undefined && change.revision < to) break
   }
-  if (last === undefined) refuseUnknown(key)
-  const problem = to === undefined ? 'no earlier version' : `no version ${to}`
-  throw new ProgramError(
+  if (last === undefined) rejectUnknown(key)
+  const problem = to === undefined ? 'no earlier revision' : `no revision ${to}`
+  throw new CliError(
     3,
     `The history of '${key}' has ${problem}. "quorate kv history" shows what was not compacted`,
   )

@@ -25,7 +25,7 @@ function open() {
     root,
     /** Returns the paths that got no file. */
     update: (values: Record<string, string>, by = mirror) => [
-      ...by.update(new Map(Object.entries(values))).refusals.keys(),
+      ...by.update(new Map(Object.entries(values))).rejections.keys(),
     ],
     list: (folder = root) =>
       (readdirSync(folder, { recursive: true }) as string[])

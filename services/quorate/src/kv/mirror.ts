@@ -22,7 +22,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { ProgramError } from '@quorate/server/command-line'
+import { CliError } from '@quorate/server/command-line'
 
 const ownFolder = '.quorate'
 
@@ -44,7 +44,7 @@ export class Mirror {
   /** The values that were written or found, so that unchanged files are not read again. */
   #equal = new Map<string, string | Uint8Array>()
 
-  /** @throws {ProgramError} the folder follows another prefix */
+  /** @throws {CliError} the folder follows another prefix */
   constructor(root: string, prefix: string) {
     const own = join(root, ownFolder)
     this.#root = root
@@ -52,12 +52,12 @@ export class Mirror {
     this.#staging = join(own, 'new')
     mkdirSync(root, { recursive: true })
     if (look(own) === undefined) mkdirSync(own, 0o700)
-    if (!look(own)?.isDirectory()) throw new ProgramError(1, `${own} must be a folder. Delete it`)
+    if (!look(own)?.isDirectory()) throw new CliError(1, `${own} must be a folder. Delete it`)
     this.#manifest = existsSync(this.#manifestPath)
       ? JSON.parse(readFileSync(this.#manifestPath, 'utf8'))
       : { prefix, files: [], isUnsettled: false }
     if (this.#manifest.prefix !== prefix)
-      throw new ProgramError(
+      throw new CliError(
         1,
         `${root} follows the prefix '${this.#manifest.prefix}'. Use another folder, or delete ${own}`,
       )
@@ -80,10 +80,10 @@ export class Mirror {
    */
   update(values: ReadonlyMap<string, string | Uint8Array>): {
     changed: number
-    refusals: Map<string, string>
+    rejections: Map<string, string>
   } {
-    const refusals = findUnusable([...values.keys()])
-    const wanted = new Map([...values].filter(([path]) => !refusals.has(path)))
+    const rejections = findUnusable([...values.keys()])
+    const wanted = new Map([...values].filter(([path]) => !rejections.has(path)))
     const obsolete = this.#manifest.files.filter((path) => !wanted.has(path))
     const leaving = new Set(obsolete)
     rmSync(this.#staging, { recursive: true, force: true })
@@ -93,9 +93,9 @@ export class Mirror {
       if (this.#equal.get(path) === value) continue
       const obstacle = this.#findObstacle(path, leaving)
       if (obstacle === null) this.#stage(path, value, staged)
-      else refusals.set(path, obstacle)
+      else rejections.set(path, obstacle)
     }
-    for (const path of refusals.keys()) wanted.delete(path)
+    for (const path of rejections.keys()) wanted.delete(path)
     const files = [...wanted.keys()]
     const changed = obsolete.length + staged.size
     if (changed > 0) this.#save({ files: [...obsolete, ...files], isUnsettled: true })
@@ -108,7 +108,7 @@ export class Mirror {
     }
     this.#save({ files })
     this.#equal = wanted
-    return { changed, refusals }
+    return { changed, rejections }
   }
 
   /** Returns why no file can be written at this path once the files in `leaving` are gone; `null` if it can. */
@@ -168,14 +168,14 @@ const listFolders = (path: string): string[] =>
 
 /** Returns the paths that cannot be files in any folder, with the reasons. */
 function findUnusable(paths: readonly string[]): Map<string, string> {
-  const refusals = new Map<string, string>()
+  const rejections = new Map<string, string>()
   const isName = (name: string): boolean =>
     !/^\.{0,2}$|\0/.test(name) && name !== ownFolder && Buffer.byteLength(name) <= nameBytesMax
   for (const path of paths)
-    if (!path.split('/').every(isName)) refusals.set(path, 'it is no valid path of a file')
-  const folders = new Set(paths.filter((path) => !refusals.has(path)).flatMap(listFolders))
-  for (const path of paths) if (folders.has(path)) refusals.set(path, 'it is also the folder of other keys')
-  return refusals
+    if (!path.split('/').every(isName)) rejections.set(path, 'it is no valid path of a file')
+  const folders = new Set(paths.filter((path) => !rejections.has(path)).flatMap(listFolders))
+  for (const path of paths) if (folders.has(path)) rejections.set(path, 'it is also the folder of other keys')
+  return rejections
 }
 
 /** @param old the file whose permissions the new one gets. Only root can pass on its owner */

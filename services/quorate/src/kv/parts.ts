@@ -1,7 +1,7 @@
 // Sends the keys of an import in parts, each of which is one command.
 
 import { type KeyContent, ServiceError } from '@quorate/client'
-import { ProgramError } from '@quorate/server/command-line'
+import { CliError } from '@quorate/server/command-line'
 import type { Io } from '../io.ts'
 import { countKeys } from './output.ts'
 
@@ -30,7 +30,7 @@ export async function sendInParts<Item>(
     } catch (error) {
       if (!(error instanceof ServiceError && error.code === 'too-large')) throw error
       if (keys.length === 1)
-        throw new ProgramError(1, `'${contentOf(keys[0] as Item).key}' is too large. ${error.message}`)
+        throw new CliError(1, `'${contentOf(keys[0] as Item).key}' is too large. ${error.message}`)
       // The limits of this store are lower than the defaults.
       await sendPart(keys.slice(0, keys.length >> 1))
       await sendPart(keys.slice(keys.length >> 1))

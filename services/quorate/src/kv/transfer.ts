@@ -17,7 +17,7 @@ export function exportAndImport(group: Command, io: Io): void {
     .action((prefix, _, self) =>
       withClient(StoreClient, self, io, async (client) => {
         let leased = 0
-        for await (const { version: _, expiresAtMs, ...content } of client.list(prefix))
+        for await (const { revision: _, expiresAtMs, ...content } of client.list(prefix))
           if (expiresAtMs === null) await io.out(JSON.stringify(content))
           else leased += 1
         // A copy of such a key would never expire. If it is a lock, nobody could take it again.

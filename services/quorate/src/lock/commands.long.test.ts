@@ -8,7 +8,7 @@ import { LockClient, type Session } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
-import { finish, type Nodes, openNodes, patience, start, until, urlsOf } from '../program.test-support.ts'
+import { finish, type Nodes, openNodes, start, timeouts, until, urlsOf } from '../program.test-support.ts'
 
 interface Context {
   nodes: Nodes
@@ -27,7 +27,7 @@ test.before(async (context) => {
   context.nodes = await openNodes()
   context.urls = urlsOf(context.nodes)
   process.env['QUORATE_URL'] = context.urls.join(' ')
-  context.client = new LockClient({ urls: context.urls, ...patience })
+  context.client = new LockClient({ urls: context.urls, ...timeouts })
   context.session = await context.client.openSession({ ttlMs: 60_000 })
 })
 test.after(async ({ client, nodes }) => {
@@ -49,7 +49,7 @@ test('run holds the lock while the command runs, and returns the exit code of th
   equal(await finish('lock', 'run', 'a/b', '--', 'sh', '-c', script), { code: 7, out: [], problems: [] })
   const [name, token] = readFileSync(file, 'utf8').trim().split(' ')
   equal([name, Number(token) > 0], ['a/b', true])
-  is((await context.client.look('a/b')).holders.length, 0)
+  is((await context.client.get('a/b')).holders.length, 0)
   is((await finish('lock', 'run', 'a/b', '--', 'sh', '-c', 'kill -9 $$')).code, 128 + 9)
 })
 
@@ -75,13 +75,13 @@ test('run reports why it could not run the command', async (context) => {
   const folder = await finish('lock', 'run', 'x', '--', '/')
   equal([folder.code, folder.problems], [126, ['quorate: Cannot execute /: EACCES']])
   const waiting = start(['lock', 'run', 'taken', ...lasting, '--', 'true'])
-  while ((await context.client.look('taken')).waiting === 0);
+  while ((await context.client.get('taken')).waiting === 0);
   const asking = start(['lock', 'run', '--url', 'http://127.0.0.1:1', 'x', '--', 'true'])
   for (const each of [waiting, asking]) {
     each.interrupt()
     is(await each.code, 128 + 2)
   }
-  is((await context.client.look('taken')).waiting, 0)
+  is((await context.client.get('taken')).waiting, 0)
 })
 
 test('others see the host and the name of the program that holds a lock, but not its arguments', async () => {
@@ -105,7 +105,7 @@ test('run keeps waiting while no node answers', async (context) => {
   const times = ['--ttl', '11', '--grace', '1']
   const run = () => start(['lock', 'run', '--url', relay.url, 'away', ...times, '--', 'sh', '-c', 'exit 7'])
   const [running, interrupted] = [run(), run()]
-  while ((await context.client.look('away')).waiting < 2);
+  while ((await context.client.get('away')).waiting < 2);
   relay.hang()
   interrupted.interrupt()
   equal([await interrupted.code, interrupted.problems], [128 + 2, []])
@@ -128,7 +128,7 @@ test('run keeps waiting if too many others wait', async ({ nodes, urls, client, 
   const { state, submit } = nodes.node(1).replica.part('locks')
   const taken = await session.acquire('full')
   const first = session.acquire('full')
-  await until(async () => (await client.look('full')).waiting === 1)
+  await until(async () => (await client.get('full')).waiting === 1)
   await submit.configure({ ...state.config, waitersPerLockMax: 1 })
   const running = start([
     'lock',

@@ -40,8 +40,8 @@ Exit codes: the code of COMMAND (128 + N if signal N killed it), or
   126  COMMAND cannot be executed
   127  COMMAND was not found`
 
-export function lockCommands(program: Command, io: Io): void {
-  const group = program.command('lock').description('use locks, and see who holds them')
+export function lockCommands(cli: Command, io: Io): void {
+  const group = cli.command('lock').description('use locks, and see who holds them')
   const command = (name: string, description: string) =>
     group.command(name).description(description).option('--json', 'print one JSON object per line')
   const timeout = [
@@ -103,7 +103,7 @@ export function lockCommands(program: Command, io: Io): void {
     .argument('<lock>', 'name of the lock')
     .action((name, { json }, self) =>
       withClient(LockClient, self, io, async (client) => {
-        const lock = await client.look(name)
+        const lock = await client.get(name)
         await io.out(json ? JSON.stringify(lock) : detailsOf(lock))
       }),
     )

@@ -19,7 +19,7 @@ export function holdersText({ holders }: LockInfo): string | null {
   if (first === undefined) return null
   const others = holders.length - 1
   const more = others === 0 ? '' : ` and ${others} more`
-  return plain(`held by ${brief(first.value ?? first.program ?? first.session)}${more}`)
+  return plain(`held by ${brief(first.value ?? first.application ?? first.session)}${more}`)
 }
 
 /** Describes a lock with all its holders, waiters and values. */
@@ -44,15 +44,15 @@ function heldBy({ holders, permits, used, sharers, delayedUntilMs }: LockInfo): 
   if (first === undefined) return delayedUntilMs === 0 ? 'free' : 'held by nobody'
   if (permits > 0) return `${used} of ${permits} permits in use`
   if (sharers > 1) return `shared by ${sharers} holders`
-  const name = first.value ?? first.program
+  const name = first.value ?? first.application
   const value = name === null ? '' : `: ${brief(name)}`
   return `${first.mode === 'shared' ? 'shared' : 'held'} by ${first.session} (token ${first.token})${value}`
 }
 
-function requestText({ session, owner, id, mode, count, token, value, program }: RequestInfo): string {
+function requestText({ session, owner, id, mode, count, token, value, application }: RequestInfo): string {
   const how = mode === 'permits' ? `${count} permit${count === 1 ? '' : 's'}` : mode
   const who = owner === '' || owner === id ? session : `${session}, for ${owner}`
-  return `${who} (${how}${token === null ? '' : `, token ${token}`})${valueText({ value: value ?? program })}`
+  return `${who} (${how}${token === null ? '' : `, token ${token}`})${valueText({ value: value ?? application })}`
 }
 
 const valueText = ({ value }: Pick<RequestInfo, 'value'>): string => (value === null ? '' : `: ${value}`)

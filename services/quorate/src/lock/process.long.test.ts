@@ -11,7 +11,7 @@ import { LockClient } from '@quorate/client'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { Relay } from '../../../../test/support/relay.ts'
-import { type Nodes, openNodes, patience, urlsOf } from '../program.test-support.ts'
+import { type Nodes, openNodes, timeouts, urlsOf } from '../program.test-support.ts'
 import { sameSignalMs } from './forward-signals.ts'
 
 interface Context {
@@ -30,7 +30,7 @@ test.before(async (context) => {
   context.nodes = await openNodes()
   const urls = urlsOf(context.nodes)
   process.env['QUORATE_URL'] = urls.join(' ')
-  context.client = new LockClient({ urls, ...patience })
+  context.client = new LockClient({ urls, ...timeouts })
 })
 test.after(async ({ client, nodes }) => {
   await client.close()
@@ -217,10 +217,10 @@ test('a signal ends a wait, and the request leaves the queue', async (context) =
     ['SIGUSR2', 12],
   ] as const) {
     const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...lasting, '--', 'true')
-    while ((await context.client.look('busy')).waiting === 0) await sleep(10)
+    while ((await context.client.get('busy')).waiting === 0) await sleep(10)
     waiting.kill(signal)
     equal(await once(waiting, 'exit'), [128 + number, null])
-    is((await context.client.look('busy')).waiting, 0)
+    is((await context.client.get('busy')).waiting, 0)
   }
 })
 
@@ -231,7 +231,7 @@ test('after a signal, quorate exits soon although its only node hangs, and at on
   const holder = run('sh', '-c', 'echo; exec sleep 60')
   await firstLine(holder)
   const [patient, impatient] = [run('true'), run('true')]
-  while ((await context.client.look('hung')).waiting < 2) await sleep(10)
+  while ((await context.client.get('hung')).waiting < 2) await sleep(10)
   relay.hang()
   const signalledMs = performance.now()
   const exits = [holder, patient, impatient].map((each) => once(each, 'exit'))
@@ -285,7 +285,7 @@ test('a `lock run` inside one of the same lock fails, also with another lock bet
 })
 
 test('a `lock run` that waits for five seconds says who holds the lock', async ({ client }) => {
-  await using session = await client.openSession({ program: 'the holder', ttlMs: 60_000 })
+  await using session = await client.openSession({ application: 'the holder', ttlMs: 60_000 })
   await session.acquire('busy')
   const waiting = start(['pipe', 'pipe'], 'run', 'busy', ...lasting, '--', 'true')
   match(

@@ -3,9 +3,9 @@
 import type { ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
 import { type Lock, LockClient, type LockClientOptions, ServiceError } from '@quorate/client'
-import { describeProgram } from '@quorate/client/base'
+import { describeApplication } from '@quorate/client/base'
 import { type Lease, LeasedProcessError, spawnLeased } from '@quorate/lease/process'
-import { ProgramError } from '@quorate/server/command-line'
+import { CliError } from '@quorate/server/command-line'
 import { closing, explain, unlessAborted, withoutRepeats } from '../connection.ts'
 import { Failover } from '../failover.ts'
 import type { Io } from '../io.ts'
@@ -21,7 +21,7 @@ export interface RunOptions extends AcquireOptions {
 }
 
 /**
- * @throws {ProgramError} the command has failed, lost its lock or did not run. The error has the exit code, and no
+ * @throws {CliError} the command has failed, lost its lock or did not run. The error has the exit code, and no
  * message, because all messages were printed
  * @throws the reason of `signal`, if it fires while the process waits for the lock
  */
@@ -46,7 +46,7 @@ export async function runCommand(
     const messages = { warn: io.problem, onWait: (line: string) => reportWait(line) }
     const client = new LockClient({ ...connection, ...messages, fallbacks: failover?.fallbacks })
     await using _ = closing(client, io)
-    const acquire = { ...options, program: describeProgram(command[0]) }
+    const acquire = { ...options, application: describeApplication(command[0]) }
     const { lock, session } = await unlessAborted(signal, () => waitForLock(client, acquire, io))
     // A signal that has arrived by now ends this process. Later ones go to the command.
     signal.throwIfAborted()
@@ -58,7 +58,7 @@ export async function runCommand(
     io.problem(message)
     code = exitCode
   }
-  if (code !== 0) throw new ProgramError(code)
+  if (code !== 0) throw new CliError(code)
 }
 
 async function runUnder(

@@ -15,7 +15,7 @@ export interface AcquireOptions {
   readonly want: Want
   readonly value?: string
   /** See `SessionOptions`. */
-  readonly program?: string | undefined
+  readonly application?: string | undefined
   /** `undefined` waits without limit. */
   readonly waitMs: number | undefined
   /** `undefined` stands for the default, as in `graceMs`. */
@@ -31,11 +31,11 @@ export interface AcquireOptions {
  */
 export async function waitForLock(
   client: LockClient,
-  { name, value, program, want, ttlMs, graceMs, waitMs = Number.POSITIVE_INFINITY }: AcquireOptions,
+  { name, value, application, want, ttlMs, graceMs, waitMs = Number.POSITIVE_INFINITY }: AcquireOptions,
   io: Io,
 ): Promise<{ readonly lock: Lock; readonly session: Session }> {
   const { signal, problem } = io
-  const open = (): Promise<Session> => client.openSession({ program, ttlMs, graceMs, signal })
+  const open = (): Promise<Session> => client.openSession({ application, ttlMs, graceMs, signal })
   let session = await open()
   const inherited = await Promise.all(listOuterTokens().map((token) => client.validate(name, token)))
   // A shared lock or a semaphore may still be free. But waiting for it would mean waiting for our own parent.
@@ -49,7 +49,7 @@ export async function waitForLock(
   }
   for (;;) {
     try {
-      return { lock: await outlast(acquire, endMs, io), session }
+      return { lock: await retryUntil(acquire, endMs, io), session }
     } catch (error) {
       signal.throwIfAborted()
       if (error instanceof ServiceError && error.code === 'timeout') {
@@ -69,7 +69,7 @@ export async function waitForLock(
         `Lost the place in the queue for '${name}', and will join the queue again at its end. ${(error as Error).message}`,
       )
     }
-    session = await outlast(open, endMs, io)
+    session = await retryUntil(open, endMs, io)
   }
 }
 
@@ -79,7 +79,7 @@ const hasExpired = ({ signal, safeUntilMs }: Session): boolean =>
 
 /** Returns the end of a message that names the holders of a lock; empty if there are none, or no node responds. */
 async function describeHolders(client: LockClient, name: string): Promise<string> {
-  const holders = await client.look(name).then(holdersText, () => null)
+  const holders = await client.get(name).then(holdersText, () => null)
   return holders === null ? '' : `: ${holders}`
 }
 
@@ -95,7 +95,7 @@ export function listOuterTokens(): number[] {
  * Repeats a request while no node responds or a limit of the service is reached, at most until `endMs`. After an
  * outage, sessions that clients have given up still count towards the limits until they expire.
  */
-async function outlast<T>(ask: () => Promise<T>, endMs: number, { signal, problem }: Io): Promise<T> {
+async function retryUntil<T>(ask: () => Promise<T>, endMs: number, { signal, problem }: Io): Promise<T> {
   // An outage needs no message here. If the outage lasts, the session expires, and `waitForLock` reports that.
   let reported = 'unavailable'
   for (;;)

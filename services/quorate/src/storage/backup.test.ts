@@ -25,9 +25,9 @@ test.after(async () => {
 })
 
 /** Starts a web server that stands in for a node, or for a proxy in front of one. */
-async function openProxy(answer: RequestListener) {
+async function openProxy(respond: RequestListener) {
   const server = createServer((request, response) =>
-    answer(request, response.setHeader('content-type', 'application/vnd.quorate.backup')),
+    respond(request, response.setHeader('content-type', 'application/vnd.quorate.backup')),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`

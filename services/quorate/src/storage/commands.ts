@@ -18,8 +18,8 @@ const backupNotes = `
 The backup contains every change that was confirmed before this command started. The group works on meanwhile.
 Run the command as root on a host of the group, or give it the access token of an operator.`
 
-export function backupCommand(program: Command, io: Io): void {
-  const command = program
+export function backupCommand(cli: Command, io: Io): void {
+  const command = cli
     .command('backup')
     .description('write a backup of the running group')
     .argument('<file>', 'the new file; - is the standard output')
@@ -47,9 +47,9 @@ export function backupCommand(program: Command, io: Io): void {
   addConnectionOptions(command)
 }
 
-export function storageCommands(program: Command, io: Io): void {
+export function storageCommands(cli: Command, io: Io): void {
   const reading = (name: string, description: string) =>
-    program
+    cli
       .command(name)
       .description(description)
       .argument('<dir>', 'storage of a replica, or a backup')
@@ -82,7 +82,7 @@ export function storageCommands(program: Command, io: Io): void {
     )
     .action(async (dir, options) => (await loadTools()).replay(dir, options, io))
 
-  program
+  cli
     .command('restore')
     .description('make a data directory for a new group')
     .argument('<file>', 'the backup; - is the standard input')

@@ -1,7 +1,7 @@
 // Sends each call of the OpenAPI document to two equal groups: alone to one, and in a batch to the other. The responses,
 // the audits and the metrics must be equal.
 
-import type { CallAnswer } from '@quorate/client/base'
+import type { CallResponse } from '@quorate/client/base'
 import { DevGroup } from '@quorate/server'
 import { test } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
@@ -42,10 +42,10 @@ async function openGroup() {
   return {
     url: nodes.url(1),
     send,
-    async sendInBatch(token: string, call: Call): Promise<CallAnswer> {
+    async sendInBatch(token: string, call: Call): Promise<CallResponse> {
       const body = JSON.stringify({ calls: [call] })
       const [status, text] = await send(token, { method: 'POST', path: '/batch', headers: json, body })
-      return status === 200 ? JSON.parse(text).answers[0] : 'not-run'
+      return status === 200 ? JSON.parse(text).responses[0] : 'not-run'
     },
     rejections,
     /** Returns the audit of the last call if it was an action. Otherwise, adds it to `rejections`. */
@@ -88,12 +88,12 @@ function* callsOf({ method, template: path, schema }: Route): Iterable<Call> {
 }
 
 /** Drops the clock readings, and the tags that hash them. */
-const normalize = (answer: CallAnswer): unknown =>
-  typeof answer === 'string'
-    ? answer
+const normalize = (response: CallResponse): unknown =>
+  typeof response === 'string'
+    ? response
     : [
-        answer[0],
-        JSON.parse(answer[1].replaceAll(/\b\d{13}(\.\d+)?/g, '0'), (key, part) =>
+        response[0],
+        JSON.parse(response[1].replaceAll(/\b\d{13}(\.\d+)?/g, '0'), (key, part) =>
           key === 'tag' ? '' : part,
         ),
       ]

@@ -62,9 +62,9 @@ async function first(stream: AsyncGenerator<unknown>): Promise<void> {
 const connect = ({ options, number }: Tools) => ({
   ...options,
   ...({
-    answerMs: number('answerMs', 60_000),
+    responseTimeoutMs: number('responseTimeoutMs', 60_000),
     deadlineMs: number('deadlineMs', 60_000),
-    standstillMs: number('standstillMs', 60_000),
+    outageDeadlineMs: number('outageDeadlineMs', 60_000),
     silenceMs: number('silenceMs', 60_000),
   } satisfies All<Omit<NodesOptions, 'token' | 'ca' | 'cert' | 'key'>>),
 })
@@ -97,19 +97,19 @@ const storeCalls: Calls<StoreClient> = {
 const lockCalls: Calls<LockClient> = {
   async new(tools) {
     await using client = new LockClient(connect(tools))
-    await client.look('none')
+    await client.get('none')
   },
   async openSession({ locks, number, text }) {
     await using _ = await locks.openSession({
       ttlMs: number('ttlMs', 60_000),
       graceMs: number('graceMs grace', 1),
       lockDelayMs: number('lockDelayMs', 1),
-      program: text('program'),
+      application: text('application'),
     } satisfies All<SessionOptions>)
   },
   validate: ({ locks, text, number }) => locks.validate(text('lock'), number('token', 1)),
   observe: ({ locks, text }) => first(locks.observe(text('election lock'))),
-  look: ({ locks, text }) => locks.look(text('lock')),
+  get: ({ locks, text }) => locks.get(text('lock')),
   list: ({ locks, text }) => first(locks.list(text('prefix'))),
   async watch({ locks, text, signal }) {
     const prefix = text('prefix lock')
@@ -189,7 +189,7 @@ const calls = Object.entries({
 )
 
 /** Codes that say something about the state of the service, and not about the parameters. */
-const aboutState = ['not-found', 'no-lock', 'version-mismatch', 'revision-mismatch']
+const aboutState = ['not-found', 'no-lock', 'revision-mismatch']
 
 /** Makes a call with `value` in the field `odd`. Returns the message of its refusal, and the fields that it has. */
 async function attempt(clients: Clients, call: Call, odd: string | null, value?: unknown) {
@@ -204,10 +204,10 @@ async function attempt(clients: Clients, call: Call, odd: string | null, value?:
   try {
     const text = (field: string): string => take(field, stage.newName())
     await call({ ...clients, session, signal: end.signal, text, number: take })
-    return { fields, refusal: null }
+    return { fields, rejection: null }
   } catch (error) {
     const isAccepted = error instanceof ServiceError && aboutState.includes(error.code)
-    return { fields, refusal: isAccepted ? null : (error as Error).message }
+    return { fields, rejection: isAccepted ? null : (error as Error).message }
   } finally {
     end.abort()
   }
@@ -224,11 +224,11 @@ async function sweep<T>(
   await using clients = new Clients(url)
   for (const [title, call] of calls) {
     const plain = await attempt(clients, call, null)
-    if (plain.refusal !== null) faults.add(`${title} refuses plain values`, null, plain.refusal)
+    if (plain.rejection !== null) faults.add(`${title} refuses plain values`, null, plain.rejection)
     for (const [field] of [...plain.fields].filter((each) => each[1] === kind))
       for (const value of values) {
-        const { refusal } = await attempt(clients, call, field, value)
-        faults.judge(`${title} ${field} at ${url}`, field.split(' '), value, refusal, isExact(value, field))
+        const { rejection } = await attempt(clients, call, field, value)
+        faults.judge(`${title} ${field} at ${url}`, field.split(' '), value, rejection, isExact(value, field))
       }
   }
   return faults
@@ -240,8 +240,15 @@ test('a text reaches its route exactly, or is refused', async () => {
 })
 
 /** Durations that only the client counts. It may compute them from a clock, so they can have a fraction. */
-const ownDurations = ['answerMs', 'deadlineMs', 'standstillMs', 'silenceMs', 'graceMs grace', 'waitMs']
-const mayBeEndless = ['deadlineMs', 'standstillMs', 'waitMs']
+const ownDurations = [
+  'responseTimeoutMs',
+  'deadlineMs',
+  'outageDeadlineMs',
+  'silenceMs',
+  'graceMs grace',
+  'waitMs',
+]
+const mayBeEndless = ['deadlineMs', 'outageDeadlineMs', 'waitMs']
 
 test('a number counts exactly, or is refused', async () => {
   const overflows: Error[] = []
@@ -264,10 +271,10 @@ test('a missing name or value is not sent as a text', async () => {
     for (const [field, kind] of (await attempt(clients, call, null)).fields) {
       // These have a default, or are the keys of an object.
       if (kind !== 'text' || /^(prefix|handler)/.test(field)) continue
-      const { refusal } = await attempt(clients, call, field, undefined)
+      const { rejection } = await attempt(clients, call, field, undefined)
       const isExact =
-        !stage.received.includes('undefined') && (title !== 'StoreClient.put' || refusal !== null)
-      faults.judge(`${title} ${field}`, field.split(' '), undefined, refusal, isExact)
+        !stage.received.includes('undefined') && (title !== 'StoreClient.put' || rejection !== null)
+      faults.judge(`${title} ${field}`, field.split(' '), undefined, rejection, isExact)
     }
   faults.assertNone(20)
 })

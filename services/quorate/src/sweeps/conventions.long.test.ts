@@ -123,7 +123,7 @@ test('each setting that is a duration or size accepts units, from the CLI and fr
     if (['http.deadlineMs', 'limits.logBytesMax', 'store.bytesMax'].includes(name)) {
       await map.set(key, 'string', format(initial * 2))
       const read = async (): Promise<Setting> => JSON.parse(await run(['config', 'get', name, '--json']))
-      await until(() => read().then(({ value, refusal }) => value !== initial || refusal !== null))
+      await until(() => read().then(({ value, rejection }) => value !== initial || rejection !== null))
       is((await read()).value, initial * 2, name)
     }
     cases++
@@ -131,7 +131,7 @@ test('each setting that is a duration or size accepts units, from the CLI and fr
   ok(cases >= 25, `Only ${cases} settings`)
   for (const [name, value] of [
     ['store.bytesMax', '5h'],
-    ['locks.ttlMaxMs', '2GiB'],
+    ['locks.ttlMsMax', '2GiB'],
     ['locks.locksMax', '5m'],
   ] as const)
     is((await finish('config', 'set', name, value)).code, 2, name)
@@ -166,7 +166,7 @@ test('each command that deletes many things has --dry-run, which changes nothing
   for (const [name, [args, output, input]] of Object.entries(samples))
     match(await run(`${name} --dry-run ${args}`.trim().split(' '), input), output)
   is(await run(['kv', 'delete', 'dry/a', '--dry-run']), 'dry/a\nWould delete 1 key')
-  is((await finish('kv', 'delete', 'dry/a', '--dry-run', '--if-version', '1')).code, 4)
+  is((await finish('kv', 'delete', 'dry/a', '--dry-run', '--if-revision', '1')).code, 4)
   is((await finish('kv', 'delete', 'dry/none', '--dry-run')).code, 3)
   is((await finish('token', 'revoke', 'dry', '--dry-run', '--id', 'none')).code, 3)
   equal(await readAll(), before)

@@ -12,7 +12,7 @@ import {
   sampleOf,
 } from '../../../../test/support/openapi.ts'
 import { Faults, isSenseless, largeNumbers, oddNumbers, oddTexts } from '../../../../test/support/sweep.ts'
-import { type Answer, send } from './send.test-support.ts'
+import { type HttpResponse, send } from './send.test-support.ts'
 import { Stage } from './stage.test-support.ts'
 
 const test = suite('sweep of the HTTP interface')
@@ -58,7 +58,7 @@ function partsOf({ route, field }: Case, value: unknown, name: string): Parts {
   return { ...parts, body: { ...body, spec: { ...work, ...cron, ...spec } } }
 }
 
-const refusalOf = ({ status, body }: Answer): string | null =>
+const denialOf = ({ status, body }: HttpResponse): string | null =>
   status < 500 && ![400, 403].includes(status) && body?.error?.code !== 'no-such-route'
     ? null
     : `${status} ${body?.error?.message}`
@@ -68,8 +68,8 @@ test('each field accepts a plain value, so the other sweeps send requests that a
   for (const each of cases('text', 'number', 'duration', 'any')) {
     const name = stage.newName()
     const value = sampleOf(each.field.schema, each.field.place.at(-1) as string, `${name}a`)
-    const refusal = refusalOf(await send(stage.url, each.route, partsOf(each, value, name)))
-    faults.judge(each.title, [], value, refusal, true)
+    const rejection = denialOf(await send(stage.url, each.route, partsOf(each, value, name)))
+    faults.judge(each.title, [], value, rejection, true)
   }
   faults.assertNone(100)
 })
@@ -85,14 +85,14 @@ test('a text reaches its route exactly, or is refused', async () => {
           if (url === stage.url && namesIn === 'query' && !isInPath) continue
           stage.received.length = 0
           const parts = partsOf(each, text, stage.newName())
-          const refusal = refusalOf(await send(url, each.route, parts, namesIn))
+          const rejection = denialOf(await send(url, each.route, parts, namesIn))
           // A refusal of bytes that are not UTF-8 quotes them where they were sent.
           const names = isInPath && text === '\ud83d' ? ['url', 'name'] : each.names
           faults.judge(
             `${each.title}, ${way}, names in the ${namesIn},`,
             names,
             text,
-            refusal,
+            rejection,
             // A value of the store may have any bytes, also some that are not UTF-8.
             stage.received.some((got) => (Buffer.isBuffer(got) ? got.equals(bytesOf(text)) : got === text)),
           )
@@ -104,8 +104,8 @@ test('a text reaches its route exactly, or is refused', async () => {
 async function createAll(name: string): Promise<void> {
   const create = async (method: string, template: string, body: unknown, query = {}): Promise<void> => {
     const isBodyText = typeof body === 'string'
-    const answer = await send(stage.url, { method, template, isBodyText }, { body, query })
-    if (answer.status >= 300) throw new Error(`${method} ${template}: ${answer.body?.error?.message}`)
+    const response = await send(stage.url, { method, template, isBodyText }, { body, query })
+    if (response.status >= 300) throw new Error(`${method} ${template}: ${response.body?.error?.message}`)
   }
   await create('PUT', `/keys/${name}`, 'a', { ttlMs: 60_000 })
   await create('POST', '/commands/jobs/put', { job: name, spec: { handler: name } })
@@ -117,9 +117,9 @@ async function createAll(name: string): Promise<void> {
 }
 
 /** Returns the values that an answer has under this name, at any depth. */
-const valuesOf = (answer: unknown, name: string): unknown[] =>
-  typeof answer === 'object' && answer !== null
-    ? Object.entries(answer).flatMap(([key, value]) => (key === name ? [value] : valuesOf(value, name)))
+const valuesOf = (response: unknown, name: string): unknown[] =>
+  typeof response === 'object' && response !== null
+    ? Object.entries(response).flatMap(([key, value]) => (key === name ? [value] : valuesOf(value, name)))
     : []
 
 /** The reads that show what a change has made. Each gets the fields of the change and of its result that it needs. */
@@ -130,15 +130,15 @@ const readings: Readonly<Record<string, string>> = {
 }
 
 /** Returns what the node says about a field after a change: in its answer, and when it is asked for the thing. */
-async function echoesOf({ route, field }: Case, parts: Parts, answer: Answer): Promise<unknown[]> {
-  if (route.isRead || answer.status >= 300) return []
+async function echoesOf({ route, field }: Case, parts: Parts, response: HttpResponse): Promise<unknown[]> {
+  if (route.isRead || response.status >= 300) return []
   const reading = routes.find(({ isRead, template }) => isRead && template === readings[route.template])
-  const known = { ...(parts.body as object), ...(answer.body as { result?: object }).result }
+  const known = { ...(parts.body as object), ...(response.body as { result?: object }).result }
   const needed = reading?.schema.properties?.['body']?.required
   const body = needed && Object.fromEntries(needed.map((key) => [key, Reflect.get(known, key)]))
   const shown = reading && (await send(stage.url, reading, { path: { ...parts.path }, body }))
   ok(shown === undefined || shown.status === 200 || route.method === 'DELETE', JSON.stringify(shown))
-  return valuesOf([answer.body, shown?.body], field.place.at(-1) as string)
+  return valuesOf([response.body, shown?.body], field.place.at(-1) as string)
 }
 
 test('a number or duration counts exactly, or is refused', async () => {
@@ -156,7 +156,7 @@ test('a number or duration counts exactly, or is refused', async () => {
       if (!route.isRead && Number.isSafeInteger(number)) await createAll(name)
       stage.received.length = 0
       const parts = partsOf(each, value, name)
-      const answer = await send(stage.url, route, parts)
+      const response = await send(stage.url, route, parts)
       const isAllowed =
         typeof number === 'number' &&
         (field.kind === 'any'
@@ -165,10 +165,10 @@ test('a number or duration counts exactly, or is refused', async () => {
       const isExact =
         isAllowed &&
         stage.received.includes(value) &&
-        (await echoesOf(each, parts, answer)).every((echo) => echo === value)
+        (await echoesOf(each, parts, response)).every((echo) => echo === value)
       // JSON has no NaN, so such a body has no fields.
       const names = field.place[0] === 'body' && Number.isNaN(value) ? ['JSON'] : each.names
-      faults.judge(each.title, names, value, refusalOf(answer), isExact)
+      faults.judge(each.title, names, value, denialOf(response), isExact)
     }
   }
   faults.assertNone(500)

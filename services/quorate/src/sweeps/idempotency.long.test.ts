@@ -77,7 +77,7 @@ async function prepare(route: Route, { store, jobs, locks }: Clients): Promise<P
   if (typeof parts.body !== 'object') return parts
   // An import takes only new keys, and compacts the history.
   if (route.template.endsWith('/import')) return sampleOf(route.schema, '', stage.newName()) as Parts
-  const revision = (await store.get(name))?.version
+  const revision = (await store.get(name))?.revision
   const made: Record<string, unknown> = { run, session: session.id, spec: { handler: name }, revision }
   const fields = Object.entries(parts.body as object).map(([key, value]) => [key, made[key] ?? value])
   return { ...parts, body: Object.fromEntries(fields) }
@@ -113,10 +113,10 @@ test('with one key, a request has one effect and the same answer at two nodes', 
 async function openLossyProxy() {
   const server = createServer((incoming, response) => {
     const { method, headers, url } = incoming
-    const sent = request(`${stage.url}${url}`, { method, headers }, (answer) => {
+    const sent = request(`${stage.url}${url}`, { method, headers }, (result) => {
       if (method === 'GET' || url?.startsWith('/queries'))
-        answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))
-      else answer.resume().on('end', () => response.destroy())
+        result.pipe(response.writeHead(result.statusCode ?? 502, result.headers))
+      else result.resume().on('end', () => response.destroy())
     })
     incoming.pipe(sent)
   })
@@ -150,7 +150,7 @@ test('a session is opened once, even if the limits change before the request is 
   const parts = { body: { ttlMs: 60_000 }, headers: { 'idempotency-key': stage.newName() } }
   const first = await send(stage.nodes.url(1), route, parts)
   const locks = stage.nodes.node(2).replica.part('locks')
-  await locks.submit.configure({ ...locks.state.config, ttlMaxMs: 50_000 })
+  await locks.submit.configure({ ...locks.state.config, ttlMsMax: 50_000 })
   equal(await send(stage.nodes.url(2), route, parts), first)
   is((await send(stage.nodes.url(2), route, { body: parts.body })).status, 400)
 })

@@ -5,7 +5,7 @@ import { type Identity, JobClient } from '@quorate/client'
 import { Table } from '@quorate/core'
 import { DevGroup } from '@quorate/server'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { type Nodes, patience } from '../program.test-support.ts'
+import { type Nodes, timeouts } from '../program.test-support.ts'
 import { service } from '../serve.ts'
 
 /** Occurs in the names and values of foreign things, and in no request of the sweep. */
@@ -125,7 +125,7 @@ export class Neighbours {
   }
 
   async #startRun(nodeid: number, name: string): Promise<void> {
-    const client = new JobClient({ urls: [this.nodes.url(nodeid)], token: this.rival, ...patience })
+    const client = new JobClient({ urls: [this.nodes.url(nodeid)], token: this.rival, ...timeouts })
     const end = this.#end.signal
     const working = client.work(
       {

@@ -22,7 +22,7 @@ const tokens = {} as Record<Role, string>
 /** Fencing token of the foreign run 1. */
 let runToken: number
 /** All answers of the present test. Streams stay open, and their texts grow. */
-let answers: Answer[] = []
+let responses: HttpResponse[] = []
 
 test.before(async () => {
   group = await Neighbours.open()
@@ -32,12 +32,12 @@ test.before(async () => {
   runToken = (await group.call<RunInfo>(group.rival, 'queries/jobs/getRun', { run: 1 })).token
 })
 test.after.each(() => {
-  for (const { stream } of answers) stream?.destroy()
-  answers = []
+  for (const { stream } of responses) stream?.destroy()
+  responses = []
 })
 test.after(() => group.close())
 
-interface Answer {
+interface HttpResponse {
   readonly title: string
   readonly status: number
   text: string
@@ -46,21 +46,21 @@ interface Answer {
 
 const titleOf = ({ method, template }: Route): string => `${method} ${template}`
 
-async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query'): Promise<Answer> {
+async function ask(route: Route, parts: Parts, token: string, namesIn?: 'query'): Promise<HttpResponse> {
   const headers = { authorization: token && `Bearer ${token}` }
   const response = await begin(group.nodes.url(1), route, { ...parts, headers }, namesIn)
   const stream = response.headers['content-type'] === 'text/event-stream' ? response : null
-  const answer = {
+  const result = {
     title: `${titleOf(route)} ${JSON.stringify(parts)}`,
     status: response.statusCode ?? 0,
     text: stream === null ? await readText(response) : '',
     stream,
   }
   stream?.on('data', (part) => {
-    answer.text += part
+    result.text += part
   })
-  answers.push(answer)
-  return answer
+  responses.push(result)
+  return result
 }
 
 /** Adds what a valid request needs beyond its schema, and lets it use the session of its sender. */
@@ -112,15 +112,15 @@ async function sweep(act: (route: Route, fault: (problem: string) => void) => Pr
       faults.push(`${titleOf(route)} has changed foreign things`)
   }
   await stirStreams()
-  for (const { title, text } of answers)
+  for (const { title, text } of responses)
     if (text.includes(secret)) faults.push(`${title} shows ${text.match(`.{0,60}${secret}.{0,20}`)}`)
   equal(faults, [])
-  ok(answers.length > routes.length)
+  ok(responses.length > routes.length)
 }
 
 /** Makes foreign news, and waits until each open stream has sent something after it, at least a heartbeat. */
 async function stirStreams(): Promise<void> {
-  const streams = answers.filter(({ stream }) => stream !== null)
+  const streams = responses.filter(({ stream }) => stream !== null)
   if (streams.length === 0) return
   // The changes of jobs are the news that a node holds back longest.
   const witness = await ask(
@@ -128,7 +128,7 @@ async function stirStreams(): Promise<void> {
     {},
     group.rival,
   )
-  answers.pop()
+  responses.pop()
   const name = await group.stir()
   await waitUntil(() => witness.text.includes(name))
   ok(witness.text.includes(name))
@@ -195,7 +195,7 @@ test('a role with prefixes can use its own names where the rule of the route say
 /** Fields that may contain a foreign name, because they only select, or describe something of the sender. */
 const plainTexts = new Set([
   ...['prefix', 'cursor', 'text', 'seen'].map((name) => `read ${name}`),
-  ...['id', 'name', 'owner', 'program', 'value', 'output', 'message'].map((name) => `body.${name}`),
+  ...['id', 'name', 'owner', 'application', 'value', 'output', 'message'].map((name) => `body.${name}`),
   ...['description', 'tag'].map((name) => `body.spec.${name}`),
   ...['prefix', 'after', 'text'].map((name) => `query.${name}`),
   'body.keys.value',
@@ -214,7 +214,7 @@ test('each field refuses a foreign name, in the same words whether it exists or 
       const isPlain = plainTexts.has(place) || (route.isRead && plainTexts.has(`read ${field.place[1]}`))
       for (const role of roles)
         for (const namesIn of place.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
-          const askFor = async (name: string): Promise<Answer> => {
+          const askFor = async (name: string): Promise<HttpResponse> => {
             const parts = complete(route, field.fill(isSession ? `rival:${name}` : name, names.own), role)
             return ask(route, parts, tokens[role], namesIn)
           }

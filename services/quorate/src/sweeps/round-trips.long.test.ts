@@ -62,14 +62,14 @@ const trips: Readonly<Record<string, Trip>> = {
   async lock(name, { locks }) {
     await using session = await locks.openSession({ ttlMs: 60_000 })
     const lock = await session.acquire(name)
-    const found = [(await locks.look(name)).lock, (await collect(locks.list(name)))[0]?.lock]
+    const found = [(await locks.get(name)).lock, (await collect(locks.list(name)))[0]?.lock]
     return [...found, ...Object.keys(lock.tokens), (await locks.validate(name, lock.token)) && name]
   },
   async 'name and value of a lock'(text, { locks }) {
     const name = stage.newName()
     await using session = await locks.openSession({ ttlMs: 60_000 })
     await (await session.acquire(name, { value: text })).setValue(text, text)
-    const { holders, values } = await locks.look(name)
+    const { holders, values } = await locks.get(name)
     return [holders[0]?.value, Object.keys(values)[0], Object.values(values)[0]]
   },
   async job(name, { jobs }) {
@@ -108,12 +108,12 @@ test('what is stored comes back exactly, or is refused', async () => {
     await using clients = new Clients(url)
     for (const [title, trip] of Object.entries(trips))
       for (const text of oddTexts) {
-        const judge = (refusal: string | null, found: readonly unknown[]): void =>
+        const judge = (rejection: string | null, found: readonly unknown[]): void =>
           faults.judge(
             `${title}, ${way},`,
             title.split(/\W/, 1),
             text,
-            refusal,
+            rejection,
             found.every((each) => isDeepStrictEqual(each, text)),
           )
         await trip(text, clients).then(

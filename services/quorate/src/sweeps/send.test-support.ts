@@ -12,7 +12,7 @@ const formatJson = (body: unknown): string =>
     .replaceAll(/"<<(.*?)>>"/g, '$1')
     .replace('Infinity', '1e999')
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number
   /** The parsed JSON, or `undefined` for other types. */
   readonly body: { readonly error?: { code: string; message: string } } | undefined
@@ -47,7 +47,7 @@ export async function begin(
 }
 
 /** Like `begin`, but reads the answer. */
-export async function send(...request: Parameters<typeof begin>): Promise<Answer> {
+export async function send(...request: Parameters<typeof begin>): Promise<HttpResponse> {
   const response = await begin(...request)
   const status = response.statusCode ?? 0
   if (response.headers['content-type']?.startsWith('application/json'))

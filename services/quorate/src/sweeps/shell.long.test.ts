@@ -124,7 +124,7 @@ function argsOf({ words, command, own, title }: Field, value: string, name: stri
  * Runs a command. One that waits or watches is interrupted once a route has received the value, or it has printed
  * something. Returns the message if it has refused its arguments.
  */
-async function refusalOf(args: readonly string[], value: unknown, input = ''): Promise<string | null> {
+async function denialOf(args: readonly string[], value: unknown, input = ''): Promise<string | null> {
   stage.received.length = 0
   // Backups are streamed from the real standard input.
   Object.defineProperty(process, 'stdin', { value: Readable.from([Buffer.from(input)]), configurable: true })
@@ -138,7 +138,7 @@ async function refusalOf(args: readonly string[], value: unknown, input = ''): P
   const hasBegun = (): boolean => running.out.length > 0 || (watches && stage.received.includes(value))
   await until(() => code !== undefined || (isEndless && hasBegun()))
   running.interrupt()
-  // 3 and 4 say that something does not exist, or has another version.
+  // 3 and 4 say that something does not exist, or has another revision.
   if ([0, 3, 4, 130].includes(await running.code)) return null
   // The last line only names the help, and contains the name of the command.
   return running.problems.join('\n').replace(/\nSee .*$/, '')
@@ -161,8 +161,8 @@ test('a text reaches its route exactly, or is refused', async () => {
       )
         continue
       for (const text of texts) {
-        const refusal = await refusalOf(argsOf(field, text, stage.newName()), text)
-        faults.judge(`${field.title}, ${way},`, field.names, text, refusal, stage.received.includes(text))
+        const rejection = await denialOf(argsOf(field, text, stage.newName()), text)
+        faults.judge(`${field.title}, ${way},`, field.names, text, rejection, stage.received.includes(text))
       }
     }
   }
@@ -189,9 +189,9 @@ test('a number or duration counts exactly, or is refused', async () => {
     for (const number of [...oddNumbers, ...largeNumbers, 99_999_999]) {
       const text = kind === 'duration' ? `${number}ms` : `${number}`
       // This group refuses every fencing, because of its policy.
-      const refusal =
+      const rejection =
         asksNodes(field) && title !== 'fenced --at <time>'
-          ? await refusalOf(argsOf(field, text, stage.newName()), text)
+          ? await denialOf(argsOf(field, text, stage.newName()), text)
           : parserRefusalOf(field, text)
       const value = kind === 'seconds' ? number * 1_000 : number
       // Except in a job, --timeout limits a wait, and 0 does not wait.
@@ -200,9 +200,9 @@ test('a number or duration counts exactly, or is refused', async () => {
       const isSensible = !isSenseless(value, isWait ? 'waitMs' : name, kind !== 'number')
       const isParsed =
         kind === 'duration' ||
-        refusal !== null ||
+        rejection !== null ||
         [own.parseArg?.(text, undefined as never)].flat()[0] === value
-      faults.judge(title, field.names, text, refusal, isSensible && isParsed)
+      faults.judge(title, field.names, text, rejection, isSensible && isParsed)
     }
   }
   faults.assertNone(250)
@@ -210,7 +210,7 @@ test('a number or duration counts exactly, or is refused', async () => {
 
 /** Returns all that a command could destroy. */
 async function readAll({ store, jobs, locks }: Clients, name: string): Promise<string> {
-  const [key, job, lock] = await Promise.all([store.get(name), jobs.get(name), locks.look(name)])
+  const [key, job, lock] = await Promise.all([store.get(name), jobs.get(name), locks.get(name)])
   return JSON.stringify([key, job?.revision, job?.isPaused, lock.holders.length])
 }
 
@@ -229,8 +229,8 @@ test('an empty argument or option, as from an unset variable, is refused', async
     // An empty prefix selects everything, and only commands that read have one. An empty value is a value.
     // Completion begins with an empty word.
     if (['prefix', 'value', 'words'].includes(field.own.name())) continue
-    const refusal = await refusalOf(argsOf(field, '', stage.newName()), '')
-    faults.judge(field.title, field.names, '', refusal, false)
+    const rejection = await denialOf(argsOf(field, '', stage.newName()), '')
+    faults.judge(field.title, field.names, '', rejection, false)
   }
   faults.assertNone(150)
 })
@@ -246,8 +246,8 @@ test('a command whose input is empty, as from a failed program, fails and change
       await using _ = await createAll(clients, name)
       const before = await readAll(clients, name)
       const args = argsOf(field, '-', name)
-      const refusal = await refusalOf(isFile ? args : args.slice(0, -1), '', input)
-      faults.judge(field.title, ['standard input'], input, refusal, false)
+      const rejection = await denialOf(isFile ? args : args.slice(0, -1), '', input)
+      faults.judge(field.title, ['standard input'], input, rejection, false)
       if ((await readAll(clients, name)) !== before) faults.add(`${field.title} has made a change for`, input)
     }
   }
@@ -260,7 +260,8 @@ test('each command outlasts a standstill of the group, and the handshake after i
   const asked = new Set<string>()
   const node = createServer(({ url = '' }, response) => {
     const lateMs = performance.now() - endMs
-    const [status, code] = lateMs < 2_000 ? [503, lateMs < 0 ? 'Deadline' : 'NoQuorum'] : [403, 'forbidden']
+    const [status, code] =
+      lateMs < 2_000 ? [503, lateMs < 0 ? 'deadline-exceeded' : 'no-quorum'] : [403, 'forbidden']
     asked.add(url.split('/')[1] as string)
     response.writeHead(status, { 'content-type': 'application/json' })
     response.end(JSON.stringify({ error: { code, message: `The node says ${code}` } }))

@@ -3,7 +3,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { JobClient, LockClient, StoreClient } from '@quorate/client'
 import { hasNginx, Nginx } from '../../../../test/support/nginx.ts'
-import { type Nodes, openNodes, patience, token, until } from '../program.test-support.ts'
+import { type Nodes, openNodes, timeouts, token, until } from '../program.test-support.ts'
 
 /** Returns all strings and numbers in a value, including the keys of its objects. */
 const leavesOf = (value: unknown): unknown[] =>
@@ -16,7 +16,7 @@ export class Clients implements AsyncDisposable {
   readonly jobs: JobClient
 
   constructor(...urls: string[]) {
-    this.options = { urls, token, ...patience }
+    this.options = { urls, token, ...timeouts }
     this.store = new StoreClient(this.options)
     this.locks = new LockClient(this.options)
     this.jobs = new JobClient(this.options)

@@ -105,7 +105,7 @@ test("the responses of a node cannot control the terminal, also in the CLI of a 
       JSON.stringify({
         result: evil,
         value: evil,
-        refusal: null,
+        rejection: null,
         error: { code: 'forbidden', message: evil },
       }),
     )

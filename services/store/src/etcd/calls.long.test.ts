@@ -55,10 +55,10 @@ test('a watcher that a compaction has overtaken is cancelled, and misses nothing
   for (let count = 0; count < 10; count++) await client.ask('KV/Put', { key, value: Buffer.alloc(200_000) })
   await client.ask('KV/Compact', { revision: 11 })
   await waitUntil(() => group.node(1).replica.state.intact === 11)
-  let answer = await watch.next()
-  for (let revision = 2; !answer.canceled; answer = await watch.next())
-    is(answer.events[0].kv.mod_revision, revision++)
-  is(answer.compact_revision, 11)
+  let response = await watch.next()
+  for (let revision = 2; !response.canceled; response = await watch.next())
+    is(response.events[0].kv.mod_revision, revision++)
+  is(response.compact_revision, 11)
 })
 
 test('a lock waits for the older contender, and a client that leaves gives up its place', async ({
@@ -116,7 +116,7 @@ test('an observer sees each leader, and each value that it proclaims', async ({ 
 })
 
 test('a large page ends early, and a large range without a limit is refused', async ({ group, client }) => {
-  await group.node(1).replica.submit.configure({ ...defaultConfig, answerBytesMax: 25_000 })
+  await group.node(1).replica.submit.configure({ ...defaultConfig, responseBytesMax: 25_000 })
   for (const name of 'abc') await client.ask('KV/Put', { key: bytes(name), value: Buffer.alloc(10_000) })
   const { kvs, more, count } = await client.ask('KV/Range', { ...all, limit: 100 })
   equal([kvs.length, more, count], [2, true, 3])
@@ -251,8 +251,8 @@ test('all nodes name one leader. Without a majority, a node names none, and does
 
 test('a client can send more large requests at once than the backlog holds', async ({ client }) => {
   const request = { key, value: Buffer.alloc(1_000_000), ignore_value: true }
-  const answers = await Promise.all(Array.from({ length: 60 }, () => client.ask('KV/Put', request)))
-  equal([...new Set(answers.map(({ error }) => error))], ['etcdserver: value is provided'])
+  const responses = await Promise.all(Array.from({ length: 60 }, () => client.ask('KV/Put', request)))
+  equal([...new Set(responses.map(({ error }) => error))], ['etcdserver: value is provided'])
 })
 
 test('a connection that only asks for the members stays open', async ({ client }) => {

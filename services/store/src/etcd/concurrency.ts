@@ -20,12 +20,12 @@ import {
 } from './messages.ts'
 import { follow } from './waiting.ts'
 
-interface Contest {
+interface ContenderRequest {
   readonly name: Bytes
   readonly lease: Int64
 }
 
-interface LeaderKey extends Contest {
+interface LeaderKey extends ContenderRequest {
   readonly key: Bytes
   readonly rev: Int64
 }
@@ -42,7 +42,7 @@ interface Entry {
 /** TTL of the lease that a request without one gets, as in etcd. The lease is never renewed. */
 const defaultTtlMs = 60_000
 
-const below = ({ name }: Pick<Contest, 'name'>): KeyRange => withPrefix(`${toKey(name)}/`)
+const below = ({ name }: Pick<ContenderRequest, 'name'>): KeyRange => withPrefix(`${toKey(name)}/`)
 
 const wasCreatedAt = (key: Key, revision: number): Comparison[] => [
   { range: oneKey(key), field: 'createRevision', is: '=', than: revision },
@@ -50,7 +50,7 @@ const wasCreatedAt = (key: Key, revision: number): Comparison[] => [
 
 const failure = (message: string): RpcError => new RpcError('unknown', message)
 
-class Contests {
+class ContenderQueues {
   readonly #etcd: Etcd
   readonly #identity: Identity
 
@@ -60,7 +60,7 @@ class Contests {
   }
 
   /** Puts the contender's key. A key that exists keeps its place, and gets the value unless that is `null`. */
-  async enter(contest: Contest, value: Uint8Array | null): Promise<Entry> {
+  async enter(contest: ContenderRequest, value: Uint8Array | null): Promise<Entry> {
     const { store } = this.#etcd
     const lease =
       toLease(contest.lease) ?? (await store.grant(this.#identity, { id: null, ttlMs: defaultTtlMs })).id
@@ -125,7 +125,7 @@ class Contests {
     return { ...(results[0] as RangeResult), revision }
   }
 
-  readLeader(range: KeyRange): ReturnType<Contests['read']> {
+  readLeader(range: KeyRange): ReturnType<ContenderQueues['read']> {
     return this.read({ range, sortBy: 'createRevision', limit: 1 })
   }
 
@@ -146,17 +146,17 @@ class Contests {
 export const lockMethods = (etcd: Etcd): Methods => ({
   Lock: {
     waits: true,
-    async answer(request: Contest, call) {
-      const contests = new Contests(etcd, call)
-      const entry = await contests.enter(request, null)
+    async respond(request: ContenderRequest, call) {
+      const queues = new ContenderQueues(etcd, call)
+      const entry = await queues.enter(request, null)
       return {
-        header: etcd.header(await contests.awaitTurn(below(request), entry, call)),
+        header: etcd.header(await queues.awaitTurn(below(request), entry, call)),
         key: keyBytes(entry.key),
       }
     },
   },
   Unlock: {
-    async answer({ key }: { readonly key: Bytes }, { identity }) {
+    async respond({ key }: { readonly key: Bytes }, { identity }) {
       if (key.length === 0) throw failure(etcdError('emptyKey').message)
       const { revision } = await etcd.store.transact(
         identity,
@@ -179,10 +179,10 @@ function readLeaderKey({
 export const electionMethods = (etcd: Etcd): Methods => ({
   Campaign: {
     waits: true,
-    async answer(request: Contest & { readonly value: Bytes }, call) {
-      const contests = new Contests(etcd, call)
-      const entry = await contests.enter(request, toBytes(request.value))
-      await contests.awaitTurn(below(request), entry, call)
+    async respond(request: ContenderRequest & { readonly value: Bytes }, call) {
+      const queues = new ContenderQueues(etcd, call)
+      const entry = await queues.enter(request, toBytes(request.value))
+      await queues.awaitTurn(below(request), entry, call)
       const leader = {
         name: toBytes(request.name),
         key: keyBytes(entry.key),
@@ -193,33 +193,33 @@ export const electionMethods = (etcd: Etcd): Methods => ({
     },
   },
   Proclaim: {
-    async answer(request: { readonly leader: LeaderKey | null; readonly value: Bytes }, call) {
+    async respond(request: { readonly leader: LeaderKey | null; readonly value: Bytes }, call) {
       const [key, createRevision] = readLeaderKey(request)
       const lease = toLease((request.leader as LeaderKey).lease)
       return {
         header: etcd.header(
-          await new Contests(etcd, call).proclaim(key, createRevision, toBytes(request.value), lease),
+          await new ContenderQueues(etcd, call).proclaim(key, createRevision, toBytes(request.value), lease),
         ),
       }
     },
   },
   Resign: {
-    answer: async (request: { readonly leader: LeaderKey | null }, call) => ({
-      header: etcd.header(await new Contests(etcd, call).resign(...readLeaderKey(request))),
+    respond: async (request: { readonly leader: LeaderKey | null }, call) => ({
+      header: etcd.header(await new ContenderQueues(etcd, call).resign(...readLeaderKey(request))),
     }),
   },
   Leader: {
-    async answer(request: Pick<Contest, 'name'>, call) {
-      const { keys, revision } = await new Contests(etcd, call).readLeader(below(request))
+    async respond(request: Pick<ContenderRequest, 'name'>, call) {
+      const { keys, revision } = await new ContenderQueues(etcd, call).readLeader(below(request))
       if (keys[0] === undefined) throw failure('election: no leader')
       return { header: etcd.header(revision), kv: showKeyValue(keys[0]) }
     },
   },
   Observe: {
-    async *stream(requests: AsyncIterable<Pick<Contest, 'name'>>, call) {
+    async *stream(requests: AsyncIterable<Pick<ContenderRequest, 'name'>>, call) {
       const signal = call.hold()
       for await (const request of requests)
-        yield* observe(etcd, new Contests(etcd, call), below(request), signal)
+        yield* observe(etcd, new ContenderQueues(etcd, call), below(request), signal)
     },
   },
 })
@@ -230,12 +230,12 @@ const identify = ({ modRevision, key }: Pick<KeyValue, 'modRevision' | 'key'>): 
 /** Yields each leader, and each value that it proclaims. */
 async function* observe(
   etcd: Etcd,
-  contests: Contests,
+  queues: ContenderQueues,
   range: KeyRange,
   signal: AbortSignal,
 ): AsyncIterable<object> {
   for (let shown = ''; ; ) {
-    const { keys, revision } = await contests.readLeader(range)
+    const { keys, revision } = await queues.readLeader(range)
     const [leader] = keys
     // After a compaction, the leader may be the one that was shown last.
     if (leader !== undefined && shown !== identify(leader))

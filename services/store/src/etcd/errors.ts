@@ -47,7 +47,7 @@ export function explain(error: unknown, metadata: RpcMetadata): RpcError | null 
     const name = rejections[error.code as RejectionCode]
     return name === undefined ? new RpcError('invalidArgument', error.message) : etcdError(name)
   }
-  if (error instanceof RequestError) return explainRefusal(error, metadata)
+  if (error instanceof RequestError) return explainRejection(error, metadata)
   if (!(error instanceof QuorateError) || error.code === 'CommandFailed' || error.code === 'BadOption')
     return null
   if (error.code === 'Overloaded') return etcdError('tooManyRequests')
@@ -56,7 +56,7 @@ export function explain(error: unknown, metadata: RpcMetadata): RpcError | null 
   return etcdError(error.code === 'Closed' || error.code === 'Stopped' ? 'stopped' : 'timedOut')
 }
 
-function explainRefusal({ status, code, message }: RequestError, metadata: RpcMetadata): RpcError {
+function explainRejection({ status, code, message }: RequestError, metadata: RpcMetadata): RpcError {
   const hasToken = (metadata['token'] ?? metadata['authorization']) !== undefined
   if (status === 401) return etcdError(hasToken ? 'invalidToken' : 'noUser')
   if (code === 'forbidden') return etcdError('permissionDenied')

@@ -38,7 +38,7 @@ export function gatewayRoutes(
   app: Routes,
   node: StoreNode,
   methods: Iterable<EtcdMethod>,
-  refuseUnknown: (path: string) => never,
+  rejectUnknown: (path: string) => never,
 ): void {
   app.removeAllContentTypeParsers()
   app.addContentTypeParser('*', { parseAs: 'string' }, async (_: unknown, body: string) => body)
@@ -51,10 +51,12 @@ export function gatewayRoutes(
       // Base64 takes four characters for three bytes.
       const bodyLimit = Math.ceil((method.requestBytesMax ?? requestBytesLimit) * 1.5)
       const rule = method.isPublic ? allow(null) : allow('reader', 'scoped')
-      app.post(path, { schema, bodyLimit, ...rule }, (request, reply) => answer(node, method, request, reply))
+      app.post(path, { schema, bodyLimit, ...rule }, (request, reply) =>
+        respond(node, method, request, reply),
+      )
     }
   for (const prefix of prefixes)
-    app.post(`${prefix}/*`, { schema, ...allow('reader', 'nameless') }, ({ url }) => refuseUnknown(url))
+    app.post(`${prefix}/*`, { schema, ...allow('reader', 'nameless') }, ({ url }) => rejectUnknown(url))
 }
 
 function describe(error: unknown, request: FastifyRequest): RpcError {
@@ -68,7 +70,7 @@ function describe(error: unknown, request: FastifyRequest): RpcError {
   return known ?? new RpcError('internal', 'Internal error. The log of this node has the details')
 }
 
-async function answer(node: StoreNode, method: EtcdMethod, request: FastifyRequest, reply: FastifyReply) {
+async function respond(node: StoreNode, method: EtcdMethod, request: FastifyRequest, reply: FastifyReply) {
   checkLeader(node.replica, request.headers)
   const body = `${request.body ?? ''}`
   const { config } = node.state
@@ -79,13 +81,13 @@ async function answer(node: StoreNode, method: EtcdMethod, request: FastifyReque
   const call = node.calls.begin(describeRequest(request))
   reply.raw.once('close', call.end)
   if (reply.raw.destroyed) call.end()
-  if ('answer' in method) {
-    const answer = await method.answer(requests[0] as never, call)
+  if ('respond' in method) {
+    const response = await method.respond(requests[0] as never, call)
     // The conversion waits for the client's turn to encode. Otherwise, all reads that the group has confirmed together
     // would be in memory at the same time.
     const convert = (response: object) => ({ toJSON: () => toJson(method.output, response) })
-    if (typeof answer !== 'function') return convert(answer)
-    await reply.type('application/json').sendRepeatable(async () => convert(await answer()))
+    if (typeof response !== 'function') return convert(response)
+    await reply.type('application/json').sendRepeatable(async () => convert(await response()))
     return reply
   }
   const lines = streamLines(method, requests, call, request)

@@ -15,7 +15,7 @@ const serving = 1
 export const healthMethods: Methods = {
   Check: {
     isPublic: true,
-    answer({ service }: { readonly service: string }) {
+    respond({ service }: { readonly service: string }) {
       if (service !== '') throw new RpcError('notFound', 'unknown service')
       return { status: serving }
     },

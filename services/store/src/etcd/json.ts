@@ -15,12 +15,12 @@ const depthMax = 64
 
 function readFields(type: Type, json: unknown, depth: number): object {
   if (typeof json !== 'object' || json === null || Array.isArray(json) || depth > depthMax)
-    refuse(type.name, json)
+    fail(type.name, json)
   const fields: Record<string, unknown> = {}
   for (const field of type.fieldsArray) {
     const given = Reflect.get(json, field.name) ?? Reflect.get(json, protobuf.util.camelCase(field.name))
     if (given === undefined || given === null) continue
-    if (field.repeated && !Array.isArray(given)) refuse(field.name, given)
+    if (field.repeated && !Array.isArray(given)) fail(field.name, given)
     const read = (value: unknown): unknown => readValue(field, value, depth)
     fields[field.name] = field.repeated ? given.map(read) : read(given)
   }
@@ -41,14 +41,14 @@ function readValue(field: Field, value: unknown, depth: number): unknown {
   if (is64Bits(field) && (Number.isSafeInteger(value) || (text !== null && fitsInto64Bits(text, type))))
     return value
   if ((type === 'bool' && typeof value === 'boolean') || (type === 'string' && text !== null)) return value
-  return refuse(name, value)
+  return fail(name, value)
 }
 
 const fitsInto64Bits = (text: string, type: string): boolean =>
   /^-?\d{1,20}$/.test(text) &&
   (type === 'int64' ? BigInt.asIntN : BigInt.asUintN)(64, BigInt(text)) === BigInt(text)
 
-function refuse(name: string, value: unknown): never {
+function fail(name: string, value: unknown): never {
   const shown = typeof value === 'object' ? typeof value : `${value}`.slice(0, 100)
   throw new RpcError('invalidArgument', `invalid value for ${name}: ${shown}`)
 }

@@ -83,7 +83,7 @@ export function kvMethods(etcd: Etcd): Methods {
     return isReadOnly(request) ? run : run()
   }
   const single = (field: keyof RequestOp) => ({
-    answer(request: unknown, call: RpcCall) {
+    respond(request: unknown, call: RpcCall) {
       const operation: RequestOp = { [field]: request }
       return transact({ compare: [], success: [operation], failure: [] }, call, ({ results }) =>
         showResult(etcd, operation, results[0] as OperationResult, false),
@@ -95,7 +95,7 @@ export function kvMethods(etcd: Etcd): Methods {
     Put: single('request_put'),
     DeleteRange: single('request_delete_range'),
     Txn: {
-      answer: (request: TxnRequest, call) =>
+      respond: (request: TxnRequest, call) =>
         transact(request, call, (result) => ({
           ...showBranch(etcd, request, result),
           header: etcd.header(result.revision),
@@ -103,7 +103,7 @@ export function kvMethods(etcd: Etcd): Methods {
     },
     Compact: {
       // The store frees the memory a second later, even if the request asks to wait for that.
-      async answer(request: { readonly revision: Int64 }, call) {
+      async respond(request: { readonly revision: Int64 }, call) {
         const revision = toNumber(request.revision)
         const current = await call.asOperator({ revision }, () => store.node.submit.compact({ revision }))
         return { header: etcd.header(current) }

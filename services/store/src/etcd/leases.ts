@@ -8,7 +8,7 @@ import { keyBytes, type StoreState } from '../machine/state.ts'
 import { callerOf } from '../server/key-scope.ts'
 import { etcdError } from './errors.ts'
 import { type Etcd, type Int64, type Methods, toBigInt, toLease, toNumber } from './messages.ts'
-import { Bell, Reader } from './waiting.ts'
+import { Reader, Wakeup } from './waiting.ts'
 
 /** Shortest TTL in seconds, as in etcd with its default timeouts. */
 const ttlMin = 2
@@ -44,7 +44,7 @@ export function leaseMethods({ store, header }: Etcd): Methods {
 
   return {
     LeaseGrant: {
-      async answer(request: LeaseRequest & { readonly TTL: Int64 }, { identity }) {
+      async respond(request: LeaseRequest & { readonly TTL: Int64 }, { identity }) {
         const ttlMs = Math.max(ttlMin, toNumber(request.TTL)) * 1_000
         if (ttlMs > ttlMsMax) throw etcdError('ttlTooLarge')
         const { id, revision } = await store.grant(identity, { id: toLease(request.ID), ttlMs })
@@ -52,7 +52,7 @@ export function leaseMethods({ store, header }: Etcd): Methods {
       },
     },
     LeaseRevoke: {
-      answer: async ({ ID }: LeaseRequest, { identity }) => ({
+      respond: async ({ ID }: LeaseRequest, { identity }) => ({
         header: header(await store.revoke(identity, toBigInt(ID))),
       }),
     },
@@ -65,7 +65,7 @@ export function leaseMethods({ store, header }: Etcd): Methods {
       },
     },
     LeaseTimeToLive: {
-      answer:
+      respond:
         ({ ID, keys: withKeys }: LeaseRequest & { readonly keys: boolean }, { identity }) =>
         () =>
           node.read((state) => {
@@ -78,7 +78,7 @@ export function leaseMethods({ store, header }: Etcd): Methods {
           }),
     },
     LeaseLeases: {
-      answer:
+      respond:
         (_, { identity }) =>
         () =>
           node.read((state) => store.finish(list(state, identity))),
@@ -92,20 +92,20 @@ const renewalsMax = 64
 /** Handles several requests at the same time, and yields the responses in their order. */
 async function* inOrder<Request>(
   requests: AsyncIterable<Request>,
-  answer: (request: Request) => Promise<object>,
+  respond: (request: Request) => Promise<object>,
   signal: AbortSignal,
 ): AsyncIterable<object> {
-  const bell = new Bell(signal)
+  const wakeup = new Wakeup(signal)
   const open: Promise<object>[] = []
-  const reader = new Reader(requests, bell, renewalsMax)
+  const reader = new Reader(requests, wakeup, renewalsMax)
   while (open.length > 0 || !reader.isOver) {
     const request = open.length < renewalsMax ? reader.take() : undefined
     if (request !== undefined) {
-      const answered = answer(request)
+      const responded = respond(request)
       // The error is thrown below, when this response is next.
-      answered.catch(() => {})
-      open.push(answered)
+      responded.catch(() => {})
+      open.push(responded)
     } else if (open.length > 0) yield await (open.shift() as Promise<object>)
-    else await bell.wait()
+    else await wakeup.wait()
   }
 }

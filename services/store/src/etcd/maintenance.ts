@@ -18,7 +18,7 @@ export const clusterMethods = ({ store: { node }, header }: Etcd): Methods => ({
   MemberList: {
     // As in etcd. Patroni asks for the members before it authenticates.
     isPublic: true,
-    async answer({ linearizable }: { readonly linearizable: boolean }) {
+    async respond({ linearizable }: { readonly linearizable: boolean }) {
       if (linearizable) await node.barrier()
       const members = node.status.nodes.map(({ node: ID, name, url, role }) => {
         // A node that only applications on its own host can reach advertises no URL.
@@ -45,7 +45,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
   const hash = (identity: Identity, wanted: number) => {
     checkRole(identity, 'operator')
     checkUnrestricted(identity, 'A hash')
-    return node.look(true, async (state) => {
+    return node.readMaybeStale(true, async (state) => {
       if (wanted > 0) checkRevision(state, wanted)
       const found = await store.finish(hashKeys(state, wanted > 0 ? wanted : state.revision))
       return { header: header(state.revision), hash: found, compact_revision: state.compacted || -1 }
@@ -53,7 +53,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
   }
   return {
     Alarm: {
-      async answer({ action, alarm }: { readonly action: number; readonly alarm: number }, call) {
+      async respond({ action, alarm }: { readonly action: number; readonly alarm: number }, call) {
         // `etcdctl endpoint health` lists the alarms, and must notice a hung Corosync.
         const [wasFull] = await Promise.all([node.read(isFull), node.probe()])
         const isChange = action !== actions.list && alarm !== alarms.none
@@ -68,7 +68,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
       },
     },
     Status: {
-      answer() {
+      respond() {
         const { state, replica } = node
         const { primary, committed, applied, role } = replica.status
         const errors = [
@@ -93,10 +93,10 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
         }
       },
     },
-    Defragment: { answer: () => ({ header: header(node.state.revision) }) },
-    Hash: { answer: (_, { identity }) => hash(identity, 0) },
+    Defragment: { respond: () => ({ header: header(node.state.revision) }) },
+    Hash: { respond: (_, { identity }) => hash(identity, 0) },
     HashKV: {
-      answer: ({ revision }: { readonly revision: Int64 }, { identity }) =>
+      respond: ({ revision }: { readonly revision: Int64 }, { identity }) =>
         hash(identity, toNumber(revision)),
     },
     Snapshot: {
@@ -104,7 +104,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
         const giveBack = snapshots.take(call.identity.name)
         try {
           const state = await call.asOperator({}, () => node.read((state) => state))
-          for await (const blob of node.givingWay(encodeSnapshot(state))) if (blob) yield { blob }
+          for await (const blob of node.yielding(encodeSnapshot(state))) if (blob) yield { blob }
         } finally {
           giveBack()
         }
@@ -144,7 +144,7 @@ export const authMethods = ({ store: { node }, header }: Etcd): Methods => ({
   Authenticate: {
     isPublic: true,
     /** The password is an access token. The client gets it back, and sends it with each call. */
-    async answer({ name, password: token }: { readonly name: string; readonly password: string }) {
+    async respond({ name, password: token }: { readonly name: string; readonly password: string }) {
       const isValid = (): boolean => node.identities.findName(token) === name
       // Another node may have created the token a moment ago.
       if (!isValid()) await node.barrier()

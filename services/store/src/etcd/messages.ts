@@ -86,7 +86,7 @@ export type Methods = Readonly<
   Record<
     string,
     | {
-        answer(request: never, call: RpcCall): object | Promise<object>
+        respond(request: never, call: RpcCall): object | Promise<object>
         readonly isPublic?: boolean
         /** True if the response can take any time. */
         readonly waits?: boolean

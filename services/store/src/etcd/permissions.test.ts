@@ -104,18 +104,18 @@ test('foreign keys and leases stay hidden and unchanged, and nobody gets in with
   const before = await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]])
   for (const [method, [requests, expected]] of Object.entries(cases))
     for (const request of requests) {
-      for (const answer of await askBoth(group.url(1), 'ann', method, request)) {
-        match(answer, expected, `${method}: ${answer}`)
-        not.match(answer, new RegExp(`${key}|${base64('hidden')}|"Buffer"`))
+      for (const response of await askBoth(group.url(1), 'ann', method, request)) {
+        match(response, expected, `${method}: ${response}`)
+        not.match(response, new RegExp(`${key}|${base64('hidden')}|"Buffer"`))
       }
       if (/Authenticate|MemberList/.test(method) || request !== requests[0]) continue
-      for (const [token, refusal] of [
+      for (const [token, rejection] of [
         [null, 'user name is empty'],
         ['old', 'invalid auth token'],
         ['fencer', 'permission denied'],
       ] as const)
-        for (const answer of await askBoth(group.url(1), token, method, request))
-          match(answer, refusal, `${method}: ${answer}`)
+        for (const response of await askBoth(group.url(1), token, method, request))
+          match(response, rejection, `${method}: ${response}`)
     }
   equal(await group.node(1).replica.read(({ changes, leases }) => [[...changes], [...leases]]), before)
 })
@@ -124,8 +124,8 @@ test('a reader changes nothing', async ({ group }) => {
   const changing =
     /Put|Delete|Compact|Grant|Revoke|KeepAlive|Alarm|Hash|Snapshot|Lock|Campaign|Proclaim|Resign/
   for (const [method, [[request = {}]]] of Object.entries(cases).filter(([method]) => changing.test(method)))
-    for (const answer of await askBoth(group.url(1), 'reader', method, request))
-      match(answer, 'denied', `${method}: ${answer}`)
+    for (const response of await askBoth(group.url(1), 'reader', method, request))
+      match(response, 'denied', `${method}: ${response}`)
 })
 
 test('a revocation ends a watch', async ({ group }) => {

@@ -70,13 +70,13 @@ export async function serveEtcd(app: Routes, store: KeyValueStore): Promise<void
   node.calls.served = {
     find(path, metadata) {
       checkLeader(node.replica, metadata)
-      return methods.get(path) ?? refuseUnknown(path)
+      return methods.get(path) ?? rejectUnknown(path)
     },
     requestBytesMax: () => requestBytesMax() + overheadBytes,
     explain,
   }
   healthRoutes(app, node)
-  await app.register(async (gateway: Routes) => gatewayRoutes(gateway, node, methods.values(), refuseUnknown))
+  await app.register(async (gateway: Routes) => gatewayRoutes(gateway, node, methods.values(), rejectUnknown))
 }
 
 /** Tags and lengths of one operation in a transaction, with room to spare. */
@@ -111,7 +111,7 @@ const alternatives: readonly (readonly [RegExp, string])[] = [
   [/downgrade/i, 'Install the older package instead, and check "quorate members"'],
 ]
 
-function refuseUnknown(path: string): never {
+function rejectUnknown(path: string): never {
   const [, advice = 'See "quorate --help"'] = alternatives.find(([pattern]) => pattern.test(path)) ?? []
   throw new RpcError(
     'unimplemented',

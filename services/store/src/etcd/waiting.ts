@@ -4,7 +4,7 @@ import type { KeyValueStore } from '../server/key-value-store.ts'
 import type { KeyEvent, WatchOptions } from '../server/watches.ts'
 
 /** Wakes a call that waits. If it does not wait at present, its next wait ends immediately. */
-export class Bell {
+export class Wakeup {
   readonly #signal: AbortSignal
   #hasRung = false
   #wake: (() => void) | null = null
@@ -37,16 +37,16 @@ export class Bell {
 /** Reads the requests of a stream in the background, and rings when there is one, or when they have ended. */
 export class Reader<Request> {
   readonly #requests: AsyncIterator<Request>
-  readonly #bell: Bell
+  readonly #wakeup: Wakeup
   readonly #aheadMax: number
   readonly #ready: Request[] = []
   #status: 'paused' | 'reading' | 'ended' | { readonly error: unknown } = 'paused'
 
   /** @param aheadMax how many requests it keeps. They do not count in the node's backlog */
-  constructor(requests: AsyncIterable<Request>, bell: Bell, aheadMax: number) {
+  constructor(requests: AsyncIterable<Request>, wakeup: Wakeup, aheadMax: number) {
     this.#aheadMax = aheadMax
     this.#requests = requests[Symbol.asyncIterator]()
-    this.#bell = bell
+    this.#wakeup = wakeup
   }
 
   get isOver(): boolean {
@@ -68,11 +68,11 @@ export class Reader<Request> {
         const { done, value } = await this.#requests.next()
         if (done) this.#status = 'ended'
         else if (this.#ready.push(value) >= this.#aheadMax) this.#status = 'paused'
-        this.#bell.ring()
+        this.#wakeup.ring()
       }
     } catch (error) {
       this.#status = { error }
-      this.#bell.ring()
+      this.#wakeup.ring()
     }
   }
 }
@@ -83,17 +83,17 @@ export async function* follow(
   options: Omit<WatchOptions, 'wake'>,
   signal: AbortSignal,
 ): AsyncGenerator<KeyEvent, void> {
-  const bell = new Bell(signal)
-  const watch = watches.open({ ...options, wake: bell.ring })
+  const wakeup = new Wakeup(signal)
+  const watch = watches.open({ ...options, wake: wakeup.ring })
   try {
     for (;;) {
       const news = watch.next()
       if (news?.type === 'compacted') return
-      if (news === null) await bell.wait()
+      if (news === null) await wakeup.wait()
       else yield* news.events
     }
   } finally {
     watch.close()
-    bell.close()
+    wakeup.close()
   }
 }

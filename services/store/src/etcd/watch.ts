@@ -16,7 +16,7 @@ import {
   toNumber,
   toRange,
 } from './messages.ts'
-import { Bell, Reader } from './waiting.ts'
+import { Reader, Wakeup } from './waiting.ts'
 
 interface CreateRequest extends RangeFields {
   readonly start_revision: Int64
@@ -72,7 +72,7 @@ class WatchStream {
   readonly #etcd: Etcd
   readonly #quota: Quota
   readonly #call: RpcCall
-  readonly #bell: Bell
+  readonly #wakeup: Wakeup
   readonly #watchers = new Map<bigint, Watcher>()
   /** Watchers that may have events. They take turns. */
   readonly #due = new Set<Watcher>()
@@ -84,15 +84,15 @@ class WatchStream {
     this.#etcd = etcd
     this.#quota = quota
     this.#call = call
-    this.#bell = new Bell(call.hold())
+    this.#wakeup = new Wakeup(call.hold())
   }
 
   /** Continues after the last request, until the call ends. */
   async *run(requests: AsyncIterable<WatchRequest>): AsyncIterable<object> {
-    const reader = new Reader(requests, this.#bell, 1)
+    const reader = new Reader(requests, this.#wakeup, 1)
     const timer = setInterval(() => {
       this.#isIntervalOver = true
-      this.#bell.ring()
+      this.#wakeup.ring()
     }, progressMs)
     try {
       for (;;) {
@@ -102,7 +102,7 @@ class WatchStream {
         // `yield*` would await each step of these generators, even the last, empty one.
         if (watcher !== undefined) for (const response of this.#report(watcher)) yield response
         for (const response of this.#reportProgress()) yield response
-        if (request === undefined && watcher === undefined) await this.#bell.wait()
+        if (request === undefined && watcher === undefined) await this.#wakeup.wait()
       }
     } finally {
       clearInterval(timer)
@@ -116,7 +116,7 @@ class WatchStream {
     const watcher = cancel && this.#watchers.get(toBigInt(cancel.watch_id))
     if (!watcher) return
     this.#remove(watcher)
-    yield this.#answer(watcher.id, { canceled: true })
+    yield this.#response(watcher.id, { canceled: true })
   }
 
   async #create(request: CreateRequest): Promise<object> {
@@ -137,7 +137,7 @@ class WatchStream {
     const from = toNumber(request.start_revision) || store.watches.state.revision + 1
     const wake = (): void => {
       this.#due.add(watcher)
-      this.#bell.ring()
+      this.#wakeup.ring()
     }
     const watcher: Watcher = {
       ...{
@@ -153,11 +153,11 @@ class WatchStream {
     }
     this.#watchers.set(id, watcher)
     wake()
-    return this.#answer(id, { created: true })
+    return this.#response(id, { created: true })
   }
 
   #reject(reason: string): object {
-    return this.#answer(noWatch, { created: true, canceled: true, cancel_reason: reason })
+    return this.#response(noWatch, { created: true, canceled: true, cancel_reason: reason })
   }
 
   /** A limit rejects only the new watch. Other errors end the stream, so that its client tries another node. */
@@ -188,20 +188,20 @@ class WatchStream {
       return
     }
     if (watch.progress === null) this.#due.add(watcher)
-    const { requestBytesMax, answerBytesMax } = this.#etcd.store.watches.state.config
+    const { requestBytesMax, responseBytesMax } = this.#etcd.store.watches.state.config
     const parts = split(
       news.events.filter(watcher.isWanted),
-      watcher.mayFragment ? requestBytesMax : answerBytesMax,
+      watcher.mayFragment ? requestBytesMax : responseBytesMax,
     )
     if (parts.length > 1 && !watcher.mayFragment) {
       this.#remove(watcher)
-      const reason = `One revision has more than ${answerBytesMax} bytes of events. Watch with fragments`
-      yield this.#answer(id, { canceled: true, cancel_reason: reason })
+      const reason = `One revision has more than ${responseBytesMax} bytes of events. Watch with fragments`
+      yield this.#response(id, { canceled: true, cancel_reason: reason })
       return
     }
     for (const [place, events] of parts.entries()) {
       watcher.isQuiet = false
-      yield this.#answer(id, { events: events.map(showEvent), fragment: place < parts.length - 1 })
+      yield this.#response(id, { events: events.map(showEvent), fragment: place < parts.length - 1 })
     }
   }
 
@@ -213,17 +213,18 @@ class WatchStream {
     const isIdle = ({ watch }: Watcher): boolean => watch.progress !== null
     if (this.#owesProgress && this.#due.size === 0 && [...this.#watchers.values()].every(isIdle)) {
       this.#owesProgress = false
-      yield this.#answer(noWatch, {})
+      yield this.#response(noWatch, {})
     }
     if (!this.#isIntervalOver) return
     this.#isIntervalOver = false
     for (const watcher of this.#watchers.values()) {
-      if (watcher.wantsProgress && watcher.isQuiet && isUpToDate(watcher)) yield this.#answer(watcher.id, {})
+      if (watcher.wantsProgress && watcher.isQuiet && isUpToDate(watcher))
+        yield this.#response(watcher.id, {})
       watcher.isQuiet = true
     }
   }
 
-  #answer(id: bigint | number, fields: object): object {
+  #response(id: bigint | number, fields: object): object {
     const { header, store } = this.#etcd
     return Object.assign(fields, { header: header(store.watches.state.revision), watch_id: `${id}` })
   }

@@ -17,10 +17,10 @@ const sweptPerEntry = 1_000
 export function checkRevision({ revision, compacted }: StoreState, wanted: number): void {
   if (wanted > revision)
     reject('future-revision', `Revision ${wanted} does not exist yet. The store has revision ${revision}`)
-  if (wanted < compacted) refuseCompacted(wanted, compacted)
+  if (wanted < compacted) rejectCompacted(wanted, compacted)
 }
 
-function refuseCompacted(wanted: number, compacted: number): never {
+function rejectCompacted(wanted: number, compacted: number): never {
   reject(
     'compacted',
     `Revision ${wanted} was compacted. The store keeps the revisions from ${compacted} on`,
@@ -34,7 +34,7 @@ function refuseCompacted(wanted: number, compacted: number): never {
 export function compact(state: State, { revision }: { readonly revision: number }, ctx: Context): number {
   if (!Number.isSafeInteger(revision)) reject('future-revision', `There is no revision ${revision}`)
   checkRevision(state, revision)
-  if (revision === state.compacted) refuseCompacted(revision, revision)
+  if (revision === state.compacted) rejectCompacted(revision, revision)
   mark(state, revision, ctx)
   return state.revision
 }

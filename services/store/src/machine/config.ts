@@ -26,7 +26,7 @@ export const config = z.object({
     'Quota of each identity, except for operators without restrictions',
   ),
   requestBytesMax: count(1.5 * mebibyte, 'Size of one request, and so of one value', requestBytesLimit),
-  answerBytesMax: count(
+  responseBytesMax: count(
     64 * mebibyte,
     "Size of one response of etcd's interfaces, with 500 bytes for each key",
     256 * mebibyte,

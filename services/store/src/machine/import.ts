@@ -51,7 +51,7 @@ export function importKeys(
   for (const [place, { modRevision, ...put }] of keys.entries()) {
     const { key, createRevision, lease } = put
     if (state.keys.has(key))
-      reject('version-mismatch', `${showKey(key)} exists. Delete it before you import it`)
+      reject('revision-mismatch', `${showKey(key)} exists. Delete it before you import it`)
     if (createRevision > modRevision || modRevision > revision)
       reject('bad-request', `${showKey(key)} must have createRevision <= modRevision <= ${revision}`)
     if (lease !== null) getLease(state, lease, caller)

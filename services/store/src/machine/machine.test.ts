@@ -72,14 +72,14 @@ function codeOf(act: () => unknown): string {
   }
 }
 
-test('a version is never used twice, not even after a delete', () => {
+test('a revision is never used twice, not even after a delete', () => {
   const stage = new Stage()
-  const { version } = stage.put('a')
-  stage.submit.delete({ key: 'a', condition: version, caller: ann })
-  equal(stage.put('a'), { version: version + 2, created: true })
+  const { revision } = stage.put('a')
+  stage.submit.delete({ key: 'a', condition: revision, caller: ann })
+  equal(stage.put('a'), { revision: revision + 2, created: true })
   is(
-    codeOf(() => stage.put('a', { condition: version })),
-    'version-mismatch',
+    codeOf(() => stage.put('a', { condition: revision })),
+    'revision-mismatch',
   )
 })
 
@@ -346,7 +346,7 @@ test('an import takes over no key and no lease, and no key may be newer than its
     () => stage.import(['a'], 300, 7n, 'bob'),
     () => stage.import(['a'], 310),
   ]
-  equal(attempts.map(codeOf), ['version-mismatch', 'lease-exists', 'bad-request'])
+  equal(attempts.map(codeOf), ['revision-mismatch', 'lease-exists', 'bad-request'])
   equal([stage.keys, stage.state.revision], [['own'], 2])
 })
 

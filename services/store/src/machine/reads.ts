@@ -161,7 +161,7 @@ export interface RangeResult {
 }
 
 /** The bytes that a response may still take. */
-export class Room {
+export class ByteBudget {
   readonly #bytesMax: number
   #bytes = 0
 
@@ -195,7 +195,7 @@ export function* readRange(
   state: StoreState,
   query: RangeQuery,
   before: Position,
-  room: Room,
+  budget: ByteBudget,
 ): Pausable<RangeResult> {
   const total = yield* count(state, query.range, before)
   if (query.only === 'count' || total === 0) return { keys: [], hasMore: false, count: total }
@@ -211,9 +211,9 @@ export function* readRange(
     if (++steps % stepsPerPause === 0) yield
     if (each === undefined || !passes(each, filter)) continue
     const mayEnd = limit !== undefined && sortBy === 'key' && keys.length > 0
-    if (keys.length === limit || (mayEnd && !room.tryTake(each, withValue)))
+    if (keys.length === limit || (mayEnd && !budget.tryTake(each, withValue)))
       return { keys, hasMore: true, count: total }
-    keys.push(mayEnd ? each : room.take(each, withValue))
+    keys.push(mayEnd ? each : budget.take(each, withValue))
   }
   return { keys, hasMore: false, count: total }
 }

@@ -1,5 +1,5 @@
-// The commands behind `/keys/KEY`: one key, a condition on its version, and perhaps a TTL. In this interface, the
-// version of a key is the revision of its last put.
+// The commands behind `/keys/KEY`: one key, a condition on its revision, and perhaps a TTL. A key's
+// `revision` is the store's revision at its last put: etcd's `mod_revision`.
 
 import type { Condition } from '@quorate/client'
 import type { Context } from '@quorate/core'
@@ -24,7 +24,7 @@ export interface PutInput extends DeleteInput {
   readonly ttlMs: number | null | 'keep'
 }
 
-export function put(state: State, input: PutInput, ctx: Context): { version: number; created: boolean } {
+export function put(state: State, input: PutInput, ctx: Context): { revision: number; created: boolean } {
   const { key, value, ttlMs, caller } = input
   const before = check(state, input, ctx)
   checkRoom(state, caller)
@@ -35,15 +35,15 @@ export function put(state: State, input: PutInput, ctx: Context): { version: num
         ? null
         : addLease(state, { id: null, ttlMs, caller }, ctx, true).id
   new Revision(state, ctx, caller.name).put(key, value, lease)
-  return { version: state.revision, created: before === undefined }
+  return { revision: state.revision, created: before === undefined }
 }
 
-/** Sets the lease of a key to `ttlMs` from now. The version stays, and watchers are not notified. */
+/** Sets the lease of a key to `ttlMs` from now. The revision stays, and watchers are not notified. */
 export function renew(
   state: State,
   input: RenewInput,
   ctx: Context,
-): { version: number; expiresAtMs: number } {
+): { revision: number; expiresAtMs: number } {
   const { key, ttlMs, caller } = input
   const { lease: id, modRevision } = checkPresent(state, input, ctx)
   const lease = id === null ? undefined : getLease(state, id, caller)
@@ -52,14 +52,14 @@ export function renew(
   // The new TTL may be shorter than the time that is left.
   ctx.cancel(leaseTimer(lease.id))
   renewLease(state, { ...lease, ttlMs }, ctx)
-  return { version: modRevision, expiresAtMs: ctx.now + ttlMs }
+  return { revision: modRevision, expiresAtMs: ctx.now + ttlMs }
 }
 
-/** Returns the version that the key had. */
-export function remove(state: State, input: DeleteInput, ctx: Context): { version: number } {
+/** Returns the revision that the key had. */
+export function remove(state: State, input: DeleteInput, ctx: Context): { revision: number } {
   const { modRevision } = checkPresent(state, input, ctx)
   new Revision(state, ctx, input.caller.name).delete(input.key)
-  return { version: modRevision }
+  return { revision: modRevision }
 }
 
 export function readKey(state: StoreState, key: Key): KeyValue | undefined {
@@ -70,19 +70,19 @@ export function readKey(state: StoreState, key: Key): KeyValue | undefined {
 function check(state: State, { key, condition }: DeleteInput, ctx: Context): KeyValue | undefined {
   const found = readKey(state, key)
   if (holds(condition, found)) return found
-  const data = { version: found?.modRevision ?? null }
-  const refuse = (problem: string): never => reject('version-mismatch', problem, data)
+  const data = { revision: found?.modRevision ?? null }
+  const fail = (problem: string): never => reject('revision-mismatch', problem, data)
   if (found === undefined)
-    return refuse(`There is no key ${showKey(key)}. To create it, put it with If-None-Match: *`)
+    return fail(`There is no key ${showKey(key)}. To create it, put it with If-None-Match: *`)
   if (condition !== 'absent')
-    refuse(
-      `${showKey(key)} has version ${found.modRevision}, not ${condition}: read it again before you change it`,
+    fail(
+      `${showKey(key)} has revision ${found.modRevision}, not ${condition}: read it again before you change it`,
     )
   const [expiry] = found.lease === null ? [] : ctx.timesOf(leaseTimer(found.lease))
   const until =
     expiry === undefined ? 'it is deleted' : `${new Date(expiry).toISOString()} unless it is renewed`
   // The key may be a lock. So the message does not suggest If-Match, with which a client could take it from its holder.
-  return refuse(`${showKey(key)} exists until ${until}: wait until it is gone`)
+  return fail(`${showKey(key)} exists until ${until}: wait until it is gone`)
 }
 
 const checkPresent = (state: State, input: DeleteInput, ctx: Context): KeyValue =>

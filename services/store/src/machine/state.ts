@@ -152,8 +152,8 @@ export const rejections = [
   'future-revision',
   /** The key does not exist. */
   'not-found',
-  /** The key does not meet the condition. `version` is the key's present version. */
-  'version-mismatch',
+  /** The key does not meet the condition. `revision` is the key's current revision. */
+  'revision-mismatch',
   /** The key has no TTL to renew. */
   'no-lease',
   /** The lease does not exist, or has expired. */

@@ -9,11 +9,11 @@ import { checkRoom, findKey, Revision } from './changes.ts'
 import { checkRevision } from './compaction.ts'
 import { getLease } from './leases.ts'
 import {
+  ByteBudget,
   type KeyValue,
   type Pausable,
   type RangeQuery,
   type RangeResult,
-  Room,
   readPrevious,
   readRange,
   readVersion,
@@ -229,7 +229,7 @@ export function* readResult(
   outcome: TransactionOutcome,
 ): Pausable<TransactionResult | null> {
   const { base } = outcome
-  const room = new Room(state.config.answerBytesMax)
+  const budget = new ByteBudget(state.config.responseBytesMax)
   // The response to a plain put or deletion needs no history.
   let [changed, oldest] = [0, Number.POSITIVE_INFINITY]
   const revision = (): number => (changed === 0 ? base : base + 1)
@@ -239,7 +239,7 @@ export function* readResult(
     if (withPrevious) oldest = Math.min(oldest, base)
     for (const [, change] of withPrevious ? state.changes.range({ from, limit: count }) : []) {
       const previous = readPrevious(state, change)
-      if (previous !== undefined) yield room.take(previous)
+      if (previous !== undefined) yield budget.take(previous)
     }
   }
   function* readStep(step: Step, count: number): Pausable<OperationResult> {
@@ -250,7 +250,7 @@ export function* readResult(
     }
     oldest = Math.min(oldest, step.revision ?? base)
     const before = step.revision === undefined ? positionAt(base + 1, changed) : positionAt(step.revision + 1)
-    const result = yield* readRange(state, step, before, room)
+    const result = yield* readRange(state, step, before, budget)
     return { type: 'range', ...result, revision: revision() }
   }
   function* readBranch(

@@ -104,7 +104,7 @@ function readPart(state: StoreState, selection: KeySelection): { puts: KeyChange
   return { puts, next: null }
 }
 
-const showChange = ({ key, value, modRevision: version }: Version): KeyChange =>
+const showChange = ({ key, value, modRevision: revision }: Version): KeyChange =>
   value === null
-    ? { type: 'delete', ...showName(key), version }
-    : { type: 'put', ...showName(key), ...showValue(value), version }
+    ? { type: 'delete', ...showName(key), revision }
+    : { type: 'put', ...showName(key), ...showValue(value), revision }

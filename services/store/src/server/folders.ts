@@ -53,9 +53,9 @@ function findFolder(key: Key, prefix: Key): Key | null {
 }
 
 function showItem(state: StoreState, position: Position): FolderItem {
-  const { key, value, modRevision: version } = readVersion(state, position) as KeyValue
+  const { key, value, modRevision: revision } = readVersion(state, position) as KeyValue
   let end = previewBytes
   // A string that is cut within a character would seem binary.
   while (end > previewBytes - 3 && ((value[end] ?? 0) & 0xc0) === 0x80) end -= 1
-  return { type: 'key', ...showName(key), version, preview: showValue(value.subarray(0, end)) }
+  return { type: 'key', ...showName(key), revision, preview: showValue(value.subarray(0, end)) }
 }

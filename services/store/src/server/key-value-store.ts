@@ -66,13 +66,13 @@ export class KeyValueStore {
     const { node } = this
     if (!isChange) {
       const read = (state: StoreState) => this.finish(readResult(state, transaction, inspect(state, input)))
-      return (await node.look(stale, read)) ?? refuseLate(node.state)
+      return (await node.readMaybeStale(stale, read)) ?? rejectLate(node.state)
     }
     const submitted = this.#submit(isLarge, () => (submit ?? node.submit).transact(input))
     const result = await node.after(submitted, (outcome) =>
       this.finish(readResult(node.state, transaction, outcome)),
     )
-    return result ?? refuseLate(node.state)
+    return result ?? rejectLate(node.state)
   }
 
   /** Deletes the first keys of a range, as many as one request may change. */
@@ -126,7 +126,7 @@ export class KeyValueStore {
     function* pauses(): Iterable<undefined> {
       result = yield* work
     }
-    for await (const _ of this.node.givingWay(pauses()));
+    for await (const _ of this.node.yielding(pauses()));
     return result
   }
 
@@ -175,10 +175,10 @@ function check(identity: Identity, transaction: Transaction): { isChange: boolea
   return { isChange, isLarge }
 }
 
-function refuseLate(state: StoreState): never {
+function rejectLate(state: StoreState): never {
   throw new RequestError(
     504,
-    'answer-compacted',
+    'result-compacted',
     `The request was applied, but a compaction up to revision ${state.compacted} has dropped what its response needs. Read the keys again`,
   )
 }

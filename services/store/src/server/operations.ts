@@ -33,10 +33,10 @@ import {
   keyRevision,
   keyTarget,
   keyValue,
+  modRevision,
   prefix,
   revision,
   searchText,
-  version,
 } from './schemas.ts'
 import { readContent } from './texts.ts'
 
@@ -93,7 +93,7 @@ export const operations = {
     names,
     inputBytesMax,
     input: keyPut,
-    result: z.object({ version }),
+    result: z.object({ revision: modRevision }),
     run(input, { node, identity, submit }) {
       const { condition, ttlMs = null } = input
       const { key, value } = readContent(input)
@@ -107,7 +107,7 @@ export const operations = {
     role: 'client',
     names,
     input: keyTarget,
-    result: z.object({ version: z.number().describe('Version that the key had') }),
+    result: z.object({ revision: z.number().describe('Revision that the key had') }),
     run: ({ key, condition }, { identity, submit }) =>
       submit.delete({ key: encodeKey(key), condition, caller: callerOf(identity) }),
   }),
@@ -118,12 +118,12 @@ export const operations = {
     names: 'scoped',
     inputBytesMax,
     input: strict({ keys: z.preprocess(checkLength<KeyContent>, z.array(keyContent).min(1)) }),
-    result: z.object({ version }),
+    result: z.object({ revision: modRevision }),
     async run({ keys }, { context, node, identity, submit }) {
       const puts = keys.map((each) => ({ type: 'put', lease: null, ...readContent(each) }) as const)
       checkSize(node, puts)
       const transaction = { comparisons: [], success: puts, failure: [] }
-      return { version: (await context.transact(identity, transaction, { submit })).revision }
+      return { revision: (await context.transact(identity, transaction, { submit })).revision }
     },
   }),
 

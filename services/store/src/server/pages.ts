@@ -30,7 +30,7 @@ const showEntry = (
   { key, value, modRevision, lease }: StoredKey,
 ): KeyValue =>
   Object.assign(showName(key), showValue(value), {
-    version: modRevision,
+    revision: modRevision,
     expiresAtMs: findExpiry(replica, lease),
     ...(lease !== null &&
       state.leases.get(leaseKey(lease))?.isImplicit === false && { lease: leaseKey(lease) }),
@@ -54,7 +54,7 @@ export const listCursor = cursorOf(/^[1-9]\d{0,15}\.[\w-]+$/)
 /** The first key of the page. */
 export const folderCursor = cursorOf(/^[\w-]+$/)
 
-/** The version of the last change of the previous page. */
+/** The revision of the last change of the previous page. */
 export const historyCursor = cursorOf(/^[1-9]\d{0,15}$/)
 
 /** The keys in some ranges, as of a revision, from the key `first` on. */
@@ -98,13 +98,13 @@ export function* listHistory(
 ): Iterable<PageEntry<KeyRevision>> {
   let below = Number(cursor ?? Number.POSITIVE_INFINITY)
   for (const change of readHistory(state, key)) {
-    const { modRevision: version, value, timeMs, by } = change
+    const { modRevision: revision, value, timeMs, by } = change
     // If a transaction has changed the key twice, only the second change was ever visible.
-    if (version >= below) yield undefined
+    if (revision >= below) yield undefined
     else {
       const content = value === null ? { value } : showValue(value)
-      yield [`${version}`, { version, ...content, created: change.version === 1, timeMs, by }]
-      below = version
+      yield [`${revision}`, { revision, ...content, created: change.version === 1, timeMs, by }]
+      below = revision
     }
   }
 }

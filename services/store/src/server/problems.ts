@@ -12,12 +12,12 @@ export function monitorStore(node: StoreNode): void {
     size_bytes: ['Size of keys, values, their history and leases', () => node.state.bytes],
     quota_bytes: ['Size at which the store rejects writes', () => node.state.config.bytesMax],
   })
-  const remedy = `${roomAdvice}. Or raise the setting`
+  const hint = `${roomAdvice}. Or raise the setting`
   node.addProblems(() => {
     const { bytes, config, isAlarmRaised } = node.state
     return isAlarmRaised
       ? [alarm]
-      : checkQuota('store', 'The store', bytes, config.bytesMax, `${remedy} store.bytesMax`)
+      : checkQuota('store', 'The store', bytes, config.bytesMax, `${hint} store.bytesMax`)
   })
   node.addProblems(function* () {
     const { accounts, config } = node.state
@@ -27,7 +27,7 @@ export function monitorStore(node: StoreNode): void {
         `The share of '${name}' in the store`,
         bytes,
         config.bytesPerClientMax,
-        `${remedy} store.bytesPerClientMax`,
+        `${hint} store.bytesPerClientMax`,
       ))
         yield { ...problem, subject: { kind: 'identities', name } }
   })
@@ -36,5 +36,5 @@ export function monitorStore(node: StoreNode): void {
 const alarm: FoundProblem = {
   code: 'store-full',
   message: 'The store rejects writes, because an operator has raised the alarm NOSPACE',
-  remedy: 'Clear it with "etcdctl alarm disarm"',
+  hint: 'Clear it with "etcdctl alarm disarm"',
 }

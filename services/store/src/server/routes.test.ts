@@ -12,7 +12,7 @@ import { keyContent } from './schemas.ts'
 import { storeService } from './service.ts'
 import { type Context, openNodes, patient } from './three-nodes.test-support.ts'
 
-const ifVersion = (version: number | undefined): Record<string, string> => ({ 'if-match': `"${version}"` })
+const ifRevision = (revision: number | undefined): Record<string, string> => ({ 'if-match': `"${revision}"` })
 
 const nodes = [1, 2, 3]
 
@@ -23,15 +23,15 @@ test.before.each(async (context) => {
 })
 test.after.each(({ group }) => group.close())
 
-test('a value written on one replica is read on another, with its version as entity tag', async ({
+test('a value written on one replica is read on another, with its revision as entity tag', async ({
   group,
   visitor,
 }) => {
   const put = await visitor.ask(1, 'PUT /keys/a/b', { value: 'x' })
   is(put.status, 201)
   const response = await fetch(`${group.url(2)}/keys/a/b`)
-  is(response.headers.get('etag'), `"${put.body.version}"`)
-  equal(await response.json(), { key: 'a/b', value: 'x', version: put.body.version, expiresAtMs: null })
+  is(response.headers.get('etag'), `"${put.body.revision}"`)
+  equal(await response.json(), { key: 'a/b', value: 'x', revision: put.body.revision, expiresAtMs: null })
 })
 
 test('keys and values are stored unchanged', async ({ group }) => {
@@ -46,11 +46,13 @@ test('keys and values are stored unchanged', async ({ group }) => {
   match(await raw('GET', '//'), /There is no GET \/\/ here/)
 })
 
-test('a second put returns 200 with a higher version, and a deleted key returns 404', async ({ visitor }) => {
+test('a second put returns 200 with a higher revision, and a deleted key returns 404', async ({
+  visitor,
+}) => {
   const first = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
   const second = await visitor.ask(2, 'PUT /keys/a', { value: 'y' })
   is(second.status, 200)
-  ok((second.body.version ?? 0) > (first.body.version ?? 0))
+  ok((second.body.revision ?? 0) > (first.body.revision ?? 0))
   is((await visitor.ask(3, 'DELETE /keys/a')).status, 200)
   is((await visitor.ask(1, 'GET /keys/a')).body.error?.code, 'not-found')
   is((await visitor.ask(1, 'DELETE /keys/a')).status, 404)
@@ -94,13 +96,13 @@ test('HEAD and GET send the same Content-Length, or both send none', async ({ gr
   }
 })
 
-test('a put or delete with an old version is refused with 412 and changes nothing', async ({ visitor }) => {
+test('a put or delete with an old revision is refused with 412 and changes nothing', async ({ visitor }) => {
   const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
-  await visitor.ask(2, 'PUT /keys/a', { value: 'y', headers: ifVersion(body.version) })
-  const late = await visitor.ask(3, 'PUT /keys/a', { value: 'z', headers: ifVersion(body.version) })
+  await visitor.ask(2, 'PUT /keys/a', { value: 'y', headers: ifRevision(body.revision) })
+  const late = await visitor.ask(3, 'PUT /keys/a', { value: 'z', headers: ifRevision(body.revision) })
   is(late.status, 412)
-  match(late.body.error?.message ?? '', /has version 3, not 2/)
-  is((await visitor.ask(3, 'DELETE /keys/a', { headers: ifVersion(body.version) })).status, 412)
+  match(late.body.error?.message ?? '', /has revision 3, not 2/)
+  is((await visitor.ask(3, 'DELETE /keys/a', { headers: ifRevision(body.revision) })).status, 412)
   is((await visitor.ask(1, 'GET /keys/a')).body.value, 'y')
 })
 
@@ -108,7 +110,7 @@ test('If-Match accepts a weak entity tag, because proxies that compress answers 
   visitor,
 }) => {
   const { body } = await visitor.ask(1, 'PUT /keys/a', { value: 'x' })
-  const headers = { 'if-match': `W/"${body.version}"` }
+  const headers = { 'if-match': `W/"${body.revision}"` }
   is((await visitor.ask(1, 'PUT /keys/a', { value: 'y', headers })).status, 200)
   is((await visitor.ask(1, 'PUT /keys/a', { value: 'z', headers })).status, 412)
 })
@@ -149,8 +151,8 @@ test('requests from foreign web pages are refused, but /healthz accepts any host
 
 test('only one of several clients can create a key', async ({ visitor }) => {
   const create = { value: 'x', headers: { 'if-none-match': '*' } }
-  const answers = await Promise.all(nodes.map((node) => visitor.ask(node, 'PUT /keys/lock', create)))
-  equal(answers.map(({ status }) => status).sort(), [201, 412, 412])
+  const responses = await Promise.all(nodes.map((node) => visitor.ask(node, 'PUT /keys/lock', create)))
+  equal(responses.map(({ status }) => status).sort(), [201, 412, 412])
 })
 
 test('a lease expires unless it is renewed', async ({ visitor }) => {
@@ -198,12 +200,12 @@ test('an invalid request is refused, and the error says what is wrong', async ({
     ],
     [400, /cursor of the previous page/, 'POST /queries/store/list', asJson({ cursor: '2' })],
     [400, /cursor of the previous page/, 'POST /queries/store/history', asJson({ key: 'a', cursor: 'x' })],
-    [400, /unknown parameter version$/, 'DELETE /keys/a?version=1'],
+    [400, /unknown parameter revision$/, 'DELETE /keys/a?revision=1'],
   ]
   for (const [status, message, request, question] of cases) {
-    const answer = await visitor.ask(1, request, question)
-    is(answer.status, status, request)
-    match(answer.body.error?.message ?? '', message)
+    const response = await visitor.ask(1, request, question)
+    is(response.status, status, request)
+    match(response.body.error?.message ?? '', message)
   }
   is((await visitor.ask(1, 'GET /keys/a')).status, 404)
 })

@@ -19,7 +19,7 @@ import { encodeKey } from '../machine/state.ts'
 import { callerOf } from './key-scope.ts'
 import { checkValue, type StoreNode } from './key-value-store.ts'
 import { findEntry } from './pages.ts'
-import { expiresAtMs, key, keyValue, ttlMsMax, version } from './schemas.ts'
+import { expiresAtMs, key, keyValue, modRevision, ttlMsMax } from './schemas.ts'
 
 /** The key is the rest of the path, whose slashes need not be encoded. */
 const keyPath = strict({ '*': key })
@@ -36,7 +36,7 @@ const keepLease = z.stringbool().default(false).describe('True: the key stays at
 /** A request without a body puts an empty value. */
 const value = z.preprocess((given) => given ?? Buffer.alloc(0), z.custom<Buffer>().meta({ type: 'string' }))
 
-const changed = z.object({ key: z.string(), version })
+const changed = z.object({ key: z.string(), revision: modRevision })
 
 const readTarget = ({
   params,
@@ -58,7 +58,7 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
     '/keys/*',
     {
       schema: {
-        summary: 'Returns a key, with its version as the entity tag',
+        summary: 'Returns a key, with its revision as the entity tag',
         params: keyPath,
         querystring: stale,
         response: { 200: keyValue, ...failures },
@@ -66,9 +66,9 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
       ...allow('reader', { keys: '*' }),
     },
     async ({ params: { '*': key }, query }, reply) => {
-      const found = await node.look(query.stale, (state) => findEntry(node.replica, state, key))
+      const found = await node.readMaybeStale(query.stale, (state) => findEntry(node.replica, state, key))
       if (found === null) throw new RequestError(404, 'not-found', `There is no key '${key}'`)
-      reply.header('etag', tagOf(found.version))
+      reply.header('etag', tagOf(found.revision))
       return found
     },
   )
@@ -97,9 +97,9 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
       checkValue(node, body)
       const ttlMs = query.keepLease ? 'keep' : (query.ttlMs ?? null)
       const put = { ...readTarget(request), value: body, ttlMs } as const
-      const { version, created } = await node.submitFor(request).put(put)
-      reply.code(created ? 201 : 200).header('etag', tagOf(version))
-      return { key, version }
+      const { revision, created } = await node.submitFor(request).put(put)
+      reply.code(created ? 201 : 200).header('etag', tagOf(revision))
+      return { key, revision }
     },
   )
 
@@ -107,7 +107,7 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
     '/keys/*',
     {
       schema: {
-        summary: 'Renews the lease of a key. Its version stays',
+        summary: 'Renews the lease of a key. Its revision stays',
         params: keyPath,
         querystring: strict({ ttlMs }),
         headers: idempotencyHeaders,
@@ -118,8 +118,8 @@ export function addKeyRoutes(app: Routes, node: StoreNode): void {
     async (request, reply) => {
       const { params, query } = request
       const key = params['*']
-      const answer = await node.submitFor(request).renew({ ...readTarget(request), ttlMs: query.ttlMs })
-      return reply.header('etag', tagOf(answer.version)).send({ key, ...answer })
+      const result = await node.submitFor(request).renew({ ...readTarget(request), ttlMs: query.ttlMs })
+      return reply.header('etag', tagOf(result.revision)).send({ key, ...result })
     },
   )
 

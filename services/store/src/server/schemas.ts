@@ -29,7 +29,7 @@ export const prefix = text
 export const ttlMsMax = 86_400_000
 
 export const revision = z.int().min(1)
-export const version = z.number().describe('Revision of the store at which the change was made')
+export const modRevision = z.number().describe('Revision of the store at which the change was made')
 export const expiresAtMs = z
   .number()
   .nullable()
@@ -97,7 +97,7 @@ export const importedLease = strict({
 export const keyValue = z
   .object({
     ...contentFields,
-    version,
+    revision: modRevision,
     expiresAtMs,
     lease: z
       .string()
@@ -123,7 +123,7 @@ export const folderItem = z
     z.object({
       type: z.literal('key'),
       ...nameFields,
-      version,
+      revision: modRevision,
       preview: z.object({ value: z.string(), encoding }).describe('The first 100 bytes of the value'),
     }),
     z.object({
@@ -136,7 +136,7 @@ export const folderItem = z
 
 export const keyRevision = z
   .object({
-    version,
+    revision: modRevision,
     value: z.string().nullable().describe('`null` for a deletion'),
     encoding,
     created: z.boolean().describe('True if the key did not exist before'),
@@ -150,13 +150,15 @@ export const keyRevision = z
 
 export const keyChange = z
   .discriminatedUnion('type', [
-    z.object({ type: z.literal('put'), ...contentFields, version }).meta({ title: 'KeyPut' }),
-    z.object({ type: z.literal('delete'), ...nameFields, version }).meta({ title: 'KeyDeletion' }),
+    z.object({ type: z.literal('put'), ...contentFields, revision: modRevision }).meta({ title: 'KeyPut' }),
+    z
+      .object({ type: z.literal('delete'), ...nameFields, revision: modRevision })
+      .meta({ title: 'KeyDeletion' }),
     z.object({ type: z.literal('current'), revision: z.number() }),
   ])
   .meta({
     title: 'KeyChange',
     description:
-      'The changes of one transaction have the same `version`. `current` means that all changes up to this revision ' +
+      'The changes of one transaction have the same `revision`. `current` means that all changes up to this revision ' +
       'of the store were reported, and no later one. So it never comes in the middle of a transaction',
   })

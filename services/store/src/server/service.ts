@@ -1,6 +1,6 @@
 // The configuration store: its machine, and what clients may do with it.
 
-import { answerRejections, defineService, type Routes } from '@quorate/server'
+import { defineService, handleRejections, type Routes } from '@quorate/server'
 import { serveEtcd } from '../etcd/service.ts'
 import { config } from '../machine/config.ts'
 import { store } from '../machine/machine.ts'
@@ -12,7 +12,7 @@ import { addKeyRoutes } from './routes.ts'
 
 const statuses: Readonly<Record<RejectionCode, number>> = {
   'bad-request': 400,
-  'version-mismatch': 412,
+  'revision-mismatch': 412,
   'not-found': 404,
   'no-lease': 409,
   'lease-exists': 409,
@@ -34,7 +34,7 @@ export const storeService = defineService({
     const keyValueStore = new KeyValueStore(node)
     app.addHook('onClose', async () => keyValueStore.watches.close())
     await app.register(async (plain: Routes) => {
-      answerRejections(plain, statuses)
+      handleRejections(plain, statuses)
       addKeyRoutes(plain, node)
     })
     await serveEtcd(app, keyValueStore)

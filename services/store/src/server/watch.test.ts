@@ -35,13 +35,13 @@ test('a watcher receives the present keys with its prefix, and then their change
   await visitor.ask(1, 'PUT /keys/a/1', { value: 'x' })
   const watched = visitor.watch(1, 'a/')
   const first = await watched.next()
-  equal(first.value, { change: 'put', data: { key: 'a/1', value: 'x', version: 2 } })
+  equal(first.value, { change: 'put', data: { key: 'a/1', value: 'x', revision: 2 } })
   await visitor.ask(2, 'PUT /keys/b/1', { value: 'not below' })
   await visitor.ask(2, 'PUT /keys/a/2', { value: 'y' })
   await visitor.ask(2, 'DELETE /keys/a/1')
   equal(await changesTo(watched, 5), [
-    { change: 'put', data: { key: 'a/2', value: 'y', version: 4 } },
-    { change: 'delete', data: { key: 'a/1', version: 5 } },
+    { change: 'put', data: { key: 'a/2', value: 'y', revision: 4 } },
+    { change: 'delete', data: { key: 'a/1', revision: 5 } },
   ])
 })
 
@@ -60,10 +60,10 @@ test('the current keys arrive in parts, all from one revision, and a transaction
     if (text.includes('"revision":3}]\n')) break
   }
   const values = [...text.matchAll(/^data: (\[.*)/gm)].map(([, json]) => JSON.parse(`${json}`) as KeyChange[])
-  const versions = values.map((changes) =>
-    changes.flatMap((each) => (each.type === 'put' ? each.version : [])).join(''),
+  const revisions = values.map((changes) =>
+    changes.flatMap((each) => (each.type === 'put' ? each.revision : [])).join(''),
   )
-  equal(versions.filter(Boolean), [...Array(5).fill('22'), '3'.repeat(10)])
+  equal(revisions.filter(Boolean), [...Array(5).fill('22'), '3'.repeat(10)])
 })
 
 test('a previous value is from the revision before, however often a transaction has changed the key', async ({
@@ -94,13 +94,13 @@ test('the headers of a stream keep proxies from buffering it', async ({ group })
 })
 
 test('a slow watcher receives every value, in order', async ({ visitor }) => {
-  const versions = Array.from({ length: 100 }, (_, place) => place + 2)
+  const revisions = Array.from({ length: 100 }, (_, place) => place + 2)
   const watched = visitor.watch(1, '')
   await watched.next()
-  for (const _ of versions) await visitor.ask(1, 'PUT /keys/big', { value: 'x'.repeat(100_000) })
+  for (const _ of revisions) await visitor.ask(1, 'PUT /keys/big', { value: 'x'.repeat(100_000) })
   equal(
-    (await changesTo(watched, 101)).map(({ data }) => data.version),
-    versions,
+    (await changesTo(watched, 101)).map(({ data }) => data.revision),
+    revisions,
   )
 })
 
@@ -154,11 +154,11 @@ test('after `force`, no revision is used again, and each watch must start over',
   for await (const part of parts.values({ preventCancel: true })) if (part.includes('"type":"put"')) break
   while (first.status.obstacle === null) await sleep(5)
   first.force({ missing: [2, 3], voters: [1] })
-  ok((await put(first)).version > lost.version + 1e9)
+  ok((await put(first)).revision > lost.revision + 1e9)
   group.network.heal()
   // The stream ends without the new value.
   for await (const part of parts) is(part.includes('"type":"put"'), false)
-  is((await visitor.ask(1, 'POST /watches/store/changes', asJson({ after: lost.version }))).status, 410)
+  is((await visitor.ask(1, 'POST /watches/store/changes', asJson({ after: lost.revision }))).status, 410)
 })
 
 test.run()

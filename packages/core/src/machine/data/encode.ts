@@ -104,8 +104,8 @@ export class Writer {
   /** Writes the head of a plain object, and returns its keys. */
   objectHead(value: object): readonly string[] {
     const prototype = localPrototype(value)
-    if (prototype !== Object.prototype && prototype !== null) this.refuse(describeInstance(prototype))
-    if (Object.getOwnPropertySymbols(value).length > 0) this.refuse('an object with symbols as keys')
+    if (prototype !== Object.prototype && prototype !== null) this.fail(describeInstance(prototype))
+    if (Object.getOwnPropertySymbols(value).length > 0) this.fail('an object with symbols as keys')
     const keys = Object.keys(value)
     this.head(prototype === null ? tag.bare : tag.object, keys.length)
     return keys
@@ -114,16 +114,16 @@ export class Writer {
   /** Returns an item of an array, and refuses a hole. */
   item(array: readonly unknown[], at: number): unknown {
     const item = array[at]
-    if (item === undefined && !(at in array)) this.refuse(`an array with a hole at ${at}`)
+    if (item === undefined && !(at in array)) this.fail(`an array with a hole at ${at}`)
     return item
   }
 
   checkDepth(): void {
     if (this.path.length >= this.#depthMax)
-      this.refuse(`nested deeper than ${this.#depthMax} levels`, 'perhaps it contains itself')
+      this.fail(`nested deeper than ${this.#depthMax} levels`, 'perhaps it contains itself')
   }
 
-  refuse(what: string, reason: string = permittedTypes): never {
+  fail(what: string, reason: string = permittedTypes): never {
     const where = this.path.length === 0 ? 'The value itself' : `The value at ${describePath(this.path)}`
     throw new QuorateError('Unserializable', `${where} is ${what}: ${reason}`)
   }
@@ -145,7 +145,7 @@ export class Writer {
     else if (value === false) this.#byte(tag.false)
     else if (value === true) this.#byte(tag.true)
     else if (typeof value === 'bigint') this.#bigint(value)
-    else this.refuse(`a ${typeof value}`)
+    else this.fail(`a ${typeof value}`)
   }
 
   /** Writes hexadecimal digits. Parsing a long bigint from decimal digits would take much more time. */

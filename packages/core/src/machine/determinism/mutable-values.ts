@@ -34,7 +34,7 @@ export function lendMutables(value: unknown): void {
 }
 
 /** Runs a reducer. If it writes into dates or bytes of the state, restores them and throws a `TypeError`. */
-export function refuseWrites<T>(reducer: () => T): T {
+export function forbidWrites<T>(reducer: () => T): T {
   if (!hasGetter) defineGetter()
   const seen = new Map<Mutable, Mutable>()
   lent = seen

@@ -8,7 +8,7 @@ import type { ReducerFunction } from '../application-state.ts'
 import { isGuarded } from './guard.ts'
 
 /** Returns a reducer that fails under the guard if it returns a changed copy of the state. */
-export function refuseReturnedState(name: string, reducer: ReducerFunction): ReducerFunction {
+export function forbidReturnedState(name: string, reducer: ReducerFunction): ReducerFunction {
   if (!spreadsState(reducer)) return reducer
   return (state, input, context) => {
     const result = reducer(state, input, context)

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { checkChoice, namesOf, refuseProblem, unknownName } from '../../check-options.ts'
+import { checkChoice, failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
 import type { InputOf } from '../context.ts'
 import { waitMsMax } from '../nodes.ts'
@@ -155,8 +155,8 @@ function rulesOf(name: string, definition: AnyDefinition): EffectRules {
   if (typeof retry !== 'object' || retry === null)
     badOption(`effects.${name}.retry must be an object such as { attempts: 3 } (got ${inspect(retry)})`)
   const { attempts = 3, backoffMs = 1000 } = retry
-  refuseProblem('', unknownName(Object.keys(definition), definitionNames, `effects.${name}.`))
-  refuseProblem('', unknownName(Object.keys(retry), retryNames, `effects.${name}.retry.`))
+  failOnProblem('', unknownName(Object.keys(definition), definitionNames, `effects.${name}.`))
+  failOnProblem('', unknownName(Object.keys(retry), retryNames, `effects.${name}.retry.`))
   for (const [option, value] of Object.entries({
     timeoutMs,
     'retry.attempts': attempts,

@@ -100,7 +100,7 @@ class Group {
   /** Reports the outcome of an effect as its performer does. */
   settle(effect: Effect, outcome: EffectOutcome | null, retryAfterMs: number | null = null): Applied {
     const settlement: Settlement = { key: effect.key, token: effect.token, outcome, retryAfterMs }
-    return this.submit(effect.performer as number, '$settle', settlement)
+    return this.submit(effect.worker as number, '$settle', settlement)
   }
 
   wait(ms: number): Applied {
@@ -114,8 +114,8 @@ class Group {
     return effect
   }
 
-  performers(): Record<string, number | null> {
-    return Object.fromEntries(this.replicated.effects.all().map(({ key, performer }) => [key, performer]))
+  workers(): Record<string, number | null> {
+    return Object.fromEntries(this.replicated.effects.all().map(({ key, worker }) => [key, worker]))
   }
 
   #apply(body: Parameters<ReplicatedState['apply']>[1]): Applied {
@@ -136,13 +136,13 @@ const done = (result: number): EffectOutcome => ({ status: 'done', result })
 test('an effect waits for a performer, and `done` receives its result once', () => {
   const group = new Group()
   group.submit(1, 'run', 'a')
-  assert.equal(group.performers(), { a: null })
+  assert.equal(group.workers(), { a: null })
   group.offer(2)
   const effect = group.effect('a')
-  assert.equal([effect.performer, effect.attempt], [2, 1])
+  assert.equal([effect.worker, effect.attempt], [2, 1])
   group.settle(effect, done(5))
   group.settle(effect, done(6))
-  assert.equal([group.outcomes, group.performers()], [['a 5'], {}])
+  assert.equal([group.outcomes, group.workers()], [['a 5'], {}])
 })
 
 test('an effect whose key is in use does not start', () => {
@@ -159,13 +159,13 @@ test('an effect goes to the performer with the fewest effects, and waits while n
   group.offer(3, 1)
   group.offer(2, 2)
   for (const job of ['a', 'b', 'c']) group.submit(1, 'run', job)
-  assert.equal(group.performers(), { a: 2, b: 3, c: 2 })
+  assert.equal(group.workers(), { a: 2, b: 3, c: 2 })
   group.settle(group.effect('b'), done(1))
   group.submit(1, 'run', 'd')
   group.settle(group.effect('c'), done(1))
   group.submit(1, 'run', 'e')
   group.submit(1, 'print', 'f')
-  assert.equal(group.performers(), { a: 2, d: 3, e: 2 }, 'f must not start, because effectsMax is 3')
+  assert.equal(group.workers(), { a: 2, d: 3, e: 2 }, 'f must not start, because effectsMax is 3')
 })
 
 test('a command that starts too many effects is rejected', () => {
@@ -184,7 +184,7 @@ test('each attempt has a higher token, and a report with an old token changes no
   group.settle(first, { status: 'failed', error: 'no' }, 500)
   assert.is(group.replicated.nextTimerMs, group.timeMs + 500)
   group.wait(499)
-  assert.is(group.effect('a').performer, null)
+  assert.is(group.effect('a').worker, null)
   group.wait(1)
   const second = group.effect('a')
   assert.is(second.attempt, 2)
@@ -199,8 +199,8 @@ test('a report changes nothing if it comes from a process that is not the perfor
   const group = new Group()
   group.offer(2)
   group.submit(1, 'run', 'a')
-  group.settle({ ...group.effect('a'), performer: process(3).incarnation }, done(1))
-  assert.equal([group.outcomes, group.performers()], [[], { a: 2 }])
+  group.settle({ ...group.effect('a'), worker: process(3).incarnation }, done(1))
+  assert.equal([group.outcomes, group.workers()], [[], { a: 2 }])
 })
 
 test('the next attempt goes to another performer if possible', () => {
@@ -209,7 +209,7 @@ test('the next attempt goes to another performer if possible', () => {
   group.offer(3, 2)
   group.submit(1, 'run', 'a')
   for (const nodeid of [2, 3, 2]) {
-    assert.is(group.effect('a').performer, nodeid)
+    assert.is(group.effect('a').worker, nodeid)
     group.settle(group.effect('a'), { status: 'failed', error: 'no' }, 0)
   }
 })
@@ -222,7 +222,7 @@ test('an effect tries every node before it returns to one, even if that one is l
   group.offer(2)
   group.submit(1, 'run', 'a')
   for (const nodeid of [1, 2, 3, 1, 2]) {
-    assert.is(group.effect('a').performer, nodeid)
+    assert.is(group.effect('a').worker, nodeid)
     group.settle(group.effect('a'), { status: 'failed', error: 'no' }, 0)
   }
 })
@@ -233,7 +233,7 @@ test('idle performers take turns, also if one of them has an endless effect of a
   group.submit(1, 'print', 'endless')
   for (const nodeid of [2, 3, 1, 2, 3, 1]) {
     group.submit(1, 'run', 'a')
-    assert.is(group.effect('a').performer, nodeid)
+    assert.is(group.effect('a').worker, nodeid)
     group.settle(group.effect('a'), done(1))
     group.offerAll(nodeid)
   }
@@ -248,7 +248,7 @@ test('an effect goes to a node that it avoids only if it avoids all, and then to
     [2, 2, 3, 1],
   ]) {
     group.submit(1, 'copy', avoid)
-    assert.is(group.effect('copy').performer, nodeid)
+    assert.is(group.effect('copy').worker, nodeid)
     group.settle(group.effect('copy'), done(1))
   }
   for (const avoid of [null, ['1'], [1.5], Array(201).fill(1)])
@@ -262,9 +262,9 @@ test('an effect waits for a performer with all its labels, and delays no other e
   group.submit(1, 'build', ['a', 'linux', 'gpu'])
   group.submit(1, 'build', ['b', 'ssd', 'linux'])
   group.submit(1, 'build', ['c', 'linux'])
-  assert.equal(group.performers(), { a: null, b: 2, c: 3 })
+  assert.equal(group.workers(), { a: null, b: 2, c: 3 })
   group.offerBuilds(3, 2, 'linux', 'gpu')
-  assert.equal(group.performers(), { a: 3, b: 2, c: 3 })
+  assert.equal(group.workers(), { a: 3, b: 2, c: 3 })
 })
 
 test('effects with different labels are served in the order in which they were started', () => {
@@ -273,7 +273,7 @@ test('effects with different labels are served in the order in which they were s
   for (const performed of [{ a: 2 }, { b: 2 }, { c: 2 }]) {
     group.offerBuilds(2, 1, 'x')
     const [key] = Object.keys(performed) as [string]
-    assert.equal({ [key]: group.performers()[key] }, performed)
+    assert.equal({ [key]: group.workers()[key] }, performed)
     group.settle(group.effect(key), done(1))
   }
 })
@@ -285,7 +285,7 @@ test('a performer that loses a label keeps its effects', () => {
     group.submit(1, 'build', [job, 'x'])
     group.offerBuilds(2, 2)
   }
-  assert.equal(group.performers(), { a: 2, b: null })
+  assert.equal(group.workers(), { a: 2, b: null })
 })
 
 test('a command fails if it starts an effect with invalid labels', () => {
@@ -294,7 +294,7 @@ test('a command fails if it starts an effect with invalid labels', () => {
     const { failures } = group.submit(1, 'build', ['a', ...needs])
     assert.match(String(failures[0]?.error), /labels of the effect 'build'/)
   }
-  assert.equal(group.performers(), {})
+  assert.equal(group.workers(), {})
 })
 
 test('the input of an effect can be nested 499 levels deep: the limit is 500, and `replica.history` adds one', () => {
@@ -312,12 +312,12 @@ test('a performer that does not renew its lease loses all its effects, and its o
   group.submit(1, 'run', 'b')
   group.offer(3, 2)
   group.wait(leaseMs - 1)
-  assert.equal(group.performers(), { a: 2, b: 2 })
+  assert.equal(group.workers(), { a: 2, b: 2 })
   group.wait(1)
-  assert.equal(group.performers(), { a: 3, b: 3 })
+  assert.equal(group.workers(), { a: 3, b: 3 })
   group.settle(group.effect('b'), done(1))
   group.submit(1, 'run', 'c')
-  assert.equal(group.performers(), { a: 3, c: 3 })
+  assert.equal(group.workers(), { a: 3, c: 3 })
 })
 
 test('an idle performer does not have to renew its lease', () => {
@@ -326,7 +326,7 @@ test('an idle performer does not have to renew its lease', () => {
   assert.is(group.replicated.nextTimerMs, null)
   group.wait(5 * leaseMs)
   group.submit(1, 'run', 'a')
-  assert.is(group.effect('a').performer, 2)
+  assert.is(group.effect('a').worker, 2)
   assert.is(group.replicated.nextTimerMs, group.timeMs + leaseMs)
 })
 
@@ -347,7 +347,7 @@ test('an attempt does not count if its performer gives the effect back', () => {
   group.offer(3, 1, 1)
   group.submit(1, 'run', 'a')
   for (const nodeid of [2, 3, 2]) {
-    assert.equal([group.effect('a').performer, group.effect('a').attempt], [nodeid, 1])
+    assert.equal([group.effect('a').worker, group.effect('a').attempt], [nodeid, 1])
     group.settle(group.effect('a'), null)
   }
 })
@@ -359,30 +359,30 @@ test('a performer that leaves keeps its effects until its lease ends, and gets n
   group.submit(1, 'run', 'a')
   group.members(1)
   group.submit(1, 'run', 'b')
-  assert.equal(group.performers(), { a: 2, b: null })
+  assert.equal(group.workers(), { a: 2, b: null })
   group.members(1, 2, 3)
-  assert.equal(group.performers(), { a: 2, b: 2 })
+  assert.equal(group.workers(), { a: 2, b: 2 })
   group.members(1)
   group.wait(leaseMs)
   group.members(1, 2, 3)
-  assert.equal(group.performers(), { a: null, b: null })
+  assert.equal(group.workers(), { a: null, b: null })
 })
 
 test('a stopped effect ends at once if it waits, and otherwise when its performer has reported', () => {
   const group = new Group()
   group.submit(1, 'run', 'a')
   group.submit(1, 'stop', 'a')
-  assert.equal([group.outcomes, group.performers()], [['a stopped'], {}])
+  assert.equal([group.outcomes, group.workers()], [['a stopped'], {}])
   group.offer(2)
   group.submit(1, 'run', 'b')
   group.submit(1, 'stop', 'b')
   group.submit(1, 'run', 'b')
-  assert.equal(group.performers(), { b: 2 })
+  assert.equal(group.workers(), { b: 2 })
   group.settle(group.effect('b'), { status: 'failed', error: 'aborted' }, 1000)
   group.submit(1, 'run', 'c')
   group.submit(1, 'stop', 'c')
   group.settle(group.effect('c'), done(3))
-  assert.equal([group.outcomes, group.performers()], [['a stopped', 'b stopped', 'c 3'], {}])
+  assert.equal([group.outcomes, group.workers()], [['a stopped', 'b stopped', 'c 3'], {}])
 })
 
 test('`done` can start an effect with the same key', () => {
@@ -391,16 +391,16 @@ test('`done` can start an effect with the same key', () => {
   group.submit(1, 'run', 'again')
   group.settle(group.effect('again'), done(1))
   group.settle(group.effect('again'), done(2))
-  assert.equal([group.outcomes, group.performers()], [['again 1', 'the last time 2'], {}])
+  assert.equal([group.outcomes, group.workers()], [['again 1', 'the last time 2'], {}])
 })
 
 test('`done` can stop a waiting effect, but not one that has already ended', () => {
   const group = new Group()
   group.offer(2, 2, 1)
   for (const job of ['first', 'a', 'b']) group.submit(1, 'run', job)
-  assert.equal(group.performers(), { first: 2, a: 2, b: null })
+  assert.equal(group.workers(), { first: 2, a: 2, b: null })
   group.wait(leaseMs)
-  assert.equal([group.outcomes, group.performers()], [['first lost', 'a lost', 'b stopped'], {}])
+  assert.equal([group.outcomes, group.workers()], [['first lost', 'a lost', 'b stopped'], {}])
 })
 
 test('if `done` throws, its changes are undone, the failure is reported, and the effect is gone', () => {
@@ -413,7 +413,7 @@ test('if `done` throws, its changes are undone, the failure is reported, and the
     failures.map(({ phase, name }) => [phase, name]),
     [['effects', 'run']],
   )
-  assert.equal([group.outcomes, group.performers()], [[], { a: 2 }])
+  assert.equal([group.outcomes, group.workers()], [[], { a: 2 }])
 })
 
 test('a failed command changes no effects', () => {
@@ -425,7 +425,7 @@ test('a failed command changes no effects', () => {
   for (const job of ['a', 'b']) group.submit(1, 'spoil', job)
   assert.equal(group.replicated.effects.save(), before)
   group.settle(group.effect('a'), done(1))
-  assert.equal(group.performers(), { b: 2 })
+  assert.equal(group.workers(), { b: 2 })
 })
 
 test('leadership is an effect that never ends, and moves when its performer gives it up', () => {
@@ -438,12 +438,12 @@ test('leadership is an effect that never ends, and moves when its performer give
   group.submit(3, '$offer', offer)
   group.submit(2, '$offer', offer)
   const [first] = group.replicated.effects.all() as [Effect]
-  assert.is(first.performer, 3)
+  assert.is(first.worker, 3)
   group.submit(3, '$offer', { ...offer, effects: {} })
   group.submit(1, 'stop', first.key)
   group.settle(first, { status: 'failed', error: 'no' })
   const [second] = group.replicated.effects.all() as [Effect]
-  assert.is(second.performer, 2)
+  assert.is(second.worker, 2)
   assert.ok(second.token > first.token)
 })
 

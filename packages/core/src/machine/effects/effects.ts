@@ -50,7 +50,7 @@ export interface Effect extends Placement {
   /** Cluster time from which the effect can be assigned; `null` if it is assigned or has ended. */
   readonly waitsUntilMs: number | null
   /** The process that performs the effect; `null` if it is not assigned. */
-  readonly performer: Incarnation | null
+  readonly worker: Incarnation | null
   /** Fencing token of the last attempt; 0 before the first. */
   readonly token: number
   /** If the performer is lost, another attempt follows only if `attempt` is below this number. */
@@ -89,7 +89,7 @@ export interface Settlement extends Pick<Effect, 'key' | 'token'> {
 }
 
 /** A process that performs effects, or offers to. */
-export interface Performer extends Offer, Pick<Process, 'nodeid' | 'incarnation'> {
+export interface RegisteredWorker extends Offer, Pick<Process, 'nodeid' | 'incarnation'> {
   /** Only members of the group are assigned further effects. */
   readonly isMember: boolean
   /** Cluster time at which the lease was granted or last renewed. */
@@ -111,11 +111,11 @@ interface Ended {
 export interface SavedEffects {
   readonly started: number
   readonly effects: readonly Effect[]
-  readonly performers: readonly Performer[]
+  readonly workers: readonly RegisteredWorker[]
   readonly nodes: SavedNodes
 }
 
-const noEffects: SavedEffects = { started: 0, effects: [], performers: [], nodes: noNodes }
+const noEffects: SavedEffects = { started: 0, effects: [], workers: [], nodes: noNodes }
 
 /** Names that begin with `$` belong to Quorate. Effects with such names never end: they wait for the next performer. */
 export const isReserved = (name: string): boolean => name.startsWith('$')
@@ -141,18 +141,18 @@ export class Effects {
   /** The default lifetime of leases, and the nodes that get no effects. */
   readonly nodes: Nodes
   readonly #byKey = new HashedMap<Effect>()
-  readonly #performers = new Map<Incarnation, Performer>()
+  readonly #workers = new Map<Incarnation, RegisteredWorker>()
   readonly #waiting = new WaitingEffects()
   /** Number of effects that are performed now, for each process and effect name. */
   readonly #performed = new Map<string, number>()
   #ended: Ended[] = []
   #started = 0
 
-  constructor({ started, effects, performers, nodes }: SavedEffects = noEffects) {
-    this.nodes = new Nodes(nodes, this.journal, () => this.#waiting.performersChanged())
+  constructor({ started, effects, workers, nodes }: SavedEffects = noEffects) {
+    this.nodes = new Nodes(nodes, this.journal, () => this.#waiting.workersChanged())
     this.#started = started
     for (const effect of effects) this.#put(effect.key, effect)
-    for (const performer of performers) this.#performers.set(performer.incarnation, performer)
+    for (const worker of workers) this.#workers.set(worker.incarnation, worker)
   }
 
   get size(): number {
@@ -162,7 +162,7 @@ export class Effects {
   /** Next cluster time at which a lease ends or an effect can be assigned; infinite if there is none. */
   get nextMs(): number {
     let nextMs = this.#assignable().minKey()?.waitsUntilMs ?? Number.POSITIVE_INFINITY
-    for (const { keys, leaseEndMs } of this.#performers.values())
+    for (const { keys, leaseEndMs } of this.#workers.values())
       if (keys.length > 0) nextMs = Math.min(nextMs, leaseEndMs)
     return nextMs
   }
@@ -181,14 +181,14 @@ export class Effects {
     return [...this.#byKey.values()].sort((a, b) => a.sequence - b.sequence)
   }
 
-  performer(incarnation: Incarnation): Performer | undefined {
-    return this.#performers.get(incarnation)
+  worker(incarnation: Incarnation): RegisteredWorker | undefined {
+    return this.#workers.get(incarnation)
   }
 
   /** Returns the effects that the processes of a node perform, in the order of their starts. */
   performedOn(nodeid: number): readonly Effect[] {
-    return [...this.#performers.values()]
-      .flatMap((performer) => (performer.nodeid === nodeid ? performer.keys : []))
+    return [...this.#workers.values()]
+      .flatMap((worker) => (worker.nodeid === nodeid ? worker.keys : []))
       .map((key) => this.#byKey.get(key) as Effect)
       .sort((a, b) => a.sequence - b.sequence)
   }
@@ -209,8 +209,8 @@ export class Effects {
   }
 
   #saveWith<T>(effects: T): Omit<SavedEffects, 'effects'> & { readonly effects: T } {
-    const performers = [...this.#performers.values()].sort((a, b) => a.incarnation - b.incarnation)
-    return { started: this.#started, effects, performers, nodes: this.nodes.save() }
+    const workers = [...this.#workers.values()].sort((a, b) => a.incarnation - b.incarnation)
+    return { started: this.#started, effects, workers, nodes: this.nodes.save() }
   }
 
   /** Starts an effect. Returns false if its key is in use. */
@@ -231,7 +231,7 @@ export class Effects {
       sequence: this.#started,
       attempt: 0,
       waitsUntilMs: nowMs,
-      performer: null,
+      worker: null,
       token: 0,
       attemptsIfLost: 0,
       isStopped: false,
@@ -245,7 +245,7 @@ export class Effects {
   stop(key: string): void {
     const effect = this.#byKey.get(key)
     if (effect === undefined || effect.isStopped || isReserved(effect.name)) return
-    const hasEnded = effect.waitsUntilMs === null && effect.performer === null
+    const hasEnded = effect.waitsUntilMs === null && effect.worker === null
     // An effect that has ended only waits for `done`. It must stay the same object, because `remove` compares objects.
     if (hasEnded) return
     const stopped = { ...effect, isStopped: true }
@@ -254,10 +254,10 @@ export class Effects {
   }
 
   offer({ nodeid, incarnation }: Process, { leaseMs, effects, labels }: Offer, nowMs: number): void {
-    const before = this.#performers.get(incarnation)
+    const before = this.#workers.get(incarnation)
     const { keys = [], lastToken = 0 } = before ?? {}
-    const performer = { nodeid, incarnation, leaseMs, effects, labels, isMember: true, keys, lastToken }
-    this.#setPerformer(incarnation, { ...performer, ...renewedLease(before, leaseMs, nowMs) })
+    const worker = { nodeid, incarnation, leaseMs, effects, labels, isMember: true, keys, lastToken }
+    this.#setWorker(incarnation, { ...worker, ...renewedLease(before, leaseMs, nowMs) })
     for (const name of Object.keys(effects).filter(isReserved))
       this.start(
         { key: reservedKey(name), name, input: encode(undefined).slice(), labels: [], avoid: [] },
@@ -268,7 +268,7 @@ export class Effects {
   /** Records how an attempt has ended. Ignores reports of earlier attempts and of other processes. */
   settle({ incarnation }: Process, { key, token, outcome, retryAfterMs }: Settlement, nowMs: number): void {
     const effect = this.#byKey.get(key)
-    if (effect?.token !== token || effect.performer !== incarnation) return
+    if (effect?.token !== token || effect.worker !== incarnation) return
     if (outcome?.status === 'lost') {
       this.#lose(effect, nowMs)
       return
@@ -282,22 +282,21 @@ export class Effects {
   /** Records the members of the group. A performer that has left keeps its effects until its lease ends. */
   setMembers(members: readonly GroupMember[]): void {
     this.nodes.setMembers(members)
-    for (const performer of [...this.#performers.values()]) {
-      const isMember = members.some(({ incarnation }) => incarnation === performer.incarnation)
-      if (!isMember && performer.keys.length === 0) this.#setPerformer(performer.incarnation, undefined)
-      else if (isMember !== performer.isMember)
-        this.#setPerformer(performer.incarnation, { ...performer, isMember })
+    for (const worker of [...this.#workers.values()]) {
+      const isMember = members.some(({ incarnation }) => incarnation === worker.incarnation)
+      if (!isMember && worker.keys.length === 0) this.#setWorker(worker.incarnation, undefined)
+      else if (isMember !== worker.isMember) this.#setWorker(worker.incarnation, { ...worker, isMember })
     }
   }
 
   /** Takes the effects from performers whose lease has ended, and forgets their offers. */
   endLeases(nowMs: number): void {
-    const late = [...this.#performers.values()].filter(
+    const late = [...this.#workers.values()].filter(
       ({ keys, leaseEndMs }) => keys.length > 0 && leaseEndMs <= nowMs,
     )
-    for (const performer of late.sort((a, b) => a.incarnation - b.incarnation)) {
-      for (const key of performer.keys) this.#lose(this.#byKey.get(key) as Effect, nowMs)
-      this.#setPerformer(performer.incarnation, undefined)
+    for (const worker of late.sort((a, b) => a.incarnation - b.incarnation)) {
+      for (const key of worker.keys) this.#lose(this.#byKey.get(key) as Effect, nowMs)
+      this.#setWorker(worker.incarnation, undefined)
     }
   }
 
@@ -323,7 +322,7 @@ export class Effects {
 
   /** Removes an effect without calling its `done`. Its performer aborts the attempt. */
   drop(effect: Effect): void {
-    if (effect.performer !== null) this.#release(effect)
+    if (effect.worker !== null) this.#release(effect)
     this.#set(effect.key, undefined)
     const ended = this.#ended
     this.journal.note(() => {
@@ -339,27 +338,27 @@ export class Effects {
       const effect = assignable.minKey()
       if (effect === undefined || (effect.waitsUntilMs as number) > nowMs) return
       assignable.delete(effect)
-      const performer = this.#choosePerformer(effect)
-      if (performer === undefined) continue
-      this.#assign(effect, performer, nowMs, nextToken())
+      const worker = this.#chooseWorker(effect)
+      if (worker === undefined) continue
+      this.#assign(effect, worker, nowMs, nextToken())
       const next = this.#waiting.firstInQueueOf(effect)
       if (next !== undefined) assignable.set(next, true)
     }
   }
 
-  #assign(effect: Effect, performer: Performer, nowMs: number, token: number): void {
-    const { nodeid, incarnation, effects, keys, leaseMs } = performer
+  #assign(effect: Effect, worker: RegisteredWorker, nowMs: number, token: number): void {
+    const { nodeid, incarnation, effects, keys, leaseMs } = worker
     this.#set(effect.key, {
       ...effect,
       waitsUntilMs: null,
-      performer: incarnation,
+      worker: incarnation,
       avoid: [...effect.avoid.filter((other) => other !== nodeid), nodeid],
       attempt: effect.attempt + 1,
       attemptsIfLost: (effects[effect.name] as OfferedEffect).attemptsIfLost,
       token,
     })
-    const lease = keys.length === 0 && renewedLease(performer, leaseMs, nowMs)
-    this.#setPerformer(incarnation, { ...performer, ...lease, keys: [...keys, effect.key], lastToken: token })
+    const lease = keys.length === 0 && renewedLease(worker, leaseMs, nowMs)
+    this.#setWorker(incarnation, { ...worker, ...lease, keys: [...keys, effect.key], lastToken: token })
   }
 
   /** Takes an effect from its performer, which may still be at work. */
@@ -370,16 +369,16 @@ export class Effects {
     else this.#end(effect, outcome, nowMs)
   }
 
-  #release({ key, performer: incarnation }: Effect): void {
-    const performer = this.#performers.get(incarnation as Incarnation) as Performer
-    const keys = performer.keys.filter((each) => each !== key)
-    const hasLeft = keys.length === 0 && !performer.isMember
-    this.#setPerformer(performer.incarnation, hasLeft ? undefined : { ...performer, keys })
+  #release({ key, worker: incarnation }: Effect): void {
+    const worker = this.#workers.get(incarnation as Incarnation) as RegisteredWorker
+    const keys = worker.keys.filter((each) => each !== key)
+    const hasLeft = keys.length === 0 && !worker.isMember
+    this.#setWorker(worker.incarnation, hasLeft ? undefined : { ...worker, keys })
   }
 
   #retry(effect: Effect, outcome: EffectOutcome, waitsUntilMs: number): void {
     if (effect.isStopped) this.#end(effect, outcome, waitsUntilMs)
-    else this.#set(effect.key, { ...effect, performer: null, waitsUntilMs })
+    else this.#set(effect.key, { ...effect, worker: null, waitsUntilMs })
   }
 
   /** Ends an effect. Its key stays in use until `done` begins. An effect of Quorate itself waits again instead. */
@@ -388,7 +387,7 @@ export class Effects {
       this.#retry(effect, outcome, nowMs)
       return
     }
-    const ended = { ...effect, performer: null, waitsUntilMs: null }
+    const ended = { ...effect, worker: null, waitsUntilMs: null }
     this.#set(effect.key, ended)
     const isStopped = effect.isStopped && outcome.status !== 'done'
     this.journal.note(() => this.#ended.pop())
@@ -397,17 +396,17 @@ export class Effects {
 
   /** Returns the first waiting effect for each name and set of labels, if a performer has room for it. */
   #assignable(): SortedEffects {
-    const performers = [...this.#performers.values()]
+    const workers = [...this.#workers.values()]
     const firsts = this.#waiting.firsts((effect) =>
-      performers.some((performer) => this.#canPerform(performer, effect)),
+      workers.some((worker) => this.#canPerform(worker, effect)),
     )
-    return sortedEffects(firsts.filter((effect) => this.#choosePerformer(effect) !== undefined))
+    return sortedEffects(firsts.filter((effect) => this.#chooseWorker(effect) !== undefined))
   }
 
   /** Prefers nodes that the effect does not avoid, then the least busy performers. Equal ones take turns (R14.11). */
-  #choosePerformer(effect: Effect): Performer | undefined {
-    const free = [...this.#performers.values()].filter(
-      (performer) => this.#canPerform(performer, effect) && this.#hasRoom(performer, effect),
+  #chooseWorker(effect: Effect): RegisteredWorker | undefined {
+    const free = [...this.#workers.values()].filter(
+      (worker) => this.#canPerform(worker, effect) && this.#hasRoom(worker, effect),
     )
     return free.sort(
       (a, b) =>
@@ -420,18 +419,17 @@ export class Effects {
   }
 
   /** Whether a process may perform the effect as soon as the process has room. */
-  #canPerform(performer: Performer, { name, labels }: Effect): boolean {
-    const isOffered =
-      Object.hasOwn(performer.effects, name) && labels.every((each) => performer.labels.has(each))
-    return isOffered && performer.isMember && !this.nodes.isDraining(performer)
+  #canPerform(worker: RegisteredWorker, { name, labels }: Effect): boolean {
+    const isOffered = Object.hasOwn(worker.effects, name) && labels.every((each) => worker.labels.has(each))
+    return isOffered && worker.isMember && !this.nodes.isDraining(worker)
   }
 
-  #hasRoom(performer: Performer, effect: Effect): boolean {
-    return this.#load(performer, effect) < (performer.effects[effect.name] as OfferedEffect).concurrency
+  #hasRoom(worker: RegisteredWorker, effect: Effect): boolean {
+    return this.#load(worker, effect) < (worker.effects[effect.name] as OfferedEffect).concurrency
   }
 
   /** Returns how many effects with the name of this one the process performs now. */
-  #load({ incarnation }: Performer, effect: Effect): number {
+  #load({ incarnation }: RegisteredWorker, effect: Effect): number {
     return this.#performed.get(performedId(incarnation, effect)) ?? 0
   }
 
@@ -450,28 +448,28 @@ export class Effects {
 
   /** Adds an effect to the indexes of waiting and performed effects, or removes it from them. */
   #index(effect: Effect, isAdded: boolean): void {
-    const { waitsUntilMs, performer } = effect
+    const { waitsUntilMs, worker } = effect
     if (waitsUntilMs !== null) this.#waiting[isAdded ? 'add' : 'delete'](effect)
-    if (performer === null) return
-    const id = performedId(performer, effect)
+    if (worker === null) return
+    const id = performedId(worker, effect)
     const count = (this.#performed.get(id) ?? 0) + (isAdded ? 1 : -1)
     if (count === 0) this.#performed.delete(id)
     else this.#performed.set(id, count)
   }
 
-  #setPerformer(incarnation: Incarnation, performer: Performer | undefined): void {
-    const before = this.#performers.get(incarnation)
-    this.journal.note(() => this.#putPerformer(incarnation, before))
-    this.#putPerformer(incarnation, performer)
+  #setWorker(incarnation: Incarnation, worker: RegisteredWorker | undefined): void {
+    const before = this.#workers.get(incarnation)
+    this.journal.note(() => this.#putWorker(incarnation, before))
+    this.#putWorker(incarnation, worker)
   }
 
-  #putPerformer(incarnation: Incarnation, performer: Performer | undefined): void {
-    const before = this.#performers.get(incarnation)
-    if (performer === undefined) this.#performers.delete(incarnation)
-    else this.#performers.set(incarnation, performer)
+  #putWorker(incarnation: Incarnation, worker: RegisteredWorker | undefined): void {
+    const before = this.#workers.get(incarnation)
+    if (worker === undefined) this.#workers.delete(incarnation)
+    else this.#workers.set(incarnation, worker)
     // An offer replaces `effects` and `labels` together, so comparing `effects` is enough.
-    const isSameOffer = performer?.effects === before?.effects && performer?.isMember === before?.isMember
-    if (!isSameOffer) this.#waiting.performersChanged()
+    const isSameOffer = worker?.effects === before?.effects && worker?.isMember === before?.isMember
+    if (!isSameOffer) this.#waiting.workersChanged()
   }
 }
 
@@ -508,14 +506,14 @@ const argumentsOfDone = ({ effect, outcome }: Ended): readonly unknown[] => [
   decode(outcome),
 ]
 
-const performedId = (performer: Incarnation, { name }: Effect): string => `${performer} ${name}`
+const performedId = (worker: Incarnation, { name }: Effect): string => `${worker} ${name}`
 
 /** Returns a lease that begins now. The performer relies on the time that it was granted, so it keeps it (R14.7). */
 function renewedLease(
-  before: Performer | undefined,
+  before: RegisteredWorker | undefined,
   leaseMs: number,
   nowMs: number,
-): Pick<Performer, 'leaseStartMs' | 'leaseEndMs'> {
+): Pick<RegisteredWorker, 'leaseStartMs' | 'leaseEndMs'> {
   const grantedUntilMs = before !== undefined && before.keys.length > 0 ? before.leaseEndMs : 0
   return { leaseStartMs: nowMs, leaseEndMs: Math.max(grantedUntilMs, nowMs + leaseMs) }
 }

@@ -37,18 +37,18 @@ export class WaitingEffects {
   }
 
   /** Returns the first effect of each queue that has a performer. */
-  firsts(hasPerformer: (effect: Effect) => boolean): readonly Effect[] {
+  firsts(hasWorker: (effect: Effect) => boolean): readonly Effect[] {
     this.#open ??= new Set(this.#queues.values())
     const firsts: Effect[] = []
     for (const queue of this.#open) {
       const first = queue.minKey() as Effect
-      if (hasPerformer(first)) firsts.push(first)
+      if (hasWorker(first)) firsts.push(first)
       else this.#open.delete(queue)
     }
     return firsts
   }
 
-  performersChanged(): void {
+  workersChanged(): void {
     this.#open = null
   }
 

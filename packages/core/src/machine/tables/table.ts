@@ -6,7 +6,7 @@
 
 import { type InspectOptions, inspect } from 'node:util'
 import { type Draft, enableMapSet, Immer, type Immutable } from 'immer'
-import { namesOf, refuseProblem, unknownName } from '../../check-options.ts'
+import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption, messageOf, QuorateError } from '../../errors.ts'
 import { describedAs } from '../data/encode.ts'
 import { lendMutables } from '../determinism/mutable-values.ts'
@@ -455,7 +455,7 @@ function checkOptions(range: TableRange<unknown>, names = rangeNames): void {
     badOption(
       `The range of a table must be an object such as { from: 'a', below: 'b' } (got ${inspect(range)})`,
     )
-  refuseProblem('The range of a table: ', unknownName(Object.keys(range), names, 'option '))
+  failOnProblem('The range of a table: ', unknownName(Object.keys(range), names, 'option '))
   const { limit } = range
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0))
     badOption(`The range of a table: limit must be an integer of at least 0 (got ${inspect(limit)})`)

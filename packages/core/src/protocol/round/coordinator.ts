@@ -9,7 +9,7 @@ import { type AgreedVersions, noVersions } from '../../model/versions.ts'
 import type { Install, PromiseMessage, Refuse } from '../../wire/messages.ts'
 import type { Force } from '../input.ts'
 import { notify, type Obstacle, reportObstacle, send } from '../output.ts'
-import { type Answer, memberKey, type RoundState, type State, type ViewState } from '../state.ts'
+import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
 import { firstTime, newestTime, shownClocks, toMessageTime } from '../time.ts'
 import { ended, firstVoters, nextVoters } from './change.ts'
 import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
@@ -126,19 +126,19 @@ interface Deciding {
 export function decide(state: State): void {
   const { round, view } = state
   if (round === null || view === null || round.install !== null) return
-  if (!round.expired && !everybodyAnswered(round, view)) return
-  const answers = countable(state, round, view)
-  const group = groupOf(state, round, answers)
-  if (answers.length === 0) return
+  if (!round.expired && !haveAllResponded(round, view)) return
+  const responses = countable(state, round, view)
+  const group = groupOf(state, round, responses)
+  if (responses.length === 0) return
   state.force = null // This round carries out the operator's order, or rejects it (R5.30).
   if (group === 'two') return
-  const deciding = { state, round, view, group, voters: votersOf(state, group, answers) }
-  if (round.force === null) install(deciding, answers)
-  else installForced(deciding, answers, round.force)
+  const deciding = { state, round, view, group, voters: votersOf(state, group, responses) }
+  if (round.force === null) install(deciding, responses)
+  else installForced(deciding, responses, round.force)
 }
 
 /** Whether each member has sent a PROMISE, is a stranger, or was named as missing by the operator. */
-function everybodyAnswered({ promises, refusals, force }: RoundState, { members }: ViewState): boolean {
+function haveAllResponded({ promises, refusals, force }: RoundState, { members }: ViewState): boolean {
   return members.every((member) => {
     const key = memberKey(member)
     const isGivenUp = force?.missing.includes(member.nodeid) ?? false
@@ -151,9 +151,13 @@ function everybodyAnswered({ promises, refusals, force }: RoundState, { members 
  *
  * @param leftOut the obstacle to report if the view is not primary because members were left out of `answers`
  */
-function install(deciding: Deciding, answers: readonly Answer[], leftOut: Obstacle | null = null): void {
+function install(
+  deciding: Deciding,
+  responses: readonly PrepareResponse[],
+  leftOut: Obstacle | null = null,
+): void {
   const { state, round, view, voters } = deciding
-  const attendance = attendanceOf(round, view, voters, answers)
+  const attendance = attendanceOf(round, view, voters, responses)
   const verdict = judgeView(attendance)
   if (verdict.primary === 'no') {
     reportObstacle(state, leftOut ?? explainMissing(deciding, verdict.obstacle))
@@ -161,17 +165,17 @@ function install(deciding: Deciding, answers: readonly Answer[], leftOut: Obstac
   }
   const base = verdict.bootstrap ? beginning : chosenBase(state, attendance)
   if (base === null) return
-  const able = ableAt(state, base, answers)
+  const able = ableAt(state, base, responses)
   // Decide again without the members that cannot run the agreed versions (R5.33).
-  if (able.length < answers.length) {
-    install(deciding, able, versionObstacle(agreedAt(base, answers), answers))
+  if (able.length < responses.length) {
+    install(deciding, able, versionObstacle(agreedAt(base, responses), responses))
     return
   }
   if (!verdict.isComplete) notify(state, { notice: 'intact-minority', intact: verdict.intact })
   // A change begins only if the old voters are known to have all committed entries (R5.39).
   const change = verdict.isComplete ? state.change : null
   const next = verdict.bootstrap ? firstVoters(voters, state.votersMax) : nextVoters(attendance, change)
-  installAt(deciding, answers, base, next)
+  installAt(deciding, responses, base, next)
 }
 
 /**
@@ -195,49 +199,58 @@ function isBystander(state: State, voters: VoterSet): boolean {
 }
 
 /** Sends the INSTALL that an operator has ordered (R5.30). */
-function installForced(deciding: Deciding, answers: readonly Answer[], force: Force): void {
+function installForced(deciding: Deciding, responses: readonly PrepareResponse[], force: Force): void {
   const { state, round, view, voters } = deciding
-  const base = forcedBase(attendanceOf(round, view, voters, answers), force)
+  const base = forcedBase(attendanceOf(round, view, voters, responses), force)
   if ('reason' in base) {
     reportObstacle(state, base)
     return
   }
-  const able = ableAt(state, base, answers)
+  const able = ableAt(state, base, responses)
   const forced = force.voters ?? ended(voters)
   // At least one participant must vote. Otherwise the new epoch could commit nothing, and absent voters would join it
   // later and archive their own state (R5.30).
-  if (able.length === 0) reportObstacle(state, versionObstacle(agreedAt(base, answers), answers))
+  if (able.length === 0) reportObstacle(state, versionObstacle(agreedAt(base, responses), responses))
   else if (votingIn(forced, able).length > 0) installAt(deciding, able, base, forced)
   else reportObstacle(state, { reason: 'no-voter', voters: forced.nodeids })
 }
 
 /** Returns the members that can run the versions agreed at `base`, and reports the others. */
-function ableAt(state: State, base: Position, answers: readonly Answer[]): readonly Answer[] {
-  const needed = agreedAt(base, answers)
-  const unable = answers.filter(({ promise }) => !canRun(promise, needed))
-  if (unable.length === 0) return answers
+function ableAt(
+  state: State,
+  base: Position,
+  responses: readonly PrepareResponse[],
+): readonly PrepareResponse[] {
+  const needed = agreedAt(base, responses)
+  const unable = responses.filter(({ promise }) => !canRun(promise, needed))
+  if (unable.length === 0) return responses
   notify(state, { notice: 'left-out', ...unableFor(needed, unable) })
-  return answers.filter((answer) => !unable.includes(answer))
+  return responses.filter((response) => !unable.includes(response))
 }
 
-function versionObstacle(needed: AgreedVersions, answers: readonly Answer[]): Obstacle {
-  return { reason: 'version', ...unableFor(needed, answers) }
+function versionObstacle(needed: AgreedVersions, responses: readonly PrepareResponse[]): Obstacle {
+  return { reason: 'version', ...unableFor(needed, responses) }
 }
 
 /** @param voters the voter set of the new epoch */
-function installAt(deciding: Deciding, answers: readonly Answer[], base: Position, voters: VoterSet): void {
+function installAt(
+  deciding: Deciding,
+  responses: readonly PrepareResponse[],
+  base: Position,
+  voters: VoterSet,
+): void {
   const { state } = deciding
   // A version of 0 means that nothing is agreed yet, as in a new group.
-  if (agreedAt(base, answers).machine > 0) {
-    sendInstall(deciding, answers, base, { voters, ...nextVersions(state, answers, base, voters) })
+  if (agreedAt(base, responses).machine > 0) {
+    sendInstall(deciding, responses, base, { voters, ...nextVersions(state, responses, base, voters) })
     return
   }
-  const machine = commonVersion(answers, 'machineVersions')
-  const protocol = commonVersion(answers, 'protocolVersions')
-  const versions = { protocol, machine, names: commonNames(answers, machine) }
-  if (answers.every(({ promise }) => canRun(promise, versions)))
-    sendInstall(deciding, answers, base, { voters, versions, upgrade: null })
-  else reportObstacle(state, versionObstacle(versions, answers))
+  const machine = commonVersion(responses, 'machineVersions')
+  const protocol = commonVersion(responses, 'protocolVersions')
+  const versions = { protocol, machine, names: commonNames(responses, machine) }
+  if (responses.every(({ promise }) => canRun(promise, versions)))
+    sendInstall(deciding, responses, base, { voters, versions, upgrade: null })
+  else reportObstacle(state, versionObstacle(versions, responses))
 }
 
 /** Returns the end of the chosen log. If the PROMISEs do not decide it, reports why, and returns `null`. */
@@ -253,25 +266,25 @@ function chosenBase(state: State, { set, voters, all }: Attendance): Position | 
 
 function sendInstall(
   { state, round, view, group, voters: before }: Deciding,
-  answers: readonly Answer[],
+  responses: readonly PrepareResponse[],
   base: Position,
   { voters, versions, upgrade }: Pick<Install, 'voters' | 'versions' | 'upgrade'>,
 ): void {
-  const timeMs = toMessageTime((base.index === 0 ? firstTime : newestTime)(state, before, answers))
+  const timeMs = toMessageTime((base.index === 0 ? firstTime : newestTime)(state, before, responses))
   const message: Install = {
     type: 'install',
     ballot: round.ballot,
     group: groupAfter(state, round, group),
     voters,
-    participants: answers.map((answer) => participant(voters, answer)),
+    participants: responses.map((response) => participant(voters, response)),
     members: view.members.map((member) => viewMember(round, member)),
     left: [...state.departed.values()],
     base: base.index,
     chain: base.chain,
-    donors: donors(answers, base),
+    donors: donors(responses, base),
     timeMs,
     roundMs: Math.ceil(state.nowMs - round.beganMs),
-    clocks: shownClocks(state, voters, answers, timeMs),
+    clocks: shownClocks(state, voters, responses, timeMs),
     versions,
     guard: state.guard,
     forced: round.force !== null,
@@ -290,13 +303,13 @@ function groupAfter(state: State, { ballot, force }: RoundState, group: GroupId 
   return { random, generation: force === null ? generation : ballot }
 }
 
-const donors = (answers: readonly Answer[], { index, chain }: Position): Install['donors'] =>
-  answers.filter(({ promise }) => shownChain(promise, index) === chain).map(({ from }) => from.incarnation)
+const donors = (responses: readonly PrepareResponse[], { index, chain }: Position): Install['donors'] =>
+  responses.filter(({ promise }) => shownChain(promise, index) === chain).map(({ from }) => from.incarnation)
 
-function participant(voters: VoterSet, answer: Answer): Participant {
-  const { nodeid, pid, incarnation } = answer.from
-  const role = roleIn(voters, answer)
-  return { nodeid, pid, incarnation, role, storeId: role === 'voter' ? answer.promise.storeId : 0 }
+function participant(voters: VoterSet, response: PrepareResponse): Participant {
+  const { nodeid, pid, incarnation } = response.from
+  const role = roleIn(voters, response)
+  return { nodeid, pid, incarnation, role, storeId: role === 'voter' ? response.promise.storeId : 0 }
 }
 
 function viewMember({ promises, refusals }: RoundState, { nodeid, pid }: Member): ViewMember {

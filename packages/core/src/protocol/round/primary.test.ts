@@ -345,7 +345,7 @@ testRule(
 test('a fencing report about a node in the view is refused', () => {
   const ensemble = pair()
   fence(ensemble, 1, 2)
-  assert.equal(ensemble.takeTranscript(), ['1! fencing-refused'])
+  assert.equal(ensemble.takeTranscript(), ['1! fencing-rejected'])
   assert.ok(isPrimary(ensemble, 1))
   isolateNode1(ensemble)
   assert.not(isPrimary(ensemble, 1))

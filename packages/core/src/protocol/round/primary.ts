@@ -15,7 +15,7 @@ import { type RingId, type Role, sameRing } from '../../model/identity.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import type { Obstacle } from '../output.ts'
-import { type Answer, memberKey, type RoundState, type State, type ViewState } from '../state.ts'
+import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
 import { absentVoters, candidatesOf, highestEpoch, isHere, isIntact, type Promised } from './choose-log.ts'
 import { mayNeverHaveBegun, namesGroup } from './strangers.ts'
 
@@ -39,8 +39,12 @@ export interface Attendance {
  * Returns the voter set that a round uses: that of the highest epoch shown, never the coordinator's own (R5.37). If no
  * epoch is shown, the round can only begin a group, or be forced.
  */
-export function votersOf(state: State, group: GroupId | null, answers: readonly Answer[]): VoterSet {
-  const ours = answers.filter(({ promise }) => group && promise.group && sameGroup(promise.group, group))
+export function votersOf(
+  state: State,
+  group: GroupId | null,
+  responses: readonly PrepareResponse[],
+): VoterSet {
+  const ours = responses.filter(({ promise }) => group && promise.group && sameGroup(promise.group, group))
   return (candidatesOf(ours)[0] ?? ours.find(namesGroup))?.promise.voters ?? state.voters
 }
 
@@ -49,9 +53,9 @@ export function attendanceOf(
   round: RoundState,
   view: ViewState,
   voters: VoterSet,
-  answers: readonly Answer[],
+  responses: readonly PrepareResponse[],
 ): Attendance {
-  const promised = ({ from, promise }: Answer): Promised => ({ nodeid: from.nodeid, promise })
+  const promised = ({ from, promise }: PrepareResponse): Promised => ({ nodeid: from.nodeid, promise })
   const silent = view.members.filter((member) => {
     const key = memberKey(member)
     return !round.promises.has(key) && !round.refusals.has(key)
@@ -61,8 +65,8 @@ export function attendanceOf(
     [...round.refusals.values()].some((refusal) => refusal.showsGroup)
   return {
     set: voters,
-    voters: votingIn(voters, answers).map(promised),
-    all: answers.map(promised),
+    voters: votingIn(voters, responses).map(promised),
+    all: responses.map(promised),
     silent: silent.map(({ nodeid }) => nodeid),
     groupKnown,
     ring: view.ring,
@@ -160,8 +164,8 @@ function nobodyElseGoesOn({ voters, all }: Attendance, epoch: EpochRecord): bool
 }
 
 /** Returns a member's role under these voters, which may differ from those in its PROMISE. */
-export const roleIn = (voters: VoterSet, { from, promise }: Answer): Role =>
+export const roleIn = (voters: VoterSet, { from, promise }: PrepareResponse): Role =>
   roleUnder(voters, from.nodeid, promise.role !== 'learner')
 
-export const votingIn = (voters: VoterSet, answers: readonly Answer[]): Answer[] =>
-  answers.filter((answer) => roleIn(voters, answer) === 'voter')
+export const votingIn = (voters: VoterSet, responses: readonly PrepareResponse[]): PrepareResponse[] =>
+  responses.filter((response) => roleIn(voters, response) === 'voter')

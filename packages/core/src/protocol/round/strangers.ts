@@ -8,7 +8,7 @@ import { type Process, sameMember } from '../../model/identity.ts'
 import { noVersions } from '../../model/versions.ts'
 import type { Install, Prepare, PromiseMessage, Refuse } from '../../wire/messages.ts'
 import { reportObstacle } from '../output.ts'
-import { type Answer, memberKey, type RoundState, type State, type ViewState } from '../state.ts'
+import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
 
 /** The group and the voter set that a member names. */
 export interface Claim {
@@ -61,32 +61,39 @@ export function claimantsOf({ promises }: RoundState, nodeid: number): number {
 }
 
 /** Returns the answers that count. The members' versions are checked later, once the log is chosen (R5.33). */
-export function countable(state: State, round: RoundState, { members }: ViewState): Answer[] {
-  const answers = members.flatMap((member) => round.promises.get(memberKey(member)) ?? [])
-  const ours = ofBegun(answers.filter(({ promise }) => !isStranger(state, promise)))
-  const isDoubled = ({ from, promise }: Answer): boolean =>
+export function countable(state: State, round: RoundState, { members }: ViewState): PrepareResponse[] {
+  const responses = members.flatMap((member) => round.promises.get(memberKey(member)) ?? [])
+  const ours = ofBegun(responses.filter(({ promise }) => !isStranger(state, promise)))
+  const isDoubled = ({ from, promise }: PrepareResponse): boolean =>
     promise.role !== 'learner' && claimantsOf(round, from.nodeid) > 1
   const nodeids = [...new Set(ours.filter(isDoubled).map(({ from }) => from.nodeid))]
   if (nodeids.length > 0) reportObstacle(state, { reason: 'two-votes', nodeids })
-  const counted = ours.filter((answer) => !isDoubled(answer))
+  const counted = ours.filter((response) => !isDoubled(response))
   return inLatestGeneration(state, round, counted)
 }
 
 /** Leaves out the members of a group that may never have begun, if another group has begun (R5.26). */
-function ofBegun(answers: readonly Answer[]): readonly Answer[] {
-  const begun = answers.flatMap((answer) => (namesGroup(answer) ? [answer.promise.group?.random] : []))
-  const isOurs = ({ promise: { group } }: Answer): boolean => group === null || begun.includes(group.random)
-  return begun.length === 0 ? answers : answers.filter(isOurs)
+function ofBegun(responses: readonly PrepareResponse[]): readonly PrepareResponse[] {
+  const begun = responses.flatMap((response) =>
+    namesGroup(response) ? [response.promise.group?.random] : [],
+  )
+  const isOurs = ({ promise: { group } }: PrepareResponse): boolean =>
+    group === null || begun.includes(group.random)
+  return begun.length === 0 ? responses : responses.filter(isOurs)
 }
 
 /** Treats members of an earlier generation as blank, unless the operator has chosen their log (R5.31). */
-function inLatestGeneration(state: State, { force }: RoundState, answers: readonly Answer[]): Answer[] {
-  return answers.map((answer) => {
-    const latest = latestClaim(answer.promise, [...answers, { promise: state }])
-    if (latest === answer.promise || answer.from.nodeid === force?.logOf) return answer
+function inLatestGeneration(
+  state: State,
+  { force }: RoundState,
+  responses: readonly PrepareResponse[],
+): PrepareResponse[] {
+  return responses.map((response) => {
+    const latest = latestClaim(response.promise, [...responses, { promise: state }])
+    if (latest === response.promise || response.from.nodeid === force?.logOf) return response
     return {
-      ...answer,
-      promise: { ...answer.promise, ...nothing, group: latest.group, voters: latest.voters },
+      ...response,
+      promise: { ...response.promise, ...nothing, group: latest.group, voters: latest.voters },
     }
   })
 }
@@ -118,10 +125,10 @@ function latestClaim(own: Claim, others: readonly { readonly promise: Claim }[])
 export function groupOf(
   state: State,
   { force }: RoundState,
-  answers: readonly Answer[],
+  responses: readonly PrepareResponse[],
 ): GroupId | null | 'two' {
-  if (state.group !== null) return latestClaim(state, answers).group
-  const naming = force === null ? answers.filter((answer) => namesGroup(answer)) : answers
+  if (state.group !== null) return latestClaim(state, responses).group
+  const naming = force === null ? responses.filter((response) => namesGroup(response)) : responses
   const named = naming.flatMap(({ promise }) => promise.group ?? [])
   if (new Set(named.map(({ random }) => random)).size <= 1) return named[0] ?? null
   const wanted = naming.find(({ from }) => from.nodeid === force?.logOf)?.promise.group ?? null
@@ -132,5 +139,5 @@ export function groupOf(
 }
 
 /** Whether a PROMISE names a group. A group that may never have begun does not count (R5.26). */
-export const namesGroup = ({ promise }: Answer): boolean =>
+export const namesGroup = ({ promise }: PrepareResponse): boolean =>
   promise.group !== null && !mayNeverHaveBegun(promise)

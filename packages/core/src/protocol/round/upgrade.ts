@@ -7,7 +7,7 @@ import type { AgreedVersions } from '../../model/versions.ts'
 import type { Install } from '../../wire/messages.ts'
 import { reachedByEnough } from '../counting.ts'
 import { notify } from '../output.ts'
-import type { Answer, InstalledState, State } from '../state.ts'
+import type { InstalledState, PrepareResponse, State } from '../state.ts'
 import { shownChain } from './choose-log.ts'
 import { votingIn } from './primary.ts'
 import { agreedAt, commonNames, commonVersion, unableFor } from './versions.ts'
@@ -20,16 +20,16 @@ import { agreedAt, commonNames, commonVersion, unableFor } from './versions.ts'
  */
 export function nextVersions(
   state: State,
-  answers: readonly Answer[],
+  responses: readonly PrepareResponse[],
   base: Position,
   voters: VoterSet,
 ): Pick<Install, 'versions' | 'upgrade'> {
-  const voting = votingIn(voters, answers)
+  const voting = votingIn(voters, responses)
   const everyVoter = voting.length === allVoters(voters).length
-  const agreed = agreedAt(base, answers)
-  const protocol = everyVoter ? commonVersion(answers, 'protocolVersions') : agreed.protocol
+  const agreed = agreedAt(base, responses)
+  const protocol = everyVoter ? commonVersion(responses, 'protocolVersions') : agreed.protocol
   const versions = { ...agreed, protocol }
-  const target = targetOf(state, answers, versions)
+  const target = targetOf(state, responses, versions)
   if (target === null) return { versions, upgrade: null }
   // A forced or joint epoch leaves the trial and the switch to a later round.
   const isOrdinary = state.round?.force === null && voters.next === undefined
@@ -51,12 +51,16 @@ export function nextVersions(
 }
 
 /** Returns higher versions that all participants can run, and for which no trial has failed; otherwise `null`. */
-function targetOf(state: State, answers: readonly Answer[], agreed: AgreedVersions): AgreedVersions | null {
-  const reached = answers.flatMap(({ promise: { trial } }) => (trial?.hasFailed ? trial.version : []))
-  const machine = Math.min(commonVersion(answers, 'machineVersions'), ...reached)
+function targetOf(
+  state: State,
+  responses: readonly PrepareResponse[],
+  agreed: AgreedVersions,
+): AgreedVersions | null {
+  const reached = responses.flatMap(({ promise: { trial } }) => (trial?.hasFailed ? trial.version : []))
+  const machine = Math.min(commonVersion(responses, 'machineVersions'), ...reached)
   if (machine <= agreed.machine) return null
-  const target = { ...agreed, machine, names: commonNames(answers, machine) }
-  const unable = unableFor(target, answers)
+  const target = { ...agreed, machine, names: commonNames(responses, machine) }
+  const unable = unableFor(target, responses)
   if (unable.nodeids.length === 0) return target
   notify(state, { notice: 'upgrade-blocked', ...unable }) // R5.42
   return null

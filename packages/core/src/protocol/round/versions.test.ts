@@ -141,9 +141,9 @@ test('a new epoch takes the versions agreed at its base, not those at the end of
     agreed: { protocol: 1, machine: 2 },
     agreedAtCommit: { protocol: 1, machine: 1 },
   } as unknown as PromiseMessage
-  const answers = [{ from: self, promise, atMs: 0 }]
-  assert.is(agreedAt({ index: 1, chain: log.lastChain }, answers).machine, 1)
-  assert.is(agreedAt({ index: 2, chain: 4711 as Chain }, answers).machine, 2)
+  const responses = [{ from: self, promise, atMs: 0 }]
+  assert.is(agreedAt({ index: 1, chain: log.lastChain }, responses).machine, 1)
+  assert.is(agreedAt({ index: 2, chain: 4711 as Chain }, responses).machine, 2)
 })
 
 test('a joiner that cannot run the committed entries is reported if nothing can be committed without it', () => {

@@ -69,14 +69,14 @@ export class CronSearch {
     if (found.length < timers.length) this.#searchAfter(turnMs, timers[0] as CronTimer)
     if (found.length === 0) return
     this.#isSubmitting = true
-    const answered = (): void => {
+    const onResponse = (): void => {
       this.#isSubmitting = false
       // Do not wait for another turn. With thousands of timers, the last ones would fire minutes late.
       this.#search()
     }
-    this.#options.submit('$cron', found).then(answered, () => {
+    this.#options.submit('$cron', found).then(onResponse, () => {
       // An immediate retry could fail for the same reason, again and again.
-      if (!this.#ended) this.#options.clock.setTimer(turnMs, answered, false)
+      if (!this.#ended) this.#options.clock.setTimer(turnMs, onResponse, false)
     })
   }
 

@@ -14,7 +14,7 @@ function begin(handler: EffectHandler, leaseLeftMs: () => number): Attempt {
       sequence: 0,
       attempt: 1,
       waitsUntilMs: null,
-      performer: null,
+      worker: null,
       avoid: [],
       token: 5,
       attemptsIfLost: 0,

@@ -90,7 +90,7 @@ export class Attempt {
     const { timeoutMs } = rules
     if (timeoutMs !== null)
       this.#cancelTimer = clock.setTimer(timeoutMs, () => {
-        const reason = new QuorateError('Deadline', `The effect took longer than ${timeoutMs} ms`)
+        const reason = new QuorateError('DeadlineExceeded', `The effect took longer than ${timeoutMs} ms`)
         this.abort({ status: 'timed-out' }, reason)
       })
     // Runs the handler later, because the replica may still be applying an entry.

@@ -10,14 +10,14 @@ import type { Incarnation } from '../../model/identity.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Leader, LeadingFailed, ReplicaEventMap } from '../events.ts'
 import { type EffectAttempt, graceMs } from './attempt.ts'
-import type { EffectPerformer } from './performer.ts'
+import type { EffectWorker } from './worker.ts'
 
 /** The argument of the function given to `whileLeading`. */
 export type Term = Pick<EffectAttempt, 'signal' | 'token' | 'lease'>
 
 interface LeadershipOptions {
   readonly clock: Clock
-  readonly performer: EffectPerformer
+  readonly worker: EffectWorker
   leader(): Leader | null
   changed(event: ReplicaEventMap['leader']): void
   failed(warning: LeadingFailed): void
@@ -36,9 +36,9 @@ const rules: EffectRules = {
 /** Returns the leader according to the replicated state; `null` if nobody leads. */
 export function leaderIn(effects: Effects, self: Incarnation): Leader | null {
   const effect = effects.get(reservedKey(leadership))
-  const performer = effect?.performer == null ? undefined : effects.performer(effect.performer)
-  if (effect === undefined || performer === undefined) return null
-  return { nodeid: performer.nodeid, token: effect.token, self: performer.incarnation === self }
+  const worker = effect?.worker == null ? undefined : effects.worker(effect.worker)
+  if (effect === undefined || worker === undefined) return null
+  return { nodeid: worker.nodeid, token: effect.token, self: worker.incarnation === self }
 }
 
 /** A function given to `whileLeading`. */
@@ -65,7 +65,7 @@ export class Leadership {
     this.#duties.add(duty)
     if (this.#duties.size === 1) {
       const handler = (_: unknown, attempt: EffectAttempt) => this.#lead(attempt)
-      this.#resign = this.#options.performer.add(new Map([[leadership, { handler, rules, concurrency: 1 }]]))
+      this.#resign = this.#options.worker.add(new Map([[leadership, { handler, rules, concurrency: 1 }]]))
     } else this.#begin(duty)
     return async () => {
       this.#duties.delete(duty)

@@ -1,11 +1,11 @@
 import { inspect } from 'node:util'
-import { namesOf, refuseProblem, unknownName } from '../../check-options.ts'
+import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption } from '../../errors.ts'
 import type { EffectsOf, Machine } from '../../machine/define-machine.ts'
 import type { EffectRules } from '../../machine/effects/definitions.ts'
 import { concurrencyMax } from '../../machine/effects/effects.ts'
 import type { EffectAttempt, EffectHandler } from './attempt.ts'
-import type { Registration } from './performer.ts'
+import type { Registration } from './worker.ts'
 
 /** Functions that perform effects, by the effects' names. They receive the effect's input, and return its result. */
 export type EffectHandlers<M> = {
@@ -34,19 +34,19 @@ export function workOf(
   prefix: string,
 ): ReadonlyMap<string, Registration> {
   if (typeof handlers !== 'object' || handlers === null)
-    refuse(`pass an object with a function for each effect (got ${inspect(handlers)})`)
+    fail(`pass an object with a function for each effect (got ${inspect(handlers)})`)
   if (typeof options !== 'object' || options === null)
-    refuse(`options must be an object (got ${inspect(options)})`)
+    fail(`options must be an object (got ${inspect(options)})`)
   const { concurrency = 1 } = options
   const named = Object.entries(handlers)
-  refuseProblem('replica.perform: ', unknownName(Object.keys(options), optionNames, 'option '))
+  failOnProblem('replica.perform: ', unknownName(Object.keys(options), optionNames, 'option '))
   const effect = `effect in machine '${machine}' named `
-  refuseProblem('replica.perform: ', unknownName(Object.keys(handlers), [...effects.keys()], effect))
+  failOnProblem('replica.perform: ', unknownName(Object.keys(handlers), [...effects.keys()], effect))
   if (!Number.isSafeInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
-    refuse(`concurrency must be an integer from 1 to ${concurrencyMax} (got ${inspect(concurrency)})`)
+    fail(`concurrency must be an integer from 1 to ${concurrencyMax} (got ${inspect(concurrency)})`)
   const work = named.map(([name, handler]): [string, Registration] => {
     if (typeof handler !== 'function')
-      refuse(`the handler of '${name}' must be a function (got ${inspect(handler)})`)
+      fail(`the handler of '${name}' must be a function (got ${inspect(handler)})`)
     return [
       prefix + name,
       { handler: handler as EffectHandler, rules: effects.get(name) as EffectRules, concurrency },
@@ -55,6 +55,6 @@ export function workOf(
   return new Map(work)
 }
 
-function refuse(message: string): never {
+function fail(message: string): never {
   badOption(`replica.perform: ${message}`)
 }

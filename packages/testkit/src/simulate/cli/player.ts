@@ -17,7 +17,7 @@ export interface SeedResult {
   /** Describes the run that failed, or another error while the file was loaded or played. */
   readonly failure?: string
   /** Error message if the default export of the file is not a function. */
-  readonly refusal?: string
+  readonly rejection?: string
 }
 
 type Play = (seeds: Required<Pick<SimulateOptions<unknown, unknown>, 'seed' | 'seeds'>>) => SimulationResult
@@ -40,7 +40,7 @@ async function perform({ file, seed }: SeedJob): Promise<SeedResult> {
     const { steps, events } = (await loaded)({ seed, seeds: 1 })
     return { played: { steps, events } }
   } catch (error) {
-    if (error instanceof UsageError) return { refusal: error.message }
+    if (error instanceof UsageError) return { rejection: error.message }
     if (!(error instanceof SimulationFailure))
       return { failure: error instanceof Error ? String(error.stack) : String(error) }
     return { failure: `Seed ${seed} fails. To play it again: --seed ${seed}\n${error.message}` }

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { extname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { createProgram, Option, runProgram, UsageError, wholeNumber } from '@quorate/server/command-line'
+import { createCli, Option, runCli, UsageError, wholeNumber } from '@quorate/server/command-line'
 import type { ReplicaEventKind } from '../replicas/census.ts'
 import { runJobs } from '../workers.ts'
 import type { WorldEventKind } from '../world/statistics.ts'
@@ -34,7 +34,7 @@ interface SimulateArguments {
 
 export async function run(args: readonly string[]): Promise<number> {
   let exitCode = 0
-  const program = createProgram(
+  const cli = createCli(
     'quorate-simulate',
     'Plays simulated runs of your machine, on all cores, until one fails.',
   )
@@ -54,7 +54,7 @@ export async function run(args: readonly string[]): Promise<number> {
       const one = seed === undefined ? {} : { seeds: 1, from: seed, jobs: 1 }
       exitCode = await play({ file, ...options, ...one })
     })
-  return (await runProgram(program, args)) || exitCode
+  return (await runCli(cli, args)) || exitCode
 }
 
 async function play({ file, seeds, from, jobs, verbose }: SimulateArguments): Promise<number> {
@@ -74,8 +74,8 @@ async function play({ file, seeds, from, jobs, verbose }: SimulateArguments): Pr
   }
   const timer = setInterval(() => console.error(progress()), progressMs)
   try {
-    await runJobs<SeedJob, SeedResult>(player, jobsLeft(), jobs, ({ played, failure, refusal }) => {
-      if (refusal !== undefined) throw new UsageError(refusal)
+    await runJobs<SeedJob, SeedResult>(player, jobsLeft(), jobs, ({ played, failure, rejection }) => {
+      if (rejection !== undefined) throw new UsageError(rejection)
       runs += 1
       steps += played?.steps ?? 0
       for (const [kind, times] of Object.entries(played?.events ?? {}))

@@ -81,7 +81,7 @@ export class Census {
     else if (input.type === 'applied') {
       if (input.firstPassedOver > 0) this.count('command passed over')
       // The first report after a snapshot names the commands whose answers came with the snapshot.
-      if (transfer.isRestoring && input.answered.length > 0)
+      if (transfer.isRestoring && input.completed.length > 0)
         this.count('answered by the session table of a snapshot')
       transfer.isRestoring = false
     }

@@ -3,11 +3,11 @@
 import { inspect } from 'node:util'
 import { QuorateError } from '@quorate/core'
 import {
+  failOnProblem,
   isMachine,
   lowestVersion,
   type Machine,
   MachineView,
-  refuseProblem,
   unknownName,
 } from '@quorate/core/simulation'
 import { denseFaults } from '../world/faults.ts'
@@ -24,7 +24,7 @@ const names = [
   'upgrade',
   'faults',
   'plan',
-  'begin',
+  'beforeRun',
   'model',
 ]
 
@@ -32,7 +32,7 @@ const names = [
 export function checkOptions(machine: unknown, options: AnySimulateOptions): void {
   if (!isMachine(machine)) bad('the first argument must be a machine, as `defineMachine` returns it')
   if (!isObject(options)) bad('options are missing; give at least a client')
-  refuseProblem('simulate: ', unknownName(Object.keys(options), names, 'option '))
+  failOnProblem('simulate: ', unknownName(Object.keys(options), names, 'option '))
   for (const [name, least] of Object.entries(leastOf)) checkWhole(name, member(options, name) ?? least, least)
   const { model, faults, plan, upgrade } = options
   for (const name of ['disks', 'upgrade']) checkLike(name, member(options, name) ?? true, true)
@@ -63,7 +63,7 @@ function checkClients(machine: Machine, options: object, path: string, mayUpgrad
   if (invariant !== undefined && typeof invariant !== 'function')
     bad(`${path}invariant must be a function${got(invariant)}`)
   if (previous === undefined) {
-    if (mayUpgrade && new MachineView(machine).readRefusal(lowestVersion(machine)) !== null)
+    if (mayUpgrade && new MachineView(machine).readRejection(lowestVersion(machine)) !== null)
       bad(
         `${path}previous is missing. The client of version ${machine.version} cannot use the group before migrate has ` +
           'run. Give previous: { client } for the version before it, or upgrade: false',
@@ -73,7 +73,7 @@ function checkClients(machine: Machine, options: object, path: string, mayUpgrad
   if (machine.previous === undefined)
     bad(`${path}previous was given, but version ${machine.version} of the machine has no previous`)
   if (!isObject(previous)) bad(`${path}previous must be an object with a client${got(previous)}`)
-  refuseProblem('simulate: ', unknownName(Object.keys(previous), clientNames, `${path}previous.`))
+  failOnProblem('simulate: ', unknownName(Object.keys(previous), clientNames, `${path}previous.`))
   checkClients(machine.previous, previous, `${path}previous.`, mayUpgrade)
 }
 
@@ -94,7 +94,7 @@ function checkLike(path: string, value: unknown, example: unknown): void {
     for (const [place, each] of value.entries()) checkWhole(`${path}[${place}]`, each, 1)
   } else {
     if (!isObject(value)) bad(`${path} must be an object${got(value)}`)
-    refuseProblem('simulate: ', unknownName(Object.keys(value), Object.keys(example as object), `${path}.`))
+    failOnProblem('simulate: ', unknownName(Object.keys(value), Object.keys(example as object), `${path}.`))
     for (const [name, each] of Object.entries(value))
       checkLike(`${path}.${name}`, each, member(example, name))
   }

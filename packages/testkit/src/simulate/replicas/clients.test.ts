@@ -47,8 +47,8 @@ function commands(first: number, lowest = 1, session = 1): EntryBody {
 /** Returns which commands were applied at which index. */
 function appliedBy(bodies: readonly EntryBody[]): string[] {
   const reported: string[] = []
-  const state = new ObservedState(machine, ({ index, answers }) =>
-    reported.push(...answers.map(({ number }) => `${number} at ${index}`)),
+  const state = new ObservedState(machine, ({ index, responses }) =>
+    reported.push(...responses.map(({ number }) => `${number} at ${index}`)),
   )
   for (const [place, body] of [view, ...bodies].entries()) state.apply(place + 1, body, other)
   return reported

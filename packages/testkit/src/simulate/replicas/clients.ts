@@ -47,7 +47,7 @@ type Result<Command> = Command extends (...input: never) => infer Returned ? Ret
  * The answer to a command or read. It never arrives if the replica crashes first, or loses its session, or if the group
  * runs a version that refuses the request.
  */
-export interface SimulatedAnswer<Value, State, Commands> {
+export interface SimulatedResponse<Value, State, Commands> {
   /**
    * Continues with the result, when the clients of the same node act next. Use the `client` that the functions receive.
    *
@@ -72,9 +72,9 @@ export interface SimulatedClient<State, Commands> {
   submit<Name extends keyof Commands & string>(
     name: Name,
     ...input: Input<Commands[Name]>
-  ): SimulatedAnswer<Result<Commands[Name]>, State, Commands>
+  ): SimulatedResponse<Result<Commands[Name]>, State, Commands>
   /** Reads linearizably. `name` tells the model what was read. */
-  read<Value>(name: string, select: (state: State) => Value): SimulatedAnswer<Value, State, Commands>
+  read<Value>(name: string, select: (state: State) => Value): SimulatedResponse<Value, State, Commands>
 }
 
 export interface SimulatedReplica<State> {
@@ -114,7 +114,7 @@ export type PreviousClientOptions<M> =
 export interface ClientOptions<State, Commands, Previous = undefined>
   extends VersionOptions<State, Commands, Previous> {
   /** Called before each run, also while a failure is shrunk. Reset here what `client` and `invariant` remember. */
-  readonly begin?: () => void
+  readonly beforeRun?: () => void
   /** Sequential model of the machine. At the end of a run, the history of all clients must follow it. */
   readonly model?: SimulatedModel
 }
@@ -122,7 +122,7 @@ export interface ClientOptions<State, Commands, Previous = undefined>
 export type AnyClientOptions = ClientOptions<unknown, AnyCommands, Machine>
 type AnyCommands = Record<string, (input: unknown) => unknown>
 type AnyClient = SimulatedClient<unknown, AnyCommands>
-type AnyAnswer<Value> = SimulatedAnswer<Value, unknown, AnyCommands>
+type AnyResponse<Value> = SimulatedResponse<Value, unknown, AnyCommands>
 
 /** The user's functions for one version of the machine, with what the run keeps for them. */
 interface Version extends Pick<AnyClientOptions, 'client' | 'invariant'> {
@@ -143,7 +143,7 @@ function listClients(
 
 type Invoked = Pick<Operation<SimulatedInput, unknown>, 'client' | 'input' | 'invokedAt'>
 
-type Answered = (answer: { readonly result: unknown } | { readonly rejection: Rejection }) => void
+type OnResponse = (response: { readonly result: unknown } | { readonly rejection: Rejection }) => void
 
 interface Command {
   readonly origin: Incarnation
@@ -194,7 +194,7 @@ export class ClientsWorkload implements Workload {
     this.#versions = listClients(new MachineView(group.programs.newest), options)
     this.#group = group
     this.#lastCommands = lastCommands
-    options.begin?.()
+    options.beforeRun?.()
   }
 
   makeState(machine: Machine, nodeid: number): ReplicatedState {
@@ -252,24 +252,28 @@ export class ClientsWorkload implements Workload {
           bad(
             `the machine has no command '${name}': define a reducer of that name, or let the client submit another`,
           )
-        return this.#await(view, nodeid, (answered) => this.#submit(view, replica, name, input, answered))
+        return this.#await(view, nodeid, (onResponse) => this.#submit(view, replica, name, input, onResponse))
       },
       read: (name, select) =>
-        this.#await(view, nodeid, (answered) => this.#read(view, replica, name, select, answered)),
+        this.#await(view, nodeid, (onResponse) => this.#read(view, replica, name, select, onResponse)),
     }
   }
 
   /** An answer arrives while a replica is in the middle of a step. So the client continues at its next turn. */
-  #await<Value>(view: MachineView, nodeid: number, ask: (answered: Answered) => void): AnyAnswer<Value> {
-    const listeners: Parameters<AnyAnswer<Value>['andThen']>[] = []
-    ask((answer) => {
+  #await<Value>(
+    view: MachineView,
+    nodeid: number,
+    ask: (onResponse: OnResponse) => void,
+  ): AnyResponse<Value> {
+    const listeners: Parameters<AnyResponse<Value>['andThen']>[] = []
+    ask((response) => {
       const continuations = this.#continuations.get(nodeid) ?? []
       this.#continuations.set(nodeid, continuations)
       continuations.push((replica, random) => {
         const client = this.#makeClient(view, replica, random)
         for (const [onResult, onRejection] of listeners)
-          if ('result' in answer) onResult(answer.result as Value, client)
-          else onRejection?.(answer.rejection, client)
+          if ('result' in response) onResult(response.result as Value, client)
+          else onRejection?.(response.rejection, client)
       })
     })
     return { andThen: (...functions) => void listeners.push(functions) }
@@ -330,27 +334,27 @@ export class ClientsWorkload implements Workload {
       throw new Violation('I6', `the model does not allow the history of the clients\n${violation}`)
   }
 
-  #entryApplied(nodeid: number, { index, version, body, answers, hasFiredTimers }: AppliedEntry): void {
+  #entryApplied(nodeid: number, { index, version, body, responses, hasFiredTimers }: AppliedEntry): void {
     if (body.type === 'commands')
-      for (const { number } of answers)
+      for (const { number } of responses)
         this.#generation.commands.applied(nodeid, { origin: body.origin, place: number }, index)
     // Another replica may have applied this entry before.
     if (index <= this.#last) return
     this.#last = index
     if (hasFiredTimers) this.#group.census.count('timer fired inside the machine')
     if (this.#lastCommands === undefined || body.type !== 'commands') return
-    this.#lastCommands.push(...describeCommands(index, version, body, answers))
+    this.#lastCommands.push(...describeCommands(index, version, body, responses))
     this.#lastCommands.splice(0, this.#lastCommands.length - lastCommandsMax)
   }
 
-  #submit(view: MachineView, replica: Replica, name: string, input: unknown, answered: Answered): void {
+  #submit(view: MachineView, replica: Replica, name: string, input: unknown, onResponse: OnResponse): void {
     const variants = this.#parse(view, replica, name, input)
     if (variants === undefined) return
     const invoked = this.#invoke(view, replica, { command: name, input })
     const { incarnation: origin } = replica.state.self
     const submitted = replica.submit(name, variants, (outcome) => {
-      this.#answer(replica, command, outcome)
-      if (isAnswer(outcome)) answered(outcome)
+      this.#respond(replica, command, outcome)
+      if (isStored(outcome)) onResponse(outcome)
     })
     const command: Command = { origin, submitted, operation: { ...invoked, output: unknownOutput } }
     this.#commands.push(command)
@@ -377,19 +381,19 @@ export class ClientsWorkload implements Workload {
     replica: Replica,
     name: string,
     select: (state: unknown) => unknown,
-    answered: Answered,
+    onResponse: OnResponse,
   ): void {
     const invoked = this.#invoke(view, replica, { read: name })
     replica.read(() => {
       const { index, state, versions } = replica.loop.replicated
-      if (view.readRefusal(versions.machine) !== null) {
+      if (view.readRejection(versions.machine) !== null) {
         this.#group.census.count('refused for its version')
         return
       }
       const returnedAt = this.#group.confirm(replica, 'read', index, invoked.invokedAt)
       const operation = { ...invoked, output: select(view.select(state, versions.machine)), returnedAt }
       this.#reads.push({ index, number: afterCommands, operation })
-      answered({ result: operation.output })
+      onResponse({ result: operation.output })
     })
   }
 
@@ -399,8 +403,8 @@ export class ClientsWorkload implements Workload {
     return { client: nodeid, input, invokedAt: ++this.#group.instant }
   }
 
-  #answer(replica: Replica, command: Command, outcome: Outcome): void {
-    if (!isAnswer(outcome)) {
+  #respond(replica: Replica, command: Command, outcome: Outcome): void {
+    if (!isStored(outcome)) {
       this.#group.census.count(
         outcome.type === 'other-version' ? 'refused for its version' : 'outcome unknown',
       )
@@ -426,9 +430,9 @@ export class ClientsWorkload implements Workload {
   }
 }
 
-type Answer = Extract<Outcome, { type: 'result' | 'rejected' }>
+type StoredOutcome = Extract<Outcome, { type: 'result' | 'rejected' }>
 
-const isAnswer = (outcome: Outcome): outcome is Answer =>
+const isStored = (outcome: Outcome): outcome is StoredOutcome =>
   outcome.type === 'result' || outcome.type === 'rejected'
 
 type CommandsBody = Extract<EntryBody, { type: 'commands' }>
@@ -437,14 +441,14 @@ function describeCommands(
   index: Index,
   version: number,
   body: CommandsBody,
-  answers: readonly Answer[],
+  responses: readonly StoredOutcome[],
 ): string[] {
   const inWords = (value: unknown): string => show(value, 200)
   return [...commandsOf(body, version)].flatMap(({ name, input }, place) => {
-    const answer = answers.find(({ number }) => number === body.first + place)
-    if (answer === undefined) return []
+    const response = responses.find(({ number }) => number === body.first + place)
+    if (response === undefined) return []
     const outcome =
-      answer.type === 'result' ? `→ ${inWords(answer.result)}` : `rejected: ${answer.rejection.code}`
+      response.type === 'result' ? `→ ${inWords(response.result)}` : `rejected: ${response.rejection.code}`
     return [`${index}: ${name}(${input === undefined ? '' : inWords(input)}) ${outcome}`]
   })
 }
@@ -455,7 +459,7 @@ export interface AppliedEntry {
   readonly version: number
   readonly body: EntryBody
   /** Answers to the commands of this entry, except repeated ones that an earlier entry has already applied. */
-  readonly answers: readonly Answer[]
+  readonly responses: readonly StoredOutcome[]
   readonly hasFiredTimers: boolean
 }
 
@@ -473,14 +477,14 @@ export class ObservedState extends ReplicatedState {
     const origin = body.type === 'commands' ? body.origin : own
     const last = this.storedOutcomes(origin).at(-1)?.number ?? 0
     const applied = super.apply(index, body, own)
-    const answers = this.storedOutcomes(origin)
-      .filter(isAnswer)
+    const responses = this.storedOutcomes(origin)
+      .filter(isStored)
       .filter(({ number }) => number > last)
     this.#applied({
       index,
       version: this.versions.machine,
       body,
-      answers,
+      responses,
       hasFiredTimers: dueMs !== null && dueMs <= this.timeMs,
     })
     return applied

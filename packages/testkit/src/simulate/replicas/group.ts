@@ -38,7 +38,7 @@ export class Group {
   /** True once an operator has forced a round. From then on, replicas may have archived their state. */
   hasForced = false
   /** True once the configuration of all strangers was corrected. */
-  areStrangersMended = false
+  areStrangersRepaired = false
   /** Logical clock that grows with the requests and answers of clients. */
   instant = 0
   /** Set before the first step. */

@@ -9,7 +9,7 @@ import type { Generation } from './invariants/generations.ts'
 import { removeObstacle, restartOutdated } from './operators.ts'
 import type { Replica } from './replica.ts'
 import { replicaCount } from './setting.ts'
-import { isStranger, mendStrangers } from './strangers.ts'
+import { isStranger, repairStrangers } from './strangers.ts'
 import { Violation } from './violation.ts'
 
 /** Maximum number of steps in the calm phase. Most runs take up to 5,200. An upgrade of seven voters took 30,000. */
@@ -97,7 +97,7 @@ export class Progress {
     }
     if (obstacle.reason !== 'bootstrap' && obstacle.reason !== 'groups') return false
     // The cause may be a stranger: a node with a wrong configuration. So all strangers are corrected first.
-    if (mendStrangers(this.#group)) return false
+    if (repairStrangers(this.#group)) return false
     // If entries were committed and no round was forced, such an obstacle is a defect. The simulated operator then does
     // not remove it, so that the run fails (I7).
     if (!hasForced && invariants.generations.hasCommits) return false

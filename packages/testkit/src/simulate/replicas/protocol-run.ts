@@ -13,8 +13,8 @@ import {
 import { type Plan, type Shrunk, shrink } from '../run.ts'
 import type { Random } from '../world/random.ts'
 import type { Group, Workload } from './group.ts'
-import type { CommandName } from './invariants/answers.ts'
 import type { Generation } from './invariants/generations.ts'
+import type { CommandName } from './invariants/responses.ts'
 import { type Played, play, type SeedOptions } from './play.ts'
 import type { Outcome, Replica } from './replica.ts'
 import { drawSetting, type SettingChoice } from './setting.ts'
@@ -105,10 +105,12 @@ export class TestWorkload implements Workload {
     this.#places.set(origin, place)
     const name = { origin, place }
     const invokedAt = this.#group.instant
-    replica.submit(command, [{ input: name }], (outcome) => this.#answered(replica, name, invokedAt, outcome))
+    replica.submit(command, [{ input: name }], (outcome) =>
+      this.#onResponse(replica, name, invokedAt, outcome),
+    )
   }
 
-  #answered(replica: Replica, name: CommandName, invokedAt: number, outcome: Outcome): void {
+  #onResponse(replica: Replica, name: CommandName, invokedAt: number, outcome: Outcome): void {
     if (outcome.type === 'unknown') {
       this.#group.census.count('outcome unknown')
       return
@@ -119,7 +121,7 @@ export class TestWorkload implements Workload {
         `command ${name.origin}.${name.place} must have a result, but its outcome is '${outcome.type}'`,
       )
     const { index } = outcome.result as Ordered
-    this.#generationOf(replica)?.commands.answered(name, index)
+    this.#generationOf(replica)?.commands.onResponse(name, index)
     this.#group.confirm(replica, 'write', index, invokedAt)
   }
 

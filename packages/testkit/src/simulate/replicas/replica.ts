@@ -96,17 +96,17 @@ export class Replica implements Subject, LoopListener {
     return this.#commands.size + this.#reads.size
   }
 
-  submit(name: string, variants: readonly InputVariant[], answer: (outcome: Outcome) => void): Submitted {
+  submit(name: string, variants: readonly InputVariant[], respond: (outcome: Outcome) => void): Submitted {
     const request = ++this.#lastRequest
-    const command: Command = { answer, number: undefined }
+    const command: Command = { respond, number: undefined }
     this.#commands.set(request, command)
     this.loop.input({ type: 'submit', request, command: encodeVariants(name, variants) })
     return command
   }
 
-  read(answer: () => void): void {
+  read(respond: () => void): void {
     const read = ++this.#lastRequest
-    this.#reads.set(read, answer)
+    this.#reads.set(read, respond)
     this.loop.input({ type: 'read', read })
   }
 
@@ -128,18 +128,18 @@ export class Replica implements Subject, LoopListener {
   }
 
   outcomes(outcomes: readonly CommandOutcome[]): void {
-    for (const outcome of outcomes) this.#answer(outcome.number, outcome)
+    for (const outcome of outcomes) this.#respond(outcome.number, outcome)
   }
 
   expired(numbers: readonly number[]): void {
-    for (const number of numbers) this.#answer(number, { type: 'unknown' })
+    for (const number of numbers) this.#respond(number, { type: 'unknown' })
   }
 
   readable(reads: readonly number[]): void {
     for (const read of reads) {
-      const answer = this.#reads.get(read)
+      const respond = this.#reads.get(read)
       this.#reads.delete(read)
-      answer?.()
+      respond?.()
     }
   }
 
@@ -186,11 +186,11 @@ export class Replica implements Subject, LoopListener {
   }
 
   /** Answers can be repeated. Only the first one counts. */
-  #answer(number: number, outcome: Outcome): void {
+  #respond(number: number, outcome: Outcome): void {
     for (const [request, command] of this.#commands) {
       if (command.number !== number) continue
       this.#commands.delete(request)
-      command.answer(outcome)
+      command.respond(outcome)
     }
   }
 
@@ -259,7 +259,7 @@ export interface Submitted {
 }
 
 interface Command extends Submitted {
-  readonly answer: (outcome: Outcome) => void
+  readonly respond: (outcome: Outcome) => void
   number: number | undefined
 }
 

@@ -38,7 +38,7 @@ export const isStranger = ({ setting }: Group, nodeid: number): boolean => nodei
  */
 export function startStranger(group: Group, place: Place): Subject {
   const { nodeid, pid, clock } = place
-  const mistake = group.areStrangersMended ? null : place.random.pick(mistakes)
+  const mistake = group.areStrangersRepaired ? null : place.random.pick(mistakes)
   group.census.count(`stranger started, configuration mistake: ${mistake ?? 'none'}`)
   /** The group that the process can join, if any. */
   const joins = mistake === 'own-group' ? undefined : group
@@ -96,10 +96,10 @@ export function startStranger(group: Group, place: Place): Subject {
 }
 
 /** Corrects the configuration of all strangers, which restart as learners. Returns false if none needs it. */
-export function mendStrangers(group: Group): boolean {
-  const { setting, areStrangersMended, world } = group
-  if (areStrangersMended || setting.strangers === 0) return false
-  group.areStrangersMended = true
+export function repairStrangers(group: Group): boolean {
+  const { setting, areStrangersRepaired, world } = group
+  if (areStrangersRepaired || setting.strangers === 0) return false
+  group.areStrangersRepaired = true
   for (let nodeid = replicaCount(setting) + 1; nodeid <= nodeCount(setting); nodeid++)
     world.cause('crash', nodeid)
   return true

@@ -157,14 +157,14 @@ export class Channel implements Client {
 
   /** Sends a message. Until the process notices that its daemon died, messages are accepted and lost. */
   send(bytes: Uint8Array): boolean {
-    if (!this.isUp) return this.#refuse()
+    if (!this.isUp) return this.#reject()
     if (this.isOrphaned) return true
-    if (this.#daemon.outgoing.length >= this.#environment.traits.queueMessagesMax) return this.#refuse()
+    if (this.#daemon.outgoing.length >= this.#environment.traits.queueMessagesMax) return this.#reject()
     this.#daemon.outgoing.push(this.#packet(bytes))
     return true
   }
 
-  #refuse(): false {
+  #reject(): false {
     this.#drainOwed = true
     this.#environment.count('send refused')
     return false

@@ -61,7 +61,7 @@ test('after a failed write, all later ones fail, even if there is room again', (
   callBack(disk.complete(1))
   disk.full = true
   callBack(disk.complete(1))
-  disk.mend()
+  disk.repair()
   callBack(disk.complete(1))
   assert.equal(outcomes, ['1', '2 failed', '3 failed'])
   assert.ok((disk.open()?.record.commit ?? 0) < 3)
@@ -71,7 +71,7 @@ test('a lost disk is empty, and the next process can write again after a failed 
   const { disk, outcomes } = diskWith(1)
   disk.full = true
   callBack(disk.complete(1))
-  disk.mend()
+  disk.repair()
   disk.open()
   disk.write({ record: { commit: 9 } as StorageRecord }, () => outcomes.push('9'))
   callBack(disk.complete(1))

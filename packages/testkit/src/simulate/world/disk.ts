@@ -93,7 +93,7 @@ export class Disk {
   }
 
   /** Makes the disk fast again, and gives it room. The writes of a process that has seen an error still fail. */
-  mend(): void {
+  repair(): void {
     this.full = false
     this.slowUntilUs = 0
   }

@@ -277,7 +277,7 @@ export class FaultInjector {
     this.#causes[kind](node)
   }
 
-  mendAll(): void {
+  repairAll(): void {
     this.#network.heal()
     this.#environment.direct.slowUntilUs.fill(0)
     for (const node of this.#nodes) {
@@ -286,7 +286,7 @@ export class FaultInjector {
       node.slowToSendUntilUs = 0
       node.slowToReceiveUntilUs = 0
       clock.drift(1)
-      disk?.mend()
+      disk?.repair()
     }
   }
 

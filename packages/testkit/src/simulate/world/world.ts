@@ -175,7 +175,7 @@ export class World {
   calm(): void {
     this.environment.calm = true
     this.environment.note(() => 'calm')
-    this.#faults.mendAll()
+    this.#faults.repairAll()
   }
 
   /** Lets faults occur from the next step on. `calm` ends them. */

@@ -72,7 +72,7 @@ export const scheduleOperations = {
     run: (_, call) =>
       call.read(async ({ jobs }) => {
         const totals = { jobs: 0, running: 0, failed: 0, overdue: 0, paused: 0 }
-        for await (const [, job] of call.node.givingWay(call.scope('jobs').list(jobs))) {
+        for await (const [, job] of call.node.yielding(call.scope('jobs').list(jobs))) {
           totals.jobs += 1
           for (const state of jobState.options) if (isIn(state, job, call.node)) totals[state] += 1
         }

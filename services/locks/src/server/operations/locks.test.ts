@@ -8,8 +8,8 @@ import { showLock } from '../state-info.ts'
 const test = nodesSuite('locks')
 
 test('a lock is shown with its holders and waiters, and an unused lock has neither', async ({ nodes }) => {
-  const program = 'backup.sh on web1'
-  const a = (await nodes.submit('openSession', { program, ttlMs: 300_000 })).body.session
+  const application = 'backup.sh on web1'
+  const a = (await nodes.submit('openSession', { application, ttlMs: 300_000 })).body.session
   const b = await nodes.openSession()
   const { body: granted } = await nodes.acquire(a, 'x', { value: 'hello', owner: 'o' })
   await nodes.acquire(b, 'x', { wants: [{ mode: 'shared', lock: 'x' }] })
@@ -29,7 +29,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
     holders: [
       {
         session: a,
-        program,
+        application,
         id: 'x',
         owner: 'o',
         mode: 'exclusive',
@@ -42,7 +42,7 @@ test('a lock is shown with its holders and waiters, and an unused lock has neith
     waiters: [
       {
         session: b,
-        program: null,
+        application: null,
         id: 'x',
         owner: '',
         mode: 'shared',
@@ -190,7 +190,7 @@ test('a client that disconnects early leaves no long poll open', async ({ nodes 
   // The node cannot read until it receives messages again.
   nodes.network.withhold(3)
   const asked = once(app.server, 'request')
-  const answer = fetch(`${nodes.urls[2]}/queries/locks/get?holdMs=50000`, {
+  const result = fetch(`${nodes.urls[2]}/queries/locks/get?holdMs=50000`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ lock: 'left', seen }),
@@ -199,7 +199,7 @@ test('a client that disconnects early leaves no long poll open', async ({ nodes 
   const [, response] = await asked
   await nodes.untilPolling({ node: 3 })
   controller.abort()
-  await Promise.all([answer.catch(() => undefined), once(response, 'close')])
+  await Promise.all([result.catch(() => undefined), once(response, 'close')])
   nodes.network.release(3)
   await nodes.untilPolling({ polls: 0, node: 3 })
 })

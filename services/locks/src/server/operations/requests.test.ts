@@ -90,25 +90,29 @@ test('a holder can wait for the loss of its lock', async ({ nodes }) => {
     ['given-back', () => nodes.release(session, 'given-back', { node: 3 })],
   ] as const) {
     await nodes.acquire(session, lock)
-    const answer = untilLost(lock)
+    const response = untilLost(lock)
     await nodes.untilPolling({ node: 2 })
     await end()
-    equal((await answer).body, { status: 'none' })
+    equal((await response).body, { status: 'none' })
   }
   await nodes.acquire(session, 'ended')
-  const answer = untilLost('ended')
+  const response = untilLost('ended')
   await nodes.untilPolling({ node: 2 })
   await nodes.submit('endSession', { session })
-  is((await answer).status, 410)
+  is((await response).status, 410)
   is(nodes.polling(2), 0)
 })
 
 test('an expired session loses its locks to the waiting requests', async ({ nodes }) => {
   const [short, long] = [await nodes.openSession({ ttlMs: 2_000 }), await nodes.openSession()]
   await nodes.acquire(short, 'expiring')
-  const answer = nodes.query('request', { session: short, id: 'expiring', until: 'lost' }, { holdMs: 50_000 })
+  const response = nodes.query(
+    'request',
+    { session: short, id: 'expiring', until: 'lost' },
+    { holdMs: 50_000 },
+  )
   is((await nodes.acquire(long, 'expiring', {}, { holdMs: 50_000, node: 2 })).body.status, 'granted')
-  is((await answer).status, 410)
+  is((await response).status, 410)
   is(nodes.polling(), 0)
 })
 
@@ -128,7 +132,7 @@ test('a request that can never be granted is refused with the reason', async ({ 
   )
   is((await nodes.acquire(b, 'x', { detectDeadlock: false })).body.status, 'waiting')
   await nodes.acquire(a, 's', { wants: [{ mode: 'shared', lock: 's' }] })
-  is((await nodes.acquire(a, 's', { id: 'up' })).body.error.code, 'upgrade-refused')
+  is((await nodes.acquire(a, 's', { id: 'up' })).body.error.code, 'upgrade-rejected')
   const other = await nodes.acquire(a, 'p', { wants: [{ mode: 'permits', lock: 's', count: 1, of: 2 }] })
   equal([other.status, other.body.error.code, other.body.error.data.lock], [409, 'permits-differ', 's'])
 })
@@ -156,9 +160,9 @@ test('an invalid request, or one without a session, is refused', async ({ nodes 
     [{ wants: [exclusive('x'.repeat(513))] }, /lock/],
     [{ value: 'x'.repeat(5000) }, /value/],
   ] as const) {
-    const answer = await nodes.acquire(session, 'x', body)
-    equal([answer.status, answer.body.error.code], [400, 'bad-request'])
-    match(answer.body.error.message, message)
+    const response = await nodes.acquire(session, 'x', body)
+    equal([response.status, response.body.error.code], [400, 'bad-request'])
+    match(response.body.error.message, message)
   }
   is((await nodes.acquire(session, 'x', {}, { holdMs: 60_001 })).status, 400)
 })
@@ -198,7 +202,7 @@ test('a client that disconnects does not end its request', async ({ nodes }) => 
   const [a, b] = [await nodes.openSession(), await nodes.openSession()]
   await nodes.acquire(a, 'left')
   const controller = new AbortController()
-  const answer = fetch(`${nodes.urls[0]}/commands/locks/acquire?holdMs=50000`, {
+  const response = fetch(`${nodes.urls[0]}/commands/locks/acquire?holdMs=50000`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ session: b, id: 'left', wants: [exclusive('left')] }),
@@ -206,7 +210,7 @@ test('a client that disconnects does not end its request', async ({ nodes }) => 
   })
   await nodes.untilPolling()
   controller.abort()
-  is(await answer.catch(() => 'disconnected'), 'disconnected')
+  is(await response.catch(() => 'disconnected'), 'disconnected')
   await nodes.untilPolling({ polls: 0 })
   is(nodes.polling(), 0)
   await nodes.release(a, 'left', { node: 2 })

@@ -3,7 +3,7 @@
 import { type Call, strict } from '@quorate/server'
 import { z } from 'zod'
 import type { RequestName } from '../../machine/acquire.ts'
-import { refuseDeadlock } from '../../machine/deadlock.ts'
+import { rejectDeadlock } from '../../machine/deadlock.ts'
 import type { locks } from '../../machine/machine.ts'
 import { lockName } from '../../machine/names.ts'
 import { idLengthMax } from '../../machine/rejections.ts'
@@ -72,7 +72,7 @@ export const requestOperations = {
       const asked = await call.submit.acquire(input)
       if (asked.status === 'deadlock') {
         const [{ steps, length }, scope] = [asked.cycle, call.scope('locks')]
-        refuseDeadlock({ steps: steps.filter(({ lock }) => scope.has(lock)), length })
+        rejectDeadlock({ steps: steps.filter(({ lock }) => scope.has(lock)), length })
       }
       return asked.status === 'none' ? asked : waitWhile('waiting', input, call)
     },

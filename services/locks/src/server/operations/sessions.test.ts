@@ -68,7 +68,7 @@ test('a session shows the locks that it holds and waits for', async ({ nodes }) 
   equal(rest, {
     session: a,
     client: 'anybody',
-    program: null,
+    application: null,
     ttlMs: 60_000,
     lockDelayMs: 0,
     requests: 1,
@@ -103,10 +103,10 @@ test('an invalid session is refused with the reason', async ({ nodes: { submit }
     [{ id: 'a\0b' }, /NUL/],
     [{ id: 'x'.repeat(61) }, /id/],
   ] as const) {
-    const { status, body: answer } = await submit('openSession', body)
+    const { status, body: response } = await submit('openSession', body)
     is(status, 400)
-    is(answer.error.code, 'bad-request')
-    match(answer.error.message, message)
+    is(response.error.code, 'bad-request')
+    match(response.error.message, message)
   }
 })
 

@@ -6,9 +6,9 @@ import { pageFields, pageOf, strict } from '@quorate/server'
 import { z } from 'zod'
 import type { LockEvent } from '../../machine/events.ts'
 import { name } from '../../machine/names.ts'
-import { programLengthMax } from '../../machine/sessions.ts'
+import { applicationLengthMax } from '../../machine/sessions.ts'
 import { checkOwner, checkReader, define, sessionName, topic } from '../define.ts'
-import { milliseconds, prefix, program, session, tokens, value, want } from '../schemas.ts'
+import { application, milliseconds, prefix, session, tokens, value, want } from '../schemas.ts'
 import { showSession } from '../state-info.ts'
 
 const lease = z.object({
@@ -20,7 +20,7 @@ const sessionInfo = z
   .object({
     session: z.string(),
     client: z.string(),
-    program,
+    application,
     ...lease.shape,
     lockDelayMs: z.number(),
     requests: z.number().describe('Number of locks that are held or waited for'),
@@ -46,7 +46,7 @@ export const sessionOperations = {
     names: 'scoped',
     input: strict({
       id: name(60).optional().describe('Default: a random id'),
-      program: name(programLengthMax)
+      application: name(applicationLengthMax)
         .optional()
         .describe('Names the holder to people, such as `backup.sh on web1`'),
       ttlMs: milliseconds
@@ -67,9 +67,12 @@ export const sessionOperations = {
         .optional()
         .describe('Present if `ttlMs` is too short to survive the failure of a host'),
     }),
-    async run({ id, program = null, ttlMs = null, lockDelayMs }, { identity, idempotencyKey, node, submit }) {
+    async run(
+      { id, application = null, ttlMs = null, lockDelayMs },
+      { identity, idempotencyKey, node, submit },
+    ) {
       const session = sessionName(identity, id ?? makeId(idempotencyKey))
-      const input = { id: session, client: identity.name, program, ttlMs, lockDelayMs, isExact: true }
+      const input = { id: session, client: identity.name, application, ttlMs, lockDelayMs, isExact: true }
       const opened = await submit.openSession(input)
       const { failureDetectionMs, leaseMs: defaultTtlMs } = node.replica.status
       const outage = { failureDetectionMs, defaultTtlMs }

@@ -5,9 +5,9 @@
 import { type Index, type Log, noBallot, type State } from '@quorate/core/simulation'
 import type { Census } from '../census.ts'
 import { Violation } from '../violation.ts'
-import { AppliedCommands, RealTime } from './answers.ts'
 import { CommittedEntries, EpochLogs, StateDigests } from './log.ts'
 import { keyOf } from './promises.ts'
+import { AppliedCommands, RealTime } from './responses.ts'
 import { VoterSets } from './voters.ts'
 
 /** Finds the generation that a replica is in. */

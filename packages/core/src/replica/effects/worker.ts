@@ -16,7 +16,7 @@ import {
   isReserved,
   type Offer,
   type OfferedEffect,
-  type Performer,
+  type RegisteredWorker,
   type Settlement,
 } from '../../machine/effects/effects.ts'
 import type { Incarnation } from '../../model/identity.ts'
@@ -33,7 +33,7 @@ interface Assignment {
   readonly over: Promise<void>
 }
 
-interface EffectPerformerOptions {
+interface EffectWorkerOptions {
   readonly clock: Clock
   effects(): Effects
   self(): Incarnation
@@ -60,21 +60,21 @@ const pauseMs = 1000
 /** A replica that is stopping waits this long for a quorum. The others may be restarting, or may have stopped too. */
 const cutOffMsMax = 10_000
 
-export class EffectPerformer {
-  readonly #options: EffectPerformerOptions
+export class EffectWorker {
+  readonly #options: EffectWorkerOptions
   readonly #work = new Map<string, Registration>()
   #labels: ReadonlySet<string> = new Set()
   readonly #assignments = new Map<number, Assignment>()
   /** The offer that was submitted last, until it is answered. */
   #offered: Offer | null = null
-  #offerAnswered: Promise<void> = Promise.resolve()
+  #offerSettled: Promise<void> = Promise.resolve()
   /** Functions that let `#remove` stop waiting for the group. They are called if this replica is cut off or ends. */
   readonly #waits = new Set<() => void>()
   #cancelTimer: CancelTimer = () => {}
   #seen: { readonly effects: Effects; readonly changeCount: number } | null = null
   #ended = false
 
-  constructor(options: EffectPerformerOptions) {
+  constructor(options: EffectWorkerOptions) {
     this.#options = options
   }
 
@@ -165,7 +165,7 @@ export class EffectPerformer {
     })
     if (this.#options.isPrimary()) {
       // Once the group has answered the new offer, it assigns no more of these effects to this process.
-      const givenBack = this.#offerAnswered.then(() => Promise.all(assigned().map(({ over }) => over)))
+      const givenBack = this.#offerSettled.then(() => Promise.all(assigned().map(({ over }) => over)))
       await Promise.race([limit, this.#orCutOff(givenBack)])
     }
     await Promise.race([limit, Promise.all(assigned().map(({ attempt }) => attempt?.outcome))])
@@ -188,14 +188,14 @@ export class EffectPerformer {
     if (this.#ended) return
     const effects = this.#options.effects()
     this.#seen = { effects, changeCount: effects.journal.changeCount }
-    const performer = effects.performer(this.#options.self())
-    const assigned = (performer?.keys ?? []).map((key) => effects.get(key) as Effect)
+    const worker = effects.worker(this.#options.self())
+    const assigned = (worker?.keys ?? []).map((key) => effects.get(key) as Effect)
     if (this.#workLeftMs() <= 0) this.#abortAll(leaseEnded())
     else for (const effect of assigned) if (!this.#assignments.has(effect.token)) this.#begin(effect)
     // An effect may be stopped before its attempt begins. This call then aborts the attempt before the handler runs.
     this.#abortObsolete(assigned)
-    this.#offer(performer)
-    this.#setTimer(performer)
+    this.#offer(worker)
+    this.#setTimer(worker)
   }
 
   #abortObsolete(assigned: readonly Effect[]): void {
@@ -272,47 +272,47 @@ export class EffectPerformer {
 
   #isAssigned({ key, token }: Effect): boolean {
     const effect = this.#options.effects().get(key)
-    return effect?.token === token && effect.performer === this.#options.self()
+    return effect?.token === token && effect.worker === this.#options.self()
   }
 
   /** Sends a new offer if the last one is outdated, or if the lease must be renewed. */
-  #offer(performer: Performer | undefined): void {
+  #offer(worker: RegisteredWorker | undefined): void {
     const effects = Object.fromEntries([...this.#work].map(([name, work]) => [name, offeredEffect(work)]))
     const labels = this.#labels
     const { leaseMs } = this.#options.effects().nodes
-    const known = this.#offered ?? performer ?? { leaseMs, effects: {}, labels }
+    const known = this.#offered ?? worker ?? { leaseMs, effects: {}, labels }
     const isKnown = isDeepStrictEqual(
       [known.leaseMs, known.effects, known.labels],
       [leaseMs, effects, labels],
     )
-    const mustRenew = this.#offered === null && this.#untilRenewalMs(performer) <= 0
+    const mustRenew = this.#offered === null && this.#untilRenewalMs(worker) <= 0
     if (isKnown && !mustRenew) return
     const offer = { leaseMs, effects, labels }
     this.#offered = offer
-    const answered = (): void => {
+    const onResponse = (): void => {
       if (this.#offered !== offer) return
       this.#offered = null
       this.#reconcile()
     }
-    this.#offerAnswered = this.#options
+    this.#offerSettled = this.#options
       .submit('$offer', offer)
-      .then(answered, () => this.#pause().then(answered))
+      .then(onResponse, () => this.#pause().then(onResponse))
   }
 
   /** Sets a timer that calls `#reconcile` when the lease must be renewed. */
-  #setTimer(performer: Performer | undefined): void {
+  #setTimer(worker: RegisteredWorker | undefined): void {
     this.#cancelTimer()
     this.#cancelTimer = () => {}
-    const waitMs = this.#offered === null ? this.#untilRenewalMs(performer) : Number.POSITIVE_INFINITY
+    const waitMs = this.#offered === null ? this.#untilRenewalMs(worker) : Number.POSITIVE_INFINITY
     if (waitMs === Number.POSITIVE_INFINITY) return
     // The time may have passed since `#reconcile` compared it. The timer then fires at once.
     this.#cancelTimer = this.#options.clock.setTimer(Math.max(0, waitMs), () => this.#reconcile())
   }
 
   /** Returns the time until the lease must be renewed. The renewal is due after a third of the time for work. */
-  #untilRenewalMs(performer: Performer | undefined): number {
-    if (performer === undefined || performer.keys.length === 0) return Number.POSITIVE_INFINITY
-    const workMs = lifetimeMs(performer) - clockMarginMs(performer) - endingMs
+  #untilRenewalMs(worker: RegisteredWorker | undefined): number {
+    if (worker === undefined || worker.keys.length === 0) return Number.POSITIVE_INFINITY
+    const workMs = leaseTtlMs(worker) - clockMarginMs(worker) - endingMs
     return this.#workLeftMs() - (2 / 3) * workMs
   }
 
@@ -323,9 +323,9 @@ export class EffectPerformer {
 
   /** Returns the time until all work of this process must have ended. */
   #leaseLeftMs(): number {
-    const performer = this.#options.effects().performer(this.#options.self())
-    if (performer === undefined || performer.keys.length === 0) return 0
-    return performer.leaseEndMs - clockMarginMs(performer) - this.#options.clusterTimeMs()
+    const worker = this.#options.effects().worker(this.#options.self())
+    if (worker === undefined || worker.keys.length === 0) return 0
+    return worker.leaseEndMs - clockMarginMs(worker) - this.#options.clusterTimeMs()
   }
 
   #abortAll(reason: QuorateError): void {
@@ -344,9 +344,9 @@ export class EffectPerformer {
  * A process that is cut off can only estimate cluster time. Returns by how much the estimate can be too low. Another
  * member's clock can leap (R11.9), and clocks differ in speed by up to 8 % (R11.7).
  */
-const clockMarginMs = (performer: Performer): number => leapMsMax + lifetimeMs(performer) / 10
+const clockMarginMs = (worker: RegisteredWorker): number => leapMsMax + leaseTtlMs(worker) / 10
 
-const lifetimeMs = ({ leaseStartMs, leaseEndMs }: Performer): number => leaseEndMs - leaseStartMs
+const leaseTtlMs = ({ leaseStartMs, leaseEndMs }: RegisteredWorker): number => leaseEndMs - leaseStartMs
 
 /** Returns the time until the next attempt; `null` if none follows. */
 function retryAfterMs({ attempt }: Effect, { status }: EffectOutcome, rules?: EffectRules): number | null {

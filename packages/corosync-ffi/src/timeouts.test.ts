@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'uvu'
 import { is } from 'uvu/assert'
-import { within } from './time-limits.ts'
+import { within } from './timeouts.ts'
 
 test('`within` returns the replacement if the work takes too long', async () => {
   is(await within(1, new Promise(() => {}), () => 'late'), 'late')
@@ -12,9 +12,9 @@ test('`within` returns a result that arrived in time, even if it is read after t
   // first. `within` must still return the result of `work`.
   await turn()
   const work = turn('in time')
-  const answer = within(1, work, () => 'late')
+  const response = within(1, work, () => 'late')
   for (const endMs = performance.now() + 20; performance.now() < endMs; );
-  is(await answer, 'in time')
+  is(await response, 'in time')
 })
 
 test.run()

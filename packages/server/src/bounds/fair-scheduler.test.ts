@@ -2,7 +2,7 @@ import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import { nobody, type Stage, Turns, turnMs } from './turns.ts'
+import { FairScheduler, nobody, type Stage, turnMs } from './fair-scheduler.ts'
 
 let nowMs = 0
 test.before.each(() => void mock.method(performance, 'now', () => nowMs))
@@ -10,10 +10,10 @@ test.after.each(() => mock.restoreAll())
 
 /** Runs tasks that each take `costMs`. Returns their names, grouped by the turns of the event loop. */
 async function play(costMs: number, tasks: readonly (readonly [string, Stage?])[]): Promise<string[]> {
-  const turns = new Turns()
+  const scheduler = new FairScheduler()
   const done: string[] = []
   for (const [name, stage = 'begin'] of tasks)
-    turns.run(name.charAt(0), stage, () => {
+    scheduler.run(name.charAt(0), stage, () => {
       done.push(name)
       nowMs += costMs
     })
@@ -48,16 +48,16 @@ test('the work that has paused last resumes first, so that few answers are half-
 })
 
 test('waiting work gives way to new connections, but only for the time of a turn', async () => {
-  const turns = new Turns()
-  turns.hasTime()
+  const scheduler = new FairScheduler()
+  scheduler.hasTime()
   nowMs += turnMs
   let isDone = false
-  turns.run('ann', 'begin', () => {
+  scheduler.run('ann', 'begin', () => {
     isDone = true
   })
   let accepted = 0
   for (; !isDone && accepted < 100; accepted++) {
-    turns.noteConnection()
+    scheduler.noteConnection()
     nowMs += turnMs / 5
     await turn()
   }
@@ -65,15 +65,15 @@ test('waiting work gives way to new connections, but only for the time of a turn
 })
 
 test('a task that has waited knows its client, and its error reaches the caller', async () => {
-  const turns = new Turns()
-  turns.hasTime()
+  const scheduler = new FairScheduler()
+  scheduler.hasTime()
   nowMs += turnMs
   const fail = (): never => {
-    throw new Error(`failed for ${turns.client}`)
+    throw new Error(`failed for ${scheduler.client}`)
   }
-  const failed = turns.call('ann', 'handle', fail) as Promise<never>
+  const failed = scheduler.call('ann', 'handle', fail) as Promise<never>
   is(await failed.catch((error: Error) => error.message), 'failed for ann')
-  is(turns.client, nobody)
+  is(scheduler.client, nobody)
 })
 
 test.run()

@@ -1,4 +1,4 @@
-// The methods of etcd's interfaces as targets of the siege, through gRPC and through the gateway.
+// The methods of etcd's interfaces as targets of the overload test, through gRPC and through the gateway.
 
 import { readEtcdProtocol } from '@quorate/store'
 import protobuf, { type Type } from 'protobufjs'

@@ -36,8 +36,8 @@ async function repeat(count: number, act: (place: number) => Promise<unknown>): 
 }
 
 async function send(method: 'PUT' | 'POST', url: string, payload: object | string = {}): Promise<void> {
-  const answer = await node.app.inject({ method, url, payload, headers: { authorization: 'Bearer ann' } })
-  if (answer.statusCode >= 300) throw new Error(`${method} ${url}: ${answer.payload}`)
+  const response = await node.app.inject({ method, url, payload, headers: { authorization: 'Bearer ann' } })
+  if (response.statusCode >= 300) throw new Error(`${method} ${url}: ${response.payload}`)
 }
 
 const text = 'x'.repeat(1_000)
@@ -89,7 +89,7 @@ process.on('message', async () => {
 })
 process.on('disconnect', () => process.exit())
 // Over loopback, the kernel would take megabytes of each unread answer. At this socket it takes little, as in a network.
-const path = `\0quorate-siege-${randomUUID()}`
+const path = `\0quorate-overload-${randomUUID()}`
 for (const event of ['connection', 'http2']) {
   const server = createServer((socket) =>
     node.app.server.emit(

@@ -3,7 +3,7 @@
 // connection for each request.
 
 import type { Bench, Efforts } from '../scripts/bench/bench.ts'
-import { fronts, Siege } from '../test/support/siege/siege.ts'
+import { fronts, OverloadTest } from '../test/support/overload/overload.ts'
 import { median, row } from './support/figures.ts'
 
 /** The titles of the targets to attack. */
@@ -20,10 +20,10 @@ export const bench: Bench = {
     let growthMb = 0
     for (const front of fronts) {
       progress('Starting a node with a large state ...')
-      await using siege = await Siege.open()
-      for await (const { title, name, attack } of siege.listRounds(front)) {
+      await using overload = await OverloadTest.open()
+      for await (const { title, name, attack } of overload.listRounds(front)) {
         if (!efforts[effort].test(title)) continue
-        const outcome = await siege.run(attack)
+        const outcome = await overload.run(attack)
         waits.set(name, [...(waits.get(name) ?? []), outcome.waitMs])
         growthMb = Math.max(growthMb, outcome.growthMb)
         progress(`${title}, ${name}: ${outcome.waitMs.toFixed(0)} ms`)

@@ -1,10 +1,10 @@
 // Attacks every route in the OpenAPI document, and every method of etcd: without a token, many at once, without reading,
 // and slowly. It also floods the node with frames of HTTP/2. A well-behaved client must get its answers meanwhile.
-// `npm run bench -- siege` shows how long it waits.
+// `npm run bench -- overload` shows how long it waits.
 
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { fronts, Siege } from '../../../../test/support/siege/siege.ts'
+import { fronts, OverloadTest } from '../../../../test/support/overload/overload.ts'
 import { until } from '../program.test-support.ts'
 
 /** Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage. */
@@ -15,12 +15,12 @@ const test = suite('sweep of attacks')
 
 for (const front of fronts)
   test(`${front}: a node grows by less than ${growthMbMax[front]} MB, and keeps nothing once the attackers have gone`, async () => {
-    await using siege = await Siege.open()
+    await using overload = await OverloadTest.open()
     const refused: string[] = []
     let rounds = 0
-    for await (const { title, name, attack } of siege.listRounds(front)) {
+    for await (const { title, name, attack } of overload.listRounds(front)) {
       rounds += 1
-      const { growthMb, statuses } = await siege.run(attack).catch((error: Error) => {
+      const { growthMb, statuses } = await overload.run(attack).catch((error: Error) => {
         throw new Error(`${title}, ${name}: ${error.message}`, { cause: error })
       })
       ok(growthMb < growthMbMax[front], `${title}, ${name}: the node has grown by ${Math.round(growthMb)} MB`)
@@ -32,7 +32,7 @@ for (const front of fronts)
     const expected = front === 'routes' ? ['GET /tls/ca'] : []
     equal(refused, expected, 'These reads have not reached the state. Add values for them to `adjustments`')
     await until(async () => {
-      const metrics = await siege.ask('GET', '/metrics')
+      const metrics = await overload.ask('GET', '/metrics')
       return ['backlog_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
     })
   })

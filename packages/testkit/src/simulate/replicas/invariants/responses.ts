@@ -14,12 +14,12 @@ export class AppliedCommands {
   readonly #commands = new Map<string, { readonly name: CommandName; readonly index: Index }>()
   readonly #lastPlace = new Map<Incarnation, number>()
   /** For each answered command: the index at which it was applied, according to the answer. */
-  readonly #answers = new Map<string, Index>()
+  readonly #responses = new Map<string, Index>()
 
   constructor(parent?: AppliedCommands, index: Index = 0) {
     if (parent === undefined) return
     for (const each of parent.#commands.values()) if (each.index <= index) this.#record(each.name, each.index)
-    for (const [key, at] of parent.#answers) if (at <= index) this.#answers.set(key, at)
+    for (const [key, at] of parent.#responses) if (at <= index) this.#responses.set(key, at)
   }
 
   /** Called when a replica applies a command. Every replica must apply it at the same index. */
@@ -40,15 +40,15 @@ export class AppliedCommands {
   }
 
   /** Called when an origin learns that its command was applied at `index`. */
-  answered(name: CommandName, index: Index): void {
+  onResponse(name: CommandName, index: Index): void {
     const key = keyOf(name)
-    const known = this.#answers.get(key) ?? this.#commands.get(key)?.index
+    const known = this.#responses.get(key) ?? this.#commands.get(key)?.index
     if (known !== undefined && known !== index)
       throw new Violation(
         'I5',
         `command ${key} was applied at index ${known}, but its origin received the index ${index}`,
       )
-    this.#answers.set(key, index)
+    this.#responses.set(key, index)
   }
 
   #record(name: CommandName, index: Index): void {

@@ -4,7 +4,7 @@ import type { Fault, ProcessCondition } from './faults.ts'
  * Moves one part of the cluster, such as a daemon, into the condition that the present faults cause. If the faults
  * change during a move, the next move leads directly to the latest condition.
  */
-export class Steered<Condition> {
+export class Reconciler<Condition> {
   readonly #conditionUnder: (faults: readonly Fault[]) => Condition
   readonly #move: (condition: Condition) => Promise<void>
   readonly #failed: (error: Error) => void

@@ -9,7 +9,7 @@ import type { Lock } from './lock.ts'
 
 const retryMs = 5_000
 
-export class Losses {
+export class LossWatcher {
   readonly #commands: Commands
   readonly #locks = new Map<string, Lock>()
   /** Requests that were reported as lost before this client knew that they had been granted. */

@@ -1,7 +1,7 @@
 // Attacks through HTTP/2 (RFC 9113). They write their frames themselves, because no library misbehaves like this.
 
 import { type EtcdTarget, listEtcdTargets, listLargeEtcdTargets } from './etcd-targets.ts'
-import type { Attack, Round } from './siege.ts'
+import type { Attack, Round } from './overload.ts'
 
 const types = { data: 0, headers: 1, priority: 2, reset: 3, settings: 4, ping: 6, window: 8, continuation: 9 }
 const flags = { endStream: 1, acknowledges: 1, endHeaders: 4 }

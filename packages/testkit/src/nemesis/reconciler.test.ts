@@ -3,13 +3,13 @@
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'
 import type { Fault } from './faults.ts'
-import { Steered } from './steered.ts'
+import { Reconciler } from './reconciler.ts'
 
 /** A fake part. Each move lasts until the test calls `end`. Conditions are letters, and `a` means no fault. */
 class Part {
   readonly moves: string[] = []
   readonly errors: string[] = []
-  readonly steered: Steered<string>
+  readonly reconciler: Reconciler<string>
   #end: (error?: Error) => void = () => {}
 
   constructor() {
@@ -21,11 +21,11 @@ class Part {
     }
     const letter = ([fault]: readonly Fault[]): string =>
       fault && 'groups' in fault ? String.fromCharCode(...fault.groups.flat()) : 'a'
-    this.steered = new Steered(letter, move, ({ message }) => this.errors.push(message))
+    this.reconciler = new Reconciler(letter, move, ({ message }) => this.errors.push(message))
   }
 
   want(letter: string): void {
-    this.steered.want([{ kind: 'split', groups: [[letter.charCodeAt(0)]] }])
+    this.reconciler.want([{ kind: 'split', groups: [[letter.charCodeAt(0)]] }])
   }
 
   async end(error?: Error): Promise<void> {
@@ -38,10 +38,10 @@ test('`want` does not move a part that already has the condition, but `renew` mo
   const part = new Part()
   part.want('a')
   equal(part.moves, [])
-  part.steered.renew()
+  part.reconciler.renew()
   equal(part.moves, ['a'])
   await part.end()
-  await part.steered.settled()
+  await part.reconciler.settled()
 })
 
 test('if several conditions are wanted during a move, only the last one is applied', async () => {
@@ -51,7 +51,7 @@ test('if several conditions are wanted during a move, only the last one is appli
   await part.end()
   equal(part.moves, ['b', 'd'])
   await part.end()
-  await part.steered.settled()
+  await part.reconciler.settled()
   equal(part.moves, ['b', 'd'])
 })
 
@@ -72,7 +72,7 @@ test('a move that fails is reported, and repeated when its condition is wanted a
   part.want('b')
   equal(part.moves, ['b', 'b'])
   let isSettled = false
-  const settled = part.steered.settled().then(() => {
+  const settled = part.reconciler.settled().then(() => {
     isSettled = true
   })
   await new Promise(setImmediate)

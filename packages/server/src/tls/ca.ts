@@ -3,32 +3,32 @@
 import type { Replica } from '@quorate/core'
 import type { Certified } from './certificates.ts'
 
-const recordKey = 'tls/authority'
+const recordKey = 'tls/ca'
 
 type Host = Pick<Replica, 'metadata'>
 
 /** Returns the CA as this replica knows it; `undefined` if TLS is not enabled. */
-export const findAuthority = ({ metadata }: Host): Certified | undefined =>
+export const findCa = ({ metadata }: Host): Certified | undefined =>
   metadata.records.get(recordKey) as Certified | undefined
 
 /** Creations in flight. Concurrent requests share one, because many concurrent creations would block the node. */
 const creations = new WeakMap<Host, Promise<Certified>>()
 
 /** Creates the CA unless this replica knows one. Returns the group's CA. */
-export async function ensureAuthority(host: Host, deadlineMs: number): Promise<Certified> {
-  const known = findAuthority(host) ?? creations.get(host)
+export async function ensureCa(host: Host, deadlineMs: number): Promise<Certified> {
+  const known = findCa(host) ?? creations.get(host)
   if (known !== undefined) return known
-  const creation = addAuthority(host, deadlineMs).finally(() => creations.delete(host))
+  const creation = addCa(host, deadlineMs).finally(() => creations.delete(host))
   creations.set(host, creation)
   return creation
 }
 
-async function addAuthority({ metadata }: Host, deadlineMs: number): Promise<Certified> {
-  const created = await (await loadCertificates()).createAuthority()
+async function addCa({ metadata }: Host, deadlineMs: number): Promise<Certified> {
+  const created = await (await loadCertificates()).createCa()
   return metadata.update(recordKey, (old) => (old ?? created) as Certified, { deadlineMs })
 }
 
-export const deleteAuthority = ({ metadata }: Host, deadlineMs: number): Promise<undefined> =>
+export const deleteCa = ({ metadata }: Host, deadlineMs: number): Promise<undefined> =>
   metadata.update(recordKey, () => undefined, { deadlineMs })
 
 export const loadCertificates = (): Promise<typeof import('./certificates.ts')> => import('./certificates.ts')

@@ -8,11 +8,11 @@ import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineFailure } from './machine-failure.ts'
 import type { Session } from './sessions.ts'
 
-/** The answer to a command: its result, a `RejectedAnswer`, `failedAnswer` or `notCalled`. */
-export type Answer = unknown
+/** The answer to a command: its result, a `RejectedResponse`, `failedResponse` or `notCalled`. */
+export type CommandResponse = unknown
 
 /** The reducer threw a `Rejection` with this content. */
-export class RejectedAnswer {
+export class RejectedResponse {
   readonly code: string
   readonly message: string
   readonly data: unknown
@@ -25,7 +25,7 @@ export class RejectedAnswer {
 }
 
 /** The reducer threw an error that is no `Rejection`. Its text can differ between replicas, and is left out (R3.6). */
-export const failedAnswer: unique symbol = Symbol('failed')
+export const failedResponse: unique symbol = Symbol('failed')
 
 /**
  * The answer of a timer that was due, but was cancelled, replaced or skipped before it ran. Also that of a command that
@@ -34,7 +34,7 @@ export const failedAnswer: unique symbol = Symbol('failed')
 export const notCalled: unique symbol = Symbol('not called')
 
 /** @throws {Error} the result is a promise, or cannot be stored */
-export function resultAnswer(result: unknown, command: string): Answer {
+export function resultResponse(result: unknown, command: string): CommandResponse {
   if (typeof (result as { then?: unknown } | null)?.then === 'function') {
     // Without this handler, a rejection of the promise would end every replica.
     if (types.isPromise(result)) result.catch(() => {})
@@ -47,8 +47,8 @@ export function resultAnswer(result: unknown, command: string): Answer {
 }
 
 /** @throws {Error} the data of the rejection cannot be stored */
-export function rejectedAnswer({ code, message, data }: Rejection, command: string): RejectedAnswer {
-  return new RejectedAnswer(
+export function rejectedResponse({ code, message, data }: Rejection, command: string): RejectedResponse {
+  return new RejectedResponse(
     String(code),
     String(message),
     frozenCopy(data, `The data of the Rejection of '${command}'`),
@@ -89,13 +89,13 @@ function outcomeOf(
 ): CommandOutcome {
   if (session === undefined) return { type: 'expired', number }
   const status = session.statusOf(number)
-  if (status !== 'answered') return { type: status, number }
-  const answer = session.answer(number)
-  if (answer === notCalled) return { type: 'other-version', number }
-  if (answer === failedAnswer) return { type: 'failed', number, failure: failures.get(number) ?? null }
+  if (status !== 'completed') return { type: status, number }
+  const response = session.respond(number)
+  if (response === notCalled) return { type: 'other-version', number }
+  if (response === failedResponse) return { type: 'failed', number, failure: failures.get(number) ?? null }
   // A Date or Uint8Array cannot be frozen. Without a copy, the caller could change it in the replicated state.
-  if (!(answer instanceof RejectedAnswer))
-    return { type: 'result', number, result: frozenCopy(answer, 'A result') }
-  const data = frozenCopy(answer.data, 'The data of a Rejection')
-  return { type: 'rejected', number, rejection: new Rejection(answer.code, answer.message, data) }
+  if (!(response instanceof RejectedResponse))
+    return { type: 'result', number, result: frozenCopy(response, 'A result') }
+  const data = frozenCopy(response.data, 'The data of a Rejection')
+  return { type: 'rejected', number, rejection: new Rejection(response.code, response.message, data) }
 }

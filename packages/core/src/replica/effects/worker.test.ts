@@ -5,7 +5,7 @@ import { Effects } from '../../machine/effects/effects.ts'
 import type { Incarnation } from '../../model/identity.ts'
 import { systemClock } from '../clock.ts'
 import type { EffectAttempt } from './attempt.ts'
-import { EffectPerformer } from './performer.ts'
+import { EffectWorker } from './worker.ts'
 
 const rules = {
   timeoutMs: null,
@@ -18,8 +18,8 @@ const rules = {
 const self = { nodeid: 1, incarnation: 7 as Incarnation }
 
 /** Returns a performer that is cut off from its group. */
-const performerOf = (effects: Effects, options: object = {}): EffectPerformer =>
-  new EffectPerformer({
+const workerOf = (effects: Effects, options: object = {}): EffectWorker =>
+  new EffectWorker({
     failed: () => {},
     clock: systemClock,
     isDraining: () => false,
@@ -32,25 +32,25 @@ const performerOf = (effects: Effects, options: object = {}): EffectPerformer =>
   })
 
 test('ending an offer a second time does not end a later offer', async () => {
-  const performer = performerOf(new Effects())
+  const worker = workerOf(new Effects())
   const work = new Map([['run', { handler: () => {}, rules, concurrency: 1 }]])
-  const end = performer.add(work)
+  const end = worker.add(work)
   await end()
-  performer.add(work)
+  worker.add(work)
   await end()
-  ok(performer.isActive)
+  ok(worker.isActive)
 })
 
 test('a new lease of a process does not extend an attempt that was lost with the old lease', async () => {
   const leaseMs = 15_000
   const effects = new Effects()
-  const performer = performerOf(effects)
+  const worker = workerOf(effects)
   let seen = {} as EffectAttempt
   const handler = (_: unknown, attempt: EffectAttempt): Promise<never> => {
     seen = attempt
     return new Promise(() => {})
   }
-  performer.add(new Map([['run', { handler, rules, concurrency: 1 }]]))
+  worker.add(new Map([['run', { handler, rules, concurrency: 1 }]]))
   const offer = {
     leaseMs,
     effects: { run: { concurrency: 1, attemptsIfLost: 2 } },
@@ -63,7 +63,7 @@ test('a new lease of a process does not extend an attempt that was lost with the
   }
   effects.start({ key: 'a', name: 'run', input: encode('a'), labels: [], avoid: [] }, 0)
   assign(0)
-  performer.applied()
+  worker.applied()
   await Promise.resolve()
   ok(seen.lease.expiresAtNs() > 0n)
   // The state changes, but the performer is not notified yet.
@@ -72,7 +72,7 @@ test('a new lease of a process does not extend an attempt that was lost with the
   is(token, 2)
   is(seen.lease.expiresAtNs(), 0n)
   ok(seen.signal.aborted)
-  performer.end(seen.signal.reason)
+  worker.end(seen.signal.reason)
 })
 
 test('a lease is renewed even if the renewal becomes due during a check', () => {
@@ -90,23 +90,23 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
       timers++
       return () => timers--
     }
-    const performer = performerOf(effects, {
+    const worker = workerOf(effects, {
       // Each reading of the clock takes 1 ms.
       clusterTimeMs: () => nowMs++,
       clock: { ...systemClock, setTimer },
       submit: () => new Promise(() => offers++),
     })
-    performer.add(work)
+    worker.add(work)
     ok(offers > 0 || timers > 1, `nothing follows a check at ${beginMs} ms`)
   }
 })
 
 test('the handler of an effect that is already stopped is not called', async () => {
   const effects = new Effects()
-  const performer = performerOf(effects)
+  const worker = workerOf(effects)
   let calls = 0
   const handler = (): void => void calls++
-  performer.add(new Map([['run', { handler, rules, concurrency: 1 }]]))
+  worker.add(new Map([['run', { handler, rules, concurrency: 1 }]]))
   const labels = new Set<string>()
   effects.offer(
     self as never,
@@ -117,10 +117,10 @@ test('the handler of an effect that is already stopped is not called', async () 
   effects.assign(0, () => 1)
   effects.stop('a')
   // The performer sees the changes of a batch of entries at once.
-  performer.applied()
+  worker.applied()
   await new Promise(setImmediate)
   is(calls, 0)
-  performer.end(new Error() as never)
+  worker.end(new Error() as never)
 })
 
 test.run()

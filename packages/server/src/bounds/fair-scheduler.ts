@@ -19,7 +19,7 @@ type Queues = Readonly<Record<Stage, Task[]>>
 /** The client of all work for which no client is known. */
 export const nobody = ''
 
-export class Turns {
+export class FairScheduler {
   /** Waiting work by client. The first client is next. */
   readonly #waiting = new Map<string, Queues>()
   /** End of this turn; `null` until work is done in it. */

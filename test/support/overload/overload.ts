@@ -1,5 +1,5 @@
 // Attacks a node that has a large state and a process of its own, while a well-behaved client uses it. A sweep of
-// services/quorate checks the node's memory, and bench/siege.ts measures how long that client waits.
+// services/quorate checks the node's memory, and bench/overload.ts measures how long that client waits.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -144,7 +144,7 @@ export interface Outcome {
   readonly statuses: ReadonlySet<number>
 }
 
-export class Siege implements AsyncDisposable {
+export class OverloadTest implements AsyncDisposable {
   readonly #routes: readonly Route[]
   readonly #child: ChildProcess
   readonly #path: string
@@ -159,10 +159,10 @@ export class Siege implements AsyncDisposable {
     this.#beforeMb = this.#peakMb
   }
 
-  static async open(): Promise<Siege> {
+  static async open(): Promise<OverloadTest> {
     const child = fork(fileURLToPath(new URL('large-node.ts', import.meta.url)))
     const { url, path } = await receive<{ url: string; path: string }>(child)
-    return new Siege(child, path, await readRoutes(url))
+    return new OverloadTest(child, path, await readRoutes(url))
   }
 
   /** `routes` are those of the OpenAPI document, and some requests that have no route. */
@@ -188,7 +188,7 @@ export class Siege implements AsyncDisposable {
       if (attack.reads === 'slowly') for (const socket of sockets) socket.read()
     }, 100)
     let isOver = false
-    const besiege = async (): Promise<void> => {
+    const keepAttacking = async (): Promise<void> => {
       for (const each of attack.steps) {
         while (await this.#isBusy());
         const bytes = Buffer.from(each)
@@ -201,7 +201,7 @@ export class Siege implements AsyncDisposable {
       isOver = true
     }
     try {
-      const [waitMs] = await Promise.all([this.#behave(() => isOver), besiege()])
+      const [waitMs] = await Promise.all([this.#behave(() => isOver), keepAttacking()])
       return { waitMs, growthMb: this.#peakMb - this.#beforeMb, statuses }
     } finally {
       isOver = true
@@ -215,9 +215,9 @@ export class Siege implements AsyncDisposable {
     const headers = { authorization: 'Bearer bob' }
     const sent = request({ socketPath: this.#path, path, method, headers, agent: false }).end(body)
     const [response] = (await once(sent, 'response')) as [IncomingMessage]
-    const answer = await text(response)
-    if ((response.statusCode ?? 0) >= 300) throw new Error(`${method} ${path} was refused: ${answer}`)
-    return answer
+    const result = await text(response)
+    if ((response.statusCode ?? 0) >= 300) throw new Error(`${method} ${path} was refused: ${result}`)
+    return result
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -258,8 +258,8 @@ export class Siege implements AsyncDisposable {
       const call = session.on('error', () => {}).request({ ...headers, token: 'bob' })
       const status = {}
       for (const event of ['response', 'trailers']) call.on(event, (fields) => Object.assign(status, fields))
-      const answer = await text(call.end('\0\0\0\0\x05\x0a\x03own'))
-      if (!answer.includes('value'))
+      const response = await text(call.end('\0\0\0\0\x05\x0a\x03own'))
+      if (!response.includes('value'))
         throw new Error(`KV/Range has failed: ${JSON.stringify({ status, rstCode: call.rstCode })}`)
     } finally {
       session.destroy()

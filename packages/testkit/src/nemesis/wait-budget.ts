@@ -27,7 +27,7 @@ const countedMsMax = (1 - busyShare) * overallTimeoutMs
 /** Interval in ms between two looks at the conditions. Each look starts a process on each node. */
 const lookEveryMs = 1000
 
-export class Patience {
+export class WaitBudget {
   readonly #wait: Omit<Wait<unknown>, 'look'>
   #last: Conditions | undefined
   #totalMs = 0
@@ -87,8 +87,8 @@ const starvedShare = 0.5
 export const wasBusy = (last: Conditions, now: Conditions): boolean =>
   busyMsBetween(last, now) > starvedShare * (now.atMs - last.atMs)
 
-export function waitPatiently<T>(wait: Wait<T>, observe: () => Promise<Conditions>): Promise<T> {
-  const patience = new Patience(wait)
+export function waitWithBudget<T>(wait: Wait<T>, observe: () => Promise<Conditions>): Promise<T> {
+  const budget = new WaitBudget(wait)
   let nextLookMs = performance.now() + lookEveryMs
   return waitFor({
     ...wait,
@@ -96,7 +96,7 @@ export function waitPatiently<T>(wait: Wait<T>, observe: () => Promise<Condition
     look: async () => {
       const found = await wait.look()
       if (found !== undefined || performance.now() < nextLookMs) return found
-      patience.spend(await observe())
+      budget.spend(await observe())
       nextLookMs = performance.now() + lookEveryMs
       return undefined
     },
@@ -104,7 +104,7 @@ export function waitPatiently<T>(wait: Wait<T>, observe: () => Promise<Condition
 }
 
 /** Returns how long each process has waited for a processor, in ms. Processes that have ended are left out. */
-export function processorWaits(pids: readonly (number | undefined)[]): Map<number, number> {
+export function cpuWaits(pids: readonly (number | undefined)[]): Map<number, number> {
   const waits = new Map<number, number>()
   for (const pid of pids)
     try {

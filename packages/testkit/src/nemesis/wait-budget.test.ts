@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import { instance, is, match, not, ok } from 'uvu/assert'
-import { NotJudged, Patience, processorWaits } from './patience.ts'
+import { cpuWaits, NotJudged, WaitBudget } from './wait-budget.ts'
 
 interface Second {
   readonly ringId?: string
@@ -13,13 +13,13 @@ function spend(
   conditions: (second: number) => Second,
   timeoutMs = 60_000,
 ): { readonly afterS: number; readonly error: Error } {
-  const patience = new Patience({ what: 'a commit', timeoutMs, seen: () => 'Nothing moves.' })
+  const budget = new WaitBudget({ what: 'a commit', timeoutMs, seen: () => 'Nothing moves.' })
   let waitedMs = 0
   for (let afterS = 0; afterS < 1000; afterS++) {
     const { ringId, busy = 0 } = conditions(afterS)
     waitedMs += 1000 * busy
     try {
-      patience.spend({
+      budget.spend({
         atMs: 1000 * afterS,
         ringId,
         waitedMs: new Map([
@@ -73,8 +73,8 @@ test('a corosync that finds no ring on an idle host is a violation', () => {
   match(error.message, /Corosync had no lasting ring/)
 })
 
-test('processorWaits returns how long each process has waited, and leaves out ended processes', () => {
-  const waits = processorWaits([process.pid, 2 ** 30, undefined])
+test('cpuWaits returns how long each process has waited, and leaves out ended processes', () => {
+  const waits = cpuWaits([process.pid, 2 ** 30, undefined])
   is(waits.size, 1)
   ok((waits.get(process.pid) ?? -1) >= 0)
 })
