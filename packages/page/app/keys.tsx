@@ -58,7 +58,7 @@ function KeyView({
 
 const dumpedBytesMax = 16_384
 
-/** Shows a value in hex. A text field would destroy it. */
+/** Shows a value in hex. A <textarea> would destroy it. */
 function BinaryValue({ entry, onSaved }: { readonly entry: KeyValue; onSaved(): void }): JSX.Element {
   const { key, revision } = entry
   const value = toBytes(entry)

@@ -58,7 +58,7 @@ async function record(target: string): Promise<void> {
   await checkComplete(storages, backupFile)
   cpSync(backupFile, join(target, 'backup'))
   writeFileSync(join(target, 'exchange.jsonl'), `${lines.join('\n')}\n`)
-  // Segments are 4 MiB of mostly zeros, so the storages are compressed.
+  // Segments are 4 MiB of mostly zeros, so the data directories are compressed.
   const folders = voters.map((nodeid) => `${nodeid}/storage`)
   const anonymous = ['--owner=0', '--group=0', '--numeric-owner']
   execFileSync('tar', ['-czf', join(target, 'storages.tar.gz'), ...anonymous, '-C', storages, ...folders])
@@ -71,7 +71,7 @@ async function record(target: string): Promise<void> {
 
 const cli = createCli(
   'npm run golden --',
-  'Records the storages, a backup and the messages of a group of this version. Later versions must open them.',
+  'Records the data directories, a backup and the messages of a group of this version. Later versions must open them.',
 ).action(() => record(fileURLToPath(new URL(version, import.meta.url))))
 
 await main(cli)

@@ -11,7 +11,7 @@ export interface Io {
   /** Prints a line to stderr: an error, a warning or a notice. */
   problem(line: string): void
   /**
-   * Shows the progress of long work. Each text replaces the previous one, and an empty text ends the display.
+   * Shows the progress of long work. Each message replaces the previous one, and an empty one clears the display.
    * `undefined` without a terminal.
    */
   readonly progress: ((text: string) => void) | undefined

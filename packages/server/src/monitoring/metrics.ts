@@ -93,7 +93,7 @@ export function countEvents(registry: Registry, replica: Replica): void {
 }
 
 /**
- * Measures the syncs of a storage backend. The metric stays empty if there is no storage, or if it reports no syncs.
+ * Measures the storage backend's syncs. The metric stays empty if there is no backend, or if it reports no syncs.
  */
 export function measureSyncs(registry: Registry, storage: Partial<Pick<FileStorage, 'onSync'>> = {}): void {
   const syncs = new Histogram({

@@ -91,7 +91,7 @@ export class DevGroup<M extends Machine> {
     return token
   }
 
-  /** Kills a node. Without a storage backend, it loses its state. */
+  /** Kills a node. Unless it has storage, it loses its state. */
   async crash(nodeid: number): Promise<void> {
     const node = this.node(nodeid)
     this.#open.delete(nodeid)

@@ -226,7 +226,7 @@ export class ServiceNode<M extends Machine = Machine> {
    *
    * ```ts
    * node.addProblems(function* () {
-   *   if (node.state.stock === 0) yield { code: 'sold-out', message: 'Nothing is in stock', remedy: 'Order more' }
+   *   if (node.state.stock === 0) yield { code: 'sold-out', message: 'Nothing is in stock', hint: 'Order more' }
    * })
    * ```
    */
