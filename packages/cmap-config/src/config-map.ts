@@ -2,7 +2,7 @@ import type { CmapInput, CmapType, CmapValue, CmapValues } from './cmap/values.t
 
 export type CmapEntry = CmapValue & { readonly key: string }
 
-/** Selects one key, or all keys that begin with a prefix. The prefix `''` selects all keys. */
+/** Selects one key, or all keys that start with a prefix. The prefix `''` selects all keys. */
 export type CmapKeys =
   | { readonly key: string; readonly prefix?: never }
   | { readonly prefix: string; readonly key?: never }
@@ -48,7 +48,7 @@ export interface ConfigMap extends AsyncDisposable {
    */
   get(key: string): Promise<CmapValue>
   get<Type extends CmapType>(key: string, type: Type): Promise<CmapValues[Type]>
-  /** Returns the entries whose keys begin with `prefix`, sorted by key. */
+  /** Returns the entries whose keys start with `prefix`, sorted by key. */
   entries(prefix?: string): Promise<CmapEntry[]>
   /**
    * Calls `handler` with each `CmapChanges` from now on, in order. An error that it throws becomes an uncaught
@@ -60,11 +60,14 @@ export interface ConfigMap extends AsyncDisposable {
    * joined into one, with the oldest and the newest value of each key.
    */
   changes(keys: CmapKeys, options?: ChangesOptions): AsyncIterableIterator<CmapChanges>
-  /** Ends all trackings and iterations. A second call waits for the first one. */
+  /** Stops all trackings and iterations. A second call waits for the first one. */
   close(): Promise<void>
 }
 
-/** A map that programs can change: `Cmap` or `MemoryMap`. It reports all earlier changes before it answers a call. */
+/**
+ * A map that applications can change: `Cmap` or `MemoryMap`. It reports all earlier changes before it responds to a
+ * call.
+ */
 export interface WritableMap extends Pick<ConfigMap, 'entries' | 'track'> {
   set<Type extends CmapType>(key: string, type: Type, value: CmapInput<Type>): Promise<void>
   /** @throws {CorosyncError} `CS_ERR_NOT_EXIST` */

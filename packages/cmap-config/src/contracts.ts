@@ -22,14 +22,14 @@ export interface OpenedMap {
 }
 
 export interface ConfigMapSubject {
-  /** Opens a map without keys that begin with `contract.`. No other program may write such keys. */
+  /** Opens a map without keys that start with `contract.`. No other process may write such keys. */
   open(): Promise<OpenedMap>
 }
 
 const caseTimeoutMs = 60_000
 
 /**
- * Returns the cases for an implementation. Each case opens a map of its own.
+ * Returns the cases for an implementation. Each case opens its own map.
  *
  * @example
  * for (const { name, run } of configMapContract(subject)) test(name, run)
@@ -85,7 +85,7 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
     assert.deepEqual(keys, [...keys].sort())
     assert.deepEqual(await map.entries('contract.none'), [])
   },
-  async 'simultaneous calls each get their own answer'({ map, put }) {
+  async 'simultaneous calls each get their own response'({ map, put }) {
     for (let i = 0; i < 5; i++) await put(`contract.${i}`, i)
     const values = await Promise.all([0, 1, 2, 3, 4].map((i) => map.get(`contract.${i}`, 'uint32')))
     assert.deepEqual(values, [0, 1, 2, 3, 4])
@@ -209,7 +209,7 @@ const cases: Readonly<Record<string, (opened: OpenedMap) => Promise<void>>> = {
     assert.deepEqual(lines, ['contract.key: - → 1', 'contract.key: 1 → 2', 'contract.key: 2 → 3'])
     assert.deepEqual(await changes.next(), { done: true, value: undefined })
   },
-  async 'an aborted signal ends an iteration that is waiting, and one that begins later'({ map }) {
+  async 'an aborted signal ends an iteration that is waiting, and one that starts later'({ map }) {
     const controller = new AbortController()
     const next = map.changes(keys, { signal: controller.signal }).next()
     controller.abort()

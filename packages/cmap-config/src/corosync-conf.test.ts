@@ -207,8 +207,8 @@ const mistakes = [
   ['totem {\n  interface {\n  version: 2\n}', 1, /"totem" is never closed/],
   ['totem {\n}\n}\n', 3, /No section is open/],
   ['{\n}', 1, /name of the section is missing/],
-  ['totem { version: 2\n}', 1, /Put "version: 2" on a line of its own/],
-  ['totem {\n} x', 2, /line of its own/],
+  ['totem { version: 2\n}', 1, /Put "version: 2" on a separate line/],
+  ['totem {\n} x', 2, /separate line/],
   ['totem {\n : 2\n}', 2, /key is missing/],
   [`totem {\n\n a: ${'b'.repeat(510)}\n}`, 3, /510 bytes/],
 ] as const

@@ -176,7 +176,7 @@ function appendSection(above: Level, name: string, selector?: string): Level {
   return levelOf(section, above)
 }
 
-// The parser works like Corosync's (parse_section in exec/coroparse.c), and refuses the same lines. In each line, it
+// The parser works like Corosync's (parse_section in exec/coroparse.c), and rejects the same lines. In each line, it
 // looks first for `{`, then for `:` and then for `}`, at any position.
 
 /**
@@ -237,7 +237,7 @@ function readLine(raw: string, line: number): ConfEntry | '}' | undefined {
     const name = trim(content.slice(0, brace)).replace(/[ \t:{]+$/, '')
     const rest = trim(content.slice(brace + 1))
     if (name === '') fail('The name of the section is missing before "{".')
-    if (rest !== '') fail(`Put "${rest}" on a line of its own, after the line with "{".`)
+    if (rest !== '') fail(`Put "${rest}" on a separate line, after the line with "{".`)
     return { type: 'section', name, entries: [] }
   }
   const colon = content.indexOf(':')
@@ -249,7 +249,7 @@ function readLine(raw: string, line: number): ConfEntry | '}' | undefined {
   if (content === '}') return '}'
   return fail(
     content.includes('}')
-      ? `Put "}" on a line of its own (got "${content}").`
+      ? `Put "}" on a separate line (got "${content}").`
       : `"${content}" is neither "key: value" nor "section {" nor "}".`,
   )
 }

@@ -153,7 +153,7 @@ async function readEntries(path: string): Promise<CmapEntry[]> {
   return path.endsWith('.json') ? readJson(text, path) : readConf(text, path)
 }
 
-/** Returns a text that differs for each version of the file. */
+/** Returns a string that differs for each version of the file. */
 async function versionOf(path: string): Promise<string> {
   try {
     const { dev, ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true })

@@ -9,7 +9,7 @@ import { named, schemaOf, section, whole } from './schemas/sections.ts'
 export interface TunableReplica {
   readonly status: { readonly group: string; readonly ended: Error | null }
   /**
-   * Throws without changing anything if it refuses a value. `undefined` restores the value that the replica was opened
+   * Throws without changing anything if it rejects a value. `undefined` restores the value that the replica was opened
    * with.
    */
   tune(changes: { readonly limits?: object; readonly timeouts?: object }): void
@@ -103,8 +103,8 @@ class Tuner {
   }
 
   /**
-   * Gives the replica all settings of the map, not only the changed ones. It may now accept a setting that it refused
-   * before. Returns the refused settings.
+   * Gives the replica all settings of the map, not only the changed ones. It may now accept a setting that it rejected
+   * before. Returns the rejected settings.
    */
   apply(settings: Settings): ConfigProblem[] {
     const present = Object.entries<Values>({ ...settings }).flatMap(([part, values]) =>
@@ -116,8 +116,8 @@ class Tuner {
   }
 
   /**
-   * Sets each setting by itself, so that a refused one does not prevent the others. Then tries the refused ones again,
-   * because a setting can depend on another.
+   * Sets each setting separately, so that a rejected one does not prevent the others. Then tries the rejected ones
+   * again, because a setting can depend on another.
    */
   #tuneEach(settings: readonly Setting[]): ConfigProblem[] {
     const rejected: Setting[] = []
@@ -131,7 +131,7 @@ class Tuner {
     return rejected.length === 0 || rejected.length === settings.length ? problems : this.#tuneEach(rejected)
   }
 
-  /** Returns the reason why the replica refuses the settings, or `null` if it has accepted them. */
+  /** Returns the reason why the replica rejects the settings, or `null` if it has accepted them. */
   #tune(settings: readonly Setting[]): string | null {
     try {
       this.#replica.tune(nest(new Map(settings)))

@@ -8,7 +8,7 @@ import { faultsInEpochs } from './epochs.ts'
 import { faultsInRounds } from './rounds.ts'
 import { faultsInVoters } from './voters.ts'
 
-/** Replaces a text that occurs once in a file. */
+/** Replaces a string that occurs once in a file. */
 export interface Change {
   /** Path below `packages/core/src`. */
   readonly file: string

@@ -185,14 +185,14 @@ export const faultsInEpochs = {
   },
   'stall-not-doubled': {
     rule: 'R8.8',
-    fault: 'A joiner repeatedly asks the next donor before the previous one can have answered.',
+    fault: 'A joiner repeatedly asks the next donor before the previous one can have responded.',
     file: 'protocol/joiner.ts',
     text: ' * 2 ** stalls',
   },
   'credit-never-learned': {
     rule: 'R8.10',
     fault:
-      'A joiner keeps asking for more chunks than its donor sends at once, and waits in vain for the rest.',
+      'A joiner keeps asking for more chunks than its donor sends per request, and waits in vain for the rest.',
     file: 'protocol/joiner.ts',
     text: 'if (sent > 0) joiner.creditMax = sent',
   },
@@ -301,7 +301,7 @@ export const faultsInEpochs = {
 
   'time-leaps': {
     rule: 'R11.9',
-    fault: 'One wrong clock can move cluster time by any amount, and leases end early.',
+    fault: 'One wrong clock can move cluster time by any amount, and leases expire early.',
     file: 'protocol/time.ts',
     text: 'Math.max(timeMs, votersMs) + leapMsMax',
     becomes: 'Math.max(timeMs, votersMs) + Number.POSITIVE_INFINITY',
@@ -345,14 +345,14 @@ export const faultsInEpochs = {
 
   'read-on-self-delivery': {
     rule: 'R12.2',
-    fault: 'A reader answers when it has delivered its own PROBE, even if it is cut off.',
+    fault: 'A reader responds when it has delivered its own PROBE, even if it is cut off.',
     file: 'protocol/reads.ts',
     text: 'reachedByEnough(install, (nodeid) => seen.get(nodeid) ?? 0)',
     becomes: 'Math.max(0, ...seen.values())',
   },
   'ack-taken-for-seen': {
     rule: 'R12.2',
-    fault: 'An ack that arrives after a PROBE counts as an answer, although it may have been sent before.',
+    fault: 'An ack that arrives after a PROBE counts as a response, although it may have been sent before.',
     file: 'protocol/epoch.ts',
     text: `confirmAck(state, ack.index)
   tryCommit(state)`,
@@ -367,13 +367,13 @@ export const faultsInEpochs = {
   },
   'read-below-base': {
     rule: 'R12.3',
-    fault: 'A reader answers before it has committed what earlier epochs had confirmed.',
+    fault: 'A reader responds before it has committed what earlier epochs had confirmed.',
     file: 'protocol/reads.ts',
     text: 'if (commit < install.base) return false',
   },
   'read-shares-sent-probe': {
     rule: 'R12.4',
-    fault: 'A read shares a PROBE that was sent before the read began.',
+    fault: 'A read shares a PROBE that was sent before the read started.',
     file: 'protocol/reads.ts',
     text: 'serveUpTo(probe.end)',
     becomes: 'serveUpTo(reads.end)',

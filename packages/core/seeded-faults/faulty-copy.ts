@@ -22,7 +22,7 @@ interface Modules {
 /**
  * Imports a module of core with the fault.
  *
- * @throws {Error} a text that the fault replaces does not occur exactly once, or `path` does not load a file that the
+ * @throws {Error} a string that the fault replaces does not occur exactly once, or `path` does not load a file that the
  * fault changes
  */
 export async function importFaulty<Path extends keyof Modules>(
@@ -60,7 +60,7 @@ export async function importFaultyOpenReplica(): Promise<
 /**
  * Returns the text of a source file with the fault.
  *
- * @throws {Error} a text that the fault replaces does not occur exactly once
+ * @throws {Error} a string that the fault replaces does not occur exactly once
  */
 export function faultyText(fault: SeededFault, file: string): string {
   let source = readFileSync(join(sources, file), 'utf8')
@@ -68,7 +68,7 @@ export function faultyText(fault: SeededFault, file: string): string {
     const times = source.split(text).length - 1
     if (times !== 1)
       throw new Error(
-        `The seeded fault '${fault}' replaces a text that occurs ${times} times in packages/core/src/${file}, and must occur once:\n${text}\nBring packages/core/seeded-faults up to date with that file.`,
+        `The seeded fault '${fault}' replaces a string that occurs ${times} times in packages/core/src/${file}, and must occur once:\n${text}\nBring packages/core/seeded-faults up to date with that file.`,
       )
     source = source.replace(text, () => becomes)
   }

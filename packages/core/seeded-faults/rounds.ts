@@ -1,4 +1,4 @@
-// Seeded faults in the rules by which members begin an epoch (docs/protocol.md, mostly sections 2, 5 and 6).
+// Seeded faults in the rules by which members start an epoch (docs/protocol.md, mostly sections 2, 5 and 6).
 
 import type { FaultyRule } from './catalogue.ts'
 
@@ -139,7 +139,7 @@ export const faultsInRounds = {
   },
   'primary-of-minority': {
     rule: 'R5.20',
-    fault: 'One voter fewer than a majority can begin an epoch.',
+    fault: 'One voter fewer than a majority can start an epoch.',
     file: 'protocol/round/primary.ts',
     text: 'isQuorum(set, intact)',
     becomes: 'allVoters(set).some((nodeid) => isQuorum(set, [...intact, nodeid]))',
@@ -191,7 +191,7 @@ export const faultsInRounds = {
   },
   'bootstrap-from-majority': {
     rule: 'R5.23',
-    fault: 'Blank voters begin a group without the voter that may have the data.',
+    fault: 'Blank voters start a group without the voter that may have the data.',
     file: 'protocol/round/primary.ts',
     text: "if (missing.length > 0) return no({ reason: 'bootstrap', missing })",
     becomes: "if (missing.length > 1) return no({ reason: 'bootstrap', missing })",
@@ -212,21 +212,21 @@ export const faultsInRounds = {
   },
   'unbegun-group-kept': {
     rule: 'R5.26',
-    fault: 'If only a learner has stored the first epoch of a group, the voters cannot begin a new group.',
+    fault: 'If only a learner has stored the first epoch of a group, the voters cannot start a new group.',
     file: 'protocol/round/strangers.ts',
     text: "return role !== 'voter' && !blank && certain === 0 && !counted",
     becomes: 'return false',
   },
   'generation-not-raised': {
     rule: 'R5.30',
-    fault: 'A forced round does not begin a new generation.',
+    fault: 'A forced round does not start a new generation.',
     file: 'protocol/round/coordinator.ts',
     text: 'force === null ? generation : ballot',
     becomes: 'generation',
   },
   'force-forgotten': {
     rule: 'R5.30',
-    fault: "The operator's order is lost if another round begins before the forced round has decided.",
+    fault: "The operator's order is lost if another round starts before the forced round has decided.",
     file: 'protocol/round/coordinator.ts',
     text: 'state.highestBallotNumber = Math.max(state.highestBallotNumber, state.promised.number) + 1',
     becomes: `state.force = null
@@ -258,14 +258,14 @@ export const faultsInRounds = {
   },
   'unable-counted': {
     rule: 'R5.33',
-    fault: 'A replica takes part although its program cannot run the agreed version.',
+    fault: 'A replica takes part although its build cannot run the agreed version.',
     file: 'protocol/round/coordinator.ts',
     text: 'if (unable.length === 0) return responses',
     becomes: 'return responses',
   },
   'other-names-counted': {
     rule: 'R5.42',
-    fault: 'A replica takes part although its program has other commands than the agreed version.',
+    fault: 'A replica takes part although its build has other commands than the agreed version.',
     file: 'protocol/round/versions.ts',
     text: 'return otherNames(member, agreed) === undefined',
     becomes: 'return true',

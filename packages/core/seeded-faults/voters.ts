@@ -75,7 +75,7 @@ export const faultsInVoters = {
   },
   'change-before-catching-up': {
     rule: 'R5.39',
-    fault: 'A change begins although the new voters have not caught up.',
+    fault: 'A change starts although the new voters have not caught up.',
     file: 'protocol/round/change.ts',
     text: 'laggards(change, upToDate).length === 0',
     becomes: 'true',

@@ -3,7 +3,9 @@
 
 import { createHash, hash } from 'node:crypto'
 
-/** Returns 53 bits of the SHA-256 of `content`. A string is hashed as UTF-8, with U+FFFD for each lone surrogate. */
+/**
+ * Returns 53 bits of the SHA-256 of `content`. A string is hashed as UTF-8, with U+FFFD for each unpaired surrogate.
+ */
 export function digestOf(content: Uint8Array | string): number {
   return fromBinary(hash('sha256', content, 'binary'))
 }

@@ -7,13 +7,13 @@ import { isError } from './realms.ts'
  */
 export type Outcome = 'unapplied' | 'unknown'
 
-/** The code of an error, for programs. The message tells people what to do. */
+/** The code of an error, for applications. The message tells people what to do. */
 export type QuorateErrorCode =
   /** Too many commands or reads are in flight, or events were not read in time. */
   | 'Overloaded'
-  /** The group ended this process's session. Open commands may or may not have been applied. */
+  /** The group expired this process's session. Open commands may or may not have been applied. */
   | 'SessionExpired'
-  /** This replica has no quorum, or is still catching up. So it cannot answer linearizable reads. */
+  /** This replica has no quorum, or is still catching up. So it cannot serve linearizable reads. */
   | 'NoQuorum'
   /** `changeVoters` or `force` would do harm, or cannot succeed in the group's present state. The message says why. */
   | 'Rejected'
@@ -23,7 +23,7 @@ export type QuorateErrorCode =
   | 'Aborted'
   /** The replica was closed. */
   | 'Closed'
-  /** The replica stopped by itself, because it could not continue correctly. `cause` has the reason. */
+  /** The replica stopped itself, because it could not continue correctly. `cause` has the reason. */
   | 'Stopped'
   /** An option, an argument or a machine's definition is not valid. */
   | 'BadOption'
@@ -39,7 +39,7 @@ export type QuorateErrorCode =
   | 'CommandExpired'
   /** A value cannot be encoded or compared. The message names the place within the value. */
   | 'Unserializable'
-  /** Encoded data is damaged, or was written by another program. */
+  /** Encoded data is damaged, or was written by other software. */
   | 'Malformed'
   /** The reducer threw an error other than a `Rejection`: see `cause`. The command changed nothing. */
   | 'CommandFailed'
@@ -50,18 +50,18 @@ export type QuorateErrorCode =
   | 'MachineFailed'
   /** A reducer used something that differs between replicas: a clock, randomness or I/O. */
   | 'Nondeterministic'
-  /** The log contains a command for which this program has no reducer. */
+  /** The log contains a command for which this build has no reducer. */
   | 'UnknownReducer'
   /**
    * The machine was changed without a new version. It has other commands, timers, effects or indexes than the stored
    * data, or a replay of the log gives another state than before the restart.
    */
   | 'MachineChanged'
-  /** A snapshot or stored data belongs to another machine. `openReplica` throws `BadOption` for such a storage. */
+  /** A snapshot or stored data belongs to another machine. `openReplica` throws `BadOption` for such data. */
   | 'WrongMachine'
-  /** The group or the stored data has a newer version than this program supports, or than `replica.previous`. */
+  /** The group or the stored data has a newer version than this build supports, or than `replica.previous`. */
   | 'VersionTooNew'
-  /** The version of the group or of the stored data is too old for this program, or for the command or read. */
+  /** The version of the group or of the stored data is too old for this build, or for the command or read. */
   | 'VersionTooOld'
   /** This replica's state differs from that of the majority. */
   | 'Diverged'
@@ -77,8 +77,8 @@ export interface QuorateErrorOptions {
 /**
  * The error that calls of this package throw, except for a machine's own `Rejection`.
  *
- * Transports and storages throw other errors. `openReplica` and `replica.close` pass these on. In other calls, they are
- * the `cause` of a `QuorateError`.
+ * Transports and storage backends throw other errors. `openReplica` and `replica.close` pass these on. In other calls,
+ * they are the `cause` of a `QuorateError`.
  *
  * ```ts
  * try {

@@ -1,5 +1,5 @@
 // A queue in which each item keeps its position. `Array.shift` moves all items of a long array each time. This queue
-// only clears the array slot of a taken item, and later removes many cleared slots at once.
+// only clears the array slot of a taken item, and later removes many cleared slots in one step.
 
 const takenBeforeCut = 1024
 

@@ -1,4 +1,4 @@
-// Exports for packages that implement a port: a transport, a storage, a clock or a vote lock.
+// Exports for packages that implement a port: a transport, storage, a clock or a vote lock.
 
 export { Fifo } from './fifo.ts'
 export {

@@ -1,4 +1,4 @@
-// Recognizes built-in objects of any realm. Jest runs tests, and this package with them, in a realm of its own. Values
+// Recognizes built-in objects of any realm. Jest runs tests, and this package with them, in its own realm. Values
 // from Node's functions, such as `structuredClone`, then have other prototypes, and `instanceof Map` is false for them.
 //
 // Use these functions for values that come from outside. A state contains no foreign Map, Set, Date or Uint8Array:

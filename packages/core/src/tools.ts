@@ -1,4 +1,4 @@
-// Exports for programs that work with stored data: inspect it, back it up, or start a new group from it.
+// Exports for tools that work with stored data: inspect it, back it up, or start a new group from it.
 
 export { type Command, commandsOf } from './machine/commands.ts'
 export { asBrief, asJson, asText } from './machine/show-values.ts'

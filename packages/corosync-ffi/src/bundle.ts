@@ -1,4 +1,4 @@
-// Lets a program run as a single file. esbuild puts this module in front of the program:
+// Lets an application run as a single file. esbuild puts this module in front of the application:
 //
 //   esbuild … --format=esm --loader:.node=binary --inject:@quorate/corosync-ffi/bundle
 //
@@ -23,11 +23,11 @@ function addonBytes(): Uint8Array {
     if (host === 'linux-x64') return require('@koromix/koffi-linux-x64/linux_x64/koffi.node')
     if (host === 'linux-arm64') return require('@koromix/koffi-linux-arm64/linux_arm64/koffi.node')
   } catch (cause) {
-    const advice = 'Install the packages and bundle the program on such a system'
+    const advice = 'Install the packages and bundle the application on such a system'
     throw new Error(`This bundle has no native code for ${host}. ${advice}`, { cause })
   }
   throw new Error(
-    `A bundle can use Corosync only on linux-x64 and linux-arm64 (got ${host}). Run the program unbundled`,
+    `A bundle can use Corosync only on linux-x64 and linux-arm64 (got ${host}). Run the application unbundled`,
   )
 }
 

@@ -1,5 +1,5 @@
 /**
- * Name of a `cs_error_t` in corosync/corotypes.h, or one of our own codes. `LIBRARY_MISSING`: the shared library or a
+ * Name of a `cs_error_t` in corosync/corotypes.h, or one of Quorate's codes. `LIBRARY_MISSING`: the shared library or a
  * function of it is not installed. `CLOSED`: the handle was closed.
  */
 export type CorosyncErrorCode = StatusCode | 'LIBRARY_MISSING' | 'CLOSED'

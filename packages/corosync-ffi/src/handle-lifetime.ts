@@ -8,7 +8,7 @@ import { tryAgain } from './retry.ts'
 import { within } from './timeouts.ts'
 import { unixPeer } from './unix-sockets.ts'
 
-/** How long to retry connecting while the daemon starts and answers CS_ERR_TRY_AGAIN. */
+/** How long to retry connecting while the daemon starts and returns CS_ERR_TRY_AGAIN. */
 const connectTimeoutMs = 10_000
 
 /**
@@ -57,7 +57,7 @@ export function readDescriptor(library: Library, prefix: string, handle: bigint)
   return fd[0] as number
 }
 
-/** How long the daemon may take to answer before its socket is shut down. */
+/** How long the daemon may take to respond before its socket is shut down. */
 const responseTimeoutMs = 1000
 /** Time for the library to notice that its socket was shut down. */
 const cutOffTimeoutMs = 3000
@@ -136,7 +136,7 @@ const node = new Library({
 })
 
 /**
- * Makes Node free `handle` with the library's function `finalize` when this worker thread ends. Otherwise, the process
+ * Makes Node free `handle` with the library's function `finalize` when this worker thread exits. Otherwise, the process
  * would remain in the handle's group, and leave the group's messages unread. Node must free the handle, as no
  * JavaScript runs after `worker.terminate()`.
  *

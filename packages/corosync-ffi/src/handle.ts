@@ -202,8 +202,8 @@ export abstract class Handle<Receiver = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Dispatches on this thread, because dispatching needs a stack of 1 MiB. koffi's own threads have only 128 KiB. A
-   * program could raise that limit only before any of its packages loads a library.
+   * Dispatches on this thread, because dispatching needs a stack of 1 MiB. koffi's own threads have only 128 KiB. An
+   * application could raise that limit only before any of its packages loads a library.
    */
   #dispatchOnce(flag: DispatchFlag): number {
     const outer = innermost

@@ -14,7 +14,7 @@ export type NativeFunction = ((...args: Argument[]) => number) & {
 }
 
 export interface LibraryTable {
-  /** File name of the library. `null` stands for the running program, Node. */
+  /** File name of the library. `null` stands for the running binary, Node. */
   readonly soname: string | null
   /** Debian package that contains the library. */
   readonly debianPackage: string

@@ -9,7 +9,7 @@ export interface Watch {
   start(): void
   /** Pauses the watch. A paused watch keeps the process alive for at most `pollTimeoutMs`. */
   stop(): void
-  /** Ends the watch. Call this before you close the descriptor. */
+  /** Stops the watch. Call this before you close the descriptor. */
   close(): void
 }
 
@@ -29,7 +29,7 @@ export function watchReadable(
   onReadable: () => void,
   on: 'loop' | 'thread' = typeof loadKoffi().node?.poll === 'function' ? 'loop' : 'thread',
 ): Watch {
-  // fstat throws if `fd` is not open, whereas libuv ends the process. `bigint` avoids a bug of Node: after a plain
+  // fstat throws if `fd` is not open, whereas libuv aborts the process. `bigint` avoids a bug of Node: after a plain
   // fstat of a socket, the next `fs.realpathSync` stops at the first symbolic link. So the next import of a linked
   // package would fail.
   fstatSync(fd, { bigint: true })
@@ -91,7 +91,7 @@ function pollfdOf(fd: number, events: number): Int32Array {
   return pollfd
 }
 
-/** Returns a function that checks whether a write to `fd` returns at once, with success or an error. */
+/** Returns a function that checks whether a write to `fd` returns immediately, with success or an error. */
 export function writableCheck(fd: number): () => boolean {
   const pollfd = pollfdOf(fd, pollOut)
   // poll(2) returns -1 if a signal arrives while `fd` is not writable.

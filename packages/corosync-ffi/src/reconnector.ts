@@ -7,21 +7,21 @@ import { within } from './timeouts.ts'
  */
 const firstPauseMs = 100
 const pauseMsMax = 5000
-/** How long `close` waits for an attempt that a hung daemon does not answer. */
+/** How long `close` waits for an attempt to which a hung daemon does not respond. */
 const closeWaitMs = 2000
 
 interface ReconnectorOptions<Connection> {
-  /** Connects, and calls `ended` if the connection ends by itself. */
+  /** Connects, and calls `ended` if the connection closes unexpectedly. */
   connect(ended: (error: Error) => void): Promise<Connection>
   /** Prepares a new connection. `current` already returns it. If `resume` fails, the connection is closed. */
   resume(connection: Connection): Promise<void>
-  /** Called when a connection has ended or an attempt has failed. Repeated errors of `connect` are reported once. */
+  /** Called when a connection has closed or an attempt has failed. Repeated errors of `connect` are reported once. */
   down(error: Error): void
   /** Called when a lost connection has been replaced and `resume` has finished. */
   up(): void
 }
 
-/** Keeps one connection open until `close`. If it ends, a new one is made after a pause. */
+/** Keeps one connection open until `close`. If it closes, a new one is made after a pause. */
 export class Reconnector<Connection extends { close(): Promise<void> }> {
   readonly #options: ReconnectorOptions<Connection>
   #current: Connection | undefined

@@ -5,7 +5,7 @@ import { type Argument, loadKoffi } from './library.ts'
 const afUnix = 1
 const sockDgram = 2
 const sockCloexec = 0o2000000
-/** Size of sun_path in sockaddr_un, without the NUL that ends a path or begins an abstract name. */
+/** Size of sun_path in sockaddr_un, without the NUL that ends a path or starts an abstract name. */
 const nameBytesMax = 107
 
 /**
@@ -59,7 +59,7 @@ const solSocket = 1
 const peerCredentials = process.arch === 'ppc64' ? 21 : 17
 
 /**
- * Returns the process that listens on the Unix stream socket `name`, or `null` if there is none. The kernel answers
+ * Returns the process that listens on the Unix stream socket `name`, or `null` if there is none. The kernel responds
  * (SO_PEERCRED in unix(7)), so this does not wait for that process.
  *
  * @throws {Error} with the system's `code`: `EAGAIN` (the queue of connections is full), `EACCES`, …

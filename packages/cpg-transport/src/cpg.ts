@@ -37,7 +37,7 @@ import {
  * - `LEAVE`: it called cpg_leave.
  * - `NODEDOWN`: its node left the ring.
  * - `NODEUP`: its node joined the ring. After a merge, each side reports the other one with this reason.
- * - `PROCDOWN`: it ended, or closed its connection without cpg_leave.
+ * - `PROCDOWN`: it exited, or closed its connection without cpg_leave.
  * - `UNDEFINED`: no reason, as for every process in `members`.
  */
 export type CpgReason = (typeof reasons)[number]
@@ -110,7 +110,7 @@ export interface CpgGroupMember extends Member {
 
 /** CPG_MODEL_V1_DELIVER_INITIAL_TOTEM_CONF: a join also reports the current ring. */
 const deliverInitialTotemConf = 1
-/** How long `join` and `leave` are repeated while the daemon answers CS_ERR_TRY_AGAIN. */
+/** How long `join` and `leave` are repeated while the daemon returns CS_ERR_TRY_AGAIN. */
 const membershipTimeoutMs = 10_000
 /** How long `close` waits for the daemon to accept the leave. */
 const leaveTimeoutMs = 1000

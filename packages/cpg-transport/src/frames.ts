@@ -1,6 +1,6 @@
 // The format of CPG messages. A CPG message contains one message of the transport, a fragment of a long message, or a
 // pack of several small messages. Its first four bytes are 'Q', 'c', the version of the format, and the kind. Messages
-// that begin differently come from other programs in the same group. Numbers are little-endian.
+// that start differently come from other applications in the same group. Numbers are little-endian.
 //
 //   kind 0, whole:     the message
 //   kind 1, fragment:  uint32 message number, uint32 index, uint32 count, then this part of the message
@@ -89,7 +89,7 @@ export function encodePack(memory: Buffer, messages: readonly Uint8Array[]): Uin
   return memory.subarray(0, end)
 }
 
-/** Decodes a CPG message without copying it. Returns `undefined` if another program has sent it. */
+/** Decodes a CPG message without copying it. Returns `undefined` if another application has sent it. */
 export function decodeFrame(bytes: Uint8Array): Whole | Fragment | Pack | Announced | undefined {
   if (bytes[0] !== magic[0] || bytes[1] !== magic[1] || bytes[2] !== magic[2]) return undefined
   switch (bytes[kindOffset]) {

@@ -39,7 +39,7 @@ const flushTimeoutMs = 10_000
 const flushPauseMs = 2
 /** How long sending may block the event loop in one turn. */
 const turnMs = 5
-/** The time limit `turnMs` begins only after this many CPG messages: see `#isTurnOver`. */
+/** The timeout `turnMs` starts only after this many CPG messages: see `#isTurnOver`. */
 const untimedMax = 32
 
 /**
@@ -64,7 +64,7 @@ export class Membership {
   /** Counts the CPG messages that are sent, up to `untimedMax`. Each delivery resets the count. */
   #untimed = 0
   #turnEndMs: number | undefined
-  /** Size of the largest message that was refused since the last `drain`. */
+  /** Size of the largest message that was rejected since the last `drain`. */
   #rejectedBytes: number | undefined
   #warned = false
 
@@ -208,13 +208,13 @@ export class Membership {
     if (this.#queue.needsFlush) this.#flushSoon()
   }
 
-  /** Warns once: another program, or a later version of this transport, uses the same group name. */
+  /** Warns once: another application, or a later version of this transport, uses the same group name. */
   #warnOfForeign({ group, from, bytes }: CpgMessage): void {
     if (this.#warned) return
     this.#warned = true
     const message =
       `Process ${from.pid} of node ${from.nodeid} has sent a message of ${bytes.length} bytes to group ${group} in an ` +
-      'unknown format. Such messages are ignored. Give each program its own group name, and run the same version everywhere.'
+      'unknown format. Such messages are ignored. Give each application its own group name, and run the same version everywhere.'
     process.emitWarning(message, { code: 'QUORATE_FOREIGN_MESSAGE' })
   }
 

@@ -83,7 +83,7 @@ export class Quorum extends Handle<QuorumHandlers> {
     return quorate[0] !== 0
   }
 
-  /** Starts the notifications: quorum_trackstart. By default they begin with the current state. */
+  /** Starts the notifications: quorum_trackstart. By default they start with the current state. */
   async track(flags: readonly TrackFlag[] = ['CURRENT', 'CHANGES']): Promise<void> {
     const bits = flags.reduce((sum, flag) => sum | trackFlags[flag], 0)
     await this.callOnThread('quorum_trackstart', bits)

@@ -16,7 +16,7 @@ export interface SendQueueLimits {
   readonly atomicBytesMax: number
   /**
    * Maximum size of a pack: one CPG message that contains several small messages. At most `atomicBytesMax`. A message
-   * that fills a pack by itself is sent at once. With 0, messages are not packed.
+   * that fills a pack alone is sent immediately. With 0, messages are not packed.
    */
   readonly packBytesMax: number
   /** Maximum size of the queue in bytes. An empty queue accepts a message of any size. */
@@ -53,7 +53,7 @@ export class SendQueue {
   #bytes = 0
   #long: LongMessage | undefined
   #lastNumber = 0
-  /** Whether the daemon refused the last CPG message. */
+  /** Whether the daemon rejected the last CPG message. */
   #rejected = false
 
   constructor(multicast: Multicast, limits: SendQueueLimits) {
@@ -87,8 +87,8 @@ export class SendQueue {
   }
 
   /**
-   * Returns false if the queue is full. Copies the message unless it is sent at once. A small message is sent by the
-   * next `flush`, or when the waiting messages fill a pack.
+   * Returns false if the queue is full. Copies the message unless it is sent immediately. A small message is sent by
+   * the next `flush`, or when the waiting messages fill a pack.
    */
   send(bytes: Uint8Array): boolean {
     const small = this.#isSmall(bytes)
@@ -101,7 +101,7 @@ export class SendQueue {
     return true
   }
 
-  /** Sends messages until the queue is empty or the daemon refuses one. */
+  /** Sends messages until the queue is empty or the daemon rejects one. */
   flush(): void {
     while (this.#flushLong() && this.#waitingCount > 0) {
       const messages = this.#nextPack()

@@ -14,7 +14,7 @@ export interface CpgTransportOptions {
   readonly queueMessagesMax?: number | undefined
   /**
    * Largest size of a pack in bytes. A pack is one CPG message that contains several small messages. They share one
-   * buffer when they are delivered, so keeping one of them keeps the memory of all. 0 sends each message by itself.
+   * buffer when they are delivered, so keeping one of them keeps the memory of all. 0 sends each message separately.
    * Default: 16 KiB.
    */
   readonly packBytesMax?: number | undefined
@@ -72,11 +72,11 @@ export function cpgTransport({
   }
 }
 
-/** Warns if the daemon does not answer for 10 s. The client library waits for a hung daemon without a time limit. */
+/** Warns if the daemon does not respond for 10 s. The client library waits for a hung daemon without a timeout. */
 async function warnIfSilent<T>(work: Promise<T>): Promise<T> {
   const timer = setTimeout(() => {
     process.emitWarning(
-      'Corosync runs but does not answer. The replica opens once Corosync answers. Check Corosync with `corosync-cfgtool -s`, and restart it if necessary',
+      'Corosync runs but does not respond. The replica opens once Corosync responds. Check Corosync with `corosync-cfgtool -s`, and restart it if necessary',
       { code: 'QUORATE_COROSYNC_SILENT' },
     )
   }, 10_000)

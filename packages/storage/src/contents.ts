@@ -1,4 +1,4 @@
-// The contents of a storage, except for the payloads of the entries. Writing and reading a storage apply the same
+// The contents of a data directory, except for the payloads of the entries. Writing and reading apply the same
 // operations here, so both lead to the same contents.
 
 import type { Index } from '@quorate/core'
@@ -59,7 +59,7 @@ export class Contents {
     return this.#runs[0]?.segment ?? null
   }
 
-  /** Returns the operations with which `segment` begins. */
+  /** Returns the operations with which `segment` starts. */
   beginSegment(segment: number): Buffer[] {
     this.#head.segment = segment
     const head = encodeOperation({ kind: 'head', value: this.#head })
@@ -68,7 +68,7 @@ export class Contents {
 
   /**
    * Archives the contents, and continues with empty ones. The archive ends with `segment` and `lastBatch`. The caller
-   * must begin a new segment. Returns whether there was anything to archive.
+   * must start a new segment. Returns whether there was anything to archive.
    */
   archive(segment: number, lastBatch: number): boolean {
     const { owner, snapshot, archives } = this.#head

@@ -1,4 +1,4 @@
-// Ensures that only one process uses a storage's directory. Each process listens on a Unix socket of its own in the
+// Ensures that only one process uses a data directory. Each process listens on its own Unix socket in the
 // folder `lock`. It has the lock if no other process listens on a socket there. The kernel closes the socket when the
 // process ends, even by SIGKILL. The lock works across the containers of a host. Only users who can enter the folder
 // can take the lock.
@@ -29,7 +29,7 @@ export interface DirectoryLock {
   release(): Promise<void>
 }
 
-/** `TIME.PID` of the listening process. TIME is when it began to take the lock, in nanoseconds since boot. */
+/** `TIME.PID` of the listening process. TIME is when it started to take the lock, in nanoseconds since boot. */
 type SocketName = `${bigint}.${number}`
 
 /**
@@ -40,10 +40,10 @@ const attemptsMax = 100
 const pauseMs = 10
 
 /**
- * Takes the lock, or throws the error that `refusal` returns.
+ * Takes the lock, or throws the error that `rejection` returns.
  *
  * @param folder the folder of the lock, in the storage's directory
- * @param refusal creates an error for a lock that is already taken. `found` says by which process
+ * @param rejection creates an error for a lock that is already taken. `found` says by which process
  */
 export async function lockDirectory(
   folder: string,
@@ -57,7 +57,7 @@ export async function lockDirectory(
       const other = await findOther(opened.path, name)
       if (other === undefined) return lock
       // If the other socket is older, we give up. If it is newer, its process gives up when it finds ours. If that
-      // process stays, it already has the lock: it began after us, but searched before our socket existed.
+      // process stays, it already has the lock: it started after us, but searched before our socket existed.
       if (timeOf(other) < timeOf(name) || attempt === attemptsMax)
         throw rejection(inUse(Number(other.split('.')[1])))
       await sleep(pauseMs)
@@ -124,7 +124,7 @@ function openToAll(socket: string): void {
   }
 }
 
-/** Finds a socket on which another process listens, and deletes the sockets of ended processes. */
+/** Finds a socket on which another process listens, and deletes the sockets of dead processes. */
 async function findOther(folder: string, own: SocketName): Promise<SocketName | undefined> {
   for (const name of readdirSync(folder).filter(isSocketName)) {
     if (name === own) continue

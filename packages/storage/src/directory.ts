@@ -51,7 +51,7 @@ export async function checkDirectory(path: string): Promise<void> {
   else if (foreign !== undefined)
     throw unusable(
       path,
-      `holds '${foreign}', which is not part of a storage`,
+      `holds '${foreign}', which is not part of a data directory`,
       'give a directory that is empty or does not exist',
     )
   rejectLinks(path, unusable)
@@ -59,7 +59,7 @@ export async function checkDirectory(path: string): Promise<void> {
 }
 
 /**
- * Refuses a directory that contains a symbolic link, through which its owner could lead root to other files. The
+ * Rejects a directory that contains a symbolic link, through which its owner could lead root to other files. The
  * directory itself may be a link.
  */
 export function rejectLinks(
@@ -142,7 +142,8 @@ export async function ensureStorage(path: string): Promise<void> {
   rmSync(unfinished, { recursive: true, force: true })
   if (existsSync(storageFolder(path))) return
   mkdirSync(unfinished, { mode: 0o700 })
-  // The first segment is created right away. Otherwise a storage that lost all segments would look like a new one.
+  // The first segment is created right away. Otherwise a data directory that lost all segments would look like a new
+  // one.
   const firstSegment = toSectors(1, Buffer.concat(new Contents().beginSegment(1)))
   const options = { mode: 0o600, flush: true }
   await writeFile(join(unfinished, formatName), formatText, options)

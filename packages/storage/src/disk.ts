@@ -1,4 +1,4 @@
-// The limit on the disk space of a storage, and functions to read and sync files.
+// The limit on the disk space of a data directory, and functions to read and sync files.
 
 import { type FileHandle, open } from 'node:fs/promises'
 import { TooLarge } from './errors.ts'

@@ -1,4 +1,4 @@
-// Errors of a storage. Each message names the path, what was found, and what to do.
+// Storage errors. Each message names the path, what was found, and what to do.
 
 import { QuorateError } from '@quorate/core'
 
@@ -68,7 +68,7 @@ function explain(cause: Error & { readonly code?: unknown }): readonly [problem:
     return [
       message,
       'Move the original directory back. If it is gone, give the replica an empty one (never do this for several ' +
-        'replicas at once)',
+        'replicas at the same time)',
     ]
   return [message.replace(/\.$/, ''), 'solve this problem']
 }

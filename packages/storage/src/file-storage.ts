@@ -170,7 +170,7 @@ export class FileStorage implements Storage {
     return true
   }
 
-  /** Begins a new segment. With `archive`, also archives the contents. Returns false if nothing was archived. */
+  /** Starts a new segment. With `archive`, also archives the contents. Returns false if nothing was archived. */
   async #startSegment(batch: Batch, archive = false): Promise<boolean> {
     const { log, contents } = this.#opened
     const { segment, lastBatch } = log
@@ -187,7 +187,7 @@ export class FileStorage implements Storage {
   async #settle(count: number, error?: Error): Promise<void> {
     // `done` must not run in the same turn as `write`. After a failure, no disk access separates them, so wait here.
     if (error !== undefined) await turn()
-    // Each callback runs by itself: if one throws, the others are still called.
+    // Each callback runs separately: if one throws, the others are still called.
     for (const { done } of this.#pending.splice(0, count)) queueMicrotask(() => done(error))
   }
 }

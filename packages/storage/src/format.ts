@@ -1,4 +1,4 @@
-// The format of a storage.
+// The format of a data directory.
 //
 // | file in `storage/`    | content                                                                                   |
 // | --------------------- | ----------------------------------------------------------------------------------------- |
@@ -23,13 +23,13 @@
 // | `entry`    | chain (8 bytes), payload                        | appends an entry                           |
 // | `forget`   | position P                                      | deletes the entries up to P                |
 //
-// Each segment begins with a `head`, and with a `record` if there is one. So an older segment is needed only for its
+// Each segment starts with a `head`, and with a `record` if there is one. So an older segment is needed only for its
 // entries. Once all its entries are forgotten, the segment is deleted or reused. The oldest segments go first.
 //
-// A write with `archive` archives the content of the storage, and begins an empty log in a new segment. The archived
+// A write with `archive` archives the content of the storage, and starts an empty log in a new segment. The archived
 // snapshot and segments are never deleted. Each `head` lists the archives, with the last segment of each.
 //
-// The last segment may have no complete batch of its own yet. Its file then begins with zeros, with an incomplete
+// The last segment may have no complete batch yet. Its file then starts with zeros, with an incomplete
 // batch, or with a batch of the older segment whose file was reused.
 
 import { readFileSync } from 'node:fs'
@@ -55,7 +55,7 @@ export function numbersOf(names: readonly string[], ending: 'log' | 'snapshot'):
   return numbers.filter((number) => !Number.isNaN(number)).sort((a, b) => a - b)
 }
 
-/** Incremented with each change that an older program would misread. */
+/** Incremented with each change that an older build would misread. */
 const format = 1
 
 const what = 'the storage of a Quorate replica, by @quorate/storage'
@@ -75,8 +75,8 @@ export function checkFormat(path: string): void {
   if (Number(found) > format)
     throw new QuorateError(
       'VersionTooNew',
-      `The storage in ${path} has format ${found}, and this program knows formats up to ${format}: use a ` +
-        'program with a newer @quorate/storage. Nothing in the storage was changed',
+      `The storage in ${path} has format ${found}, and this build knows formats up to ${format}: use a ` +
+        'build with a newer @quorate/storage. Nothing in the storage was changed',
     )
 }
 

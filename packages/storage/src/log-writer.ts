@@ -71,7 +71,7 @@ export class LogWriter {
     return this.#current !== null && this.#current.usedBytes + bytesOnDisk(bytes) <= this.#current.bytes
   }
 
-  /** Continues with the next segment. Its first batch must begin with a `head` (format.ts). */
+  /** Continues with the next segment. Its first batch must start with a `head` (format.ts). */
   async startNextSegment(): Promise<void> {
     const number = this.segment + 1
     // If the next segment could not be prepared, try again: there may be room now.
@@ -132,7 +132,7 @@ export class LogWriter {
 
   /**
    * Deletes or reuses the segments before `first`. The oldest go first, so that no gap arises. Readers would take a gap
-   * for the beginning of the log.
+   * for the start of the log.
    */
   async release(first: number): Promise<void> {
     while ((this.#older[0] ?? first) < first) {

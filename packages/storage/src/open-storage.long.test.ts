@@ -143,7 +143,7 @@ test('a directory with other files is refused and not changed', async ({ folder:
   await refused(
     path,
     'BadOption',
-    /holds 'data.db', which is not part of a storage/,
+    /holds 'data.db', which is not part of a data directory/,
     /give a directory that is empty/,
   )
   assert.equal(readdirSync(path), ['data.db'])
@@ -202,7 +202,7 @@ test('a second opening in the same process fails, and the first storage keeps wo
 }) => {
   const storage = await openStorage({ path })
   await written(storage, { owner, record: record(1) })
-  await failure({ path }, 'BadOption', /is open in this process already/, /directory of its own/)
+  await failure({ path }, 'BadOption', /is open in this process already/, /its own directory/)
   await written(storage, { record: record(2) })
   await storage.close()
   assert.is(((await contentOf(path)) as { record: { commit: number } }).record.commit, 2)

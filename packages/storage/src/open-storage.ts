@@ -1,4 +1,4 @@
-// Opens a storage for a replica. Everything is read and checked before anything is changed.
+// Opens a data directory for a replica. Everything is read and checked before anything is changed.
 
 import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
@@ -35,7 +35,7 @@ export async function openStorage(options: StorageOptions): Promise<FileStorage>
 
 async function openLocked(path: string, diskBytesMax: number): Promise<FileStorage> {
   const lock = await lockDirectory(lockFolder(path), (found) =>
-    unusable(path, found, 'give each replica a directory of its own, or end the other process first'),
+    unusable(path, found, 'give each replica its own directory, or stop the other process first'),
   )
   try {
     await ensureStorage(path)

@@ -1,4 +1,4 @@
-// Opens a storage for reading only. Nothing in the storage is changed, and no replica can open it meanwhile.
+// Opens a data directory for reading only. Nothing in the storage is changed, and no replica can open it meanwhile.
 
 import { accessSync, constants, statSync } from 'node:fs'
 import type { Stored } from '@quorate/core/ports'

@@ -1,4 +1,4 @@
-// Recovers the contents of a storage, or of an archive, from its segments. Nothing in the storage is changed.
+// Recovers the contents of a data directory, or of an archive, from its segments. Nothing in the storage is changed.
 
 import { readdirSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -27,7 +27,7 @@ export interface Recovered {
 }
 
 /**
- * Reads the present contents of the storage in a directory.
+ * Reads the current contents of the storage in a directory.
  *
  * @throws {Damage} a segment is damaged or missing
  */
@@ -40,7 +40,7 @@ export async function readCurrent(path: string): Promise<Recovered> {
     const head = segments.includes(last) ? await readHead(folder, last) : undefined
     if (head === undefined) continue
     const recovered = await read(folder, segmentsAfter(segments, head.archives.at(-1), last))
-    // If the newest segment has no complete batch of its own, check that damage is not the cause.
+    // If the newest segment has no complete batch, check that damage is not the cause.
     if (last < newest) (await readerOf(folder, newest)).checkRest(recovered.lastBatch + 1)
     return recovered
   }
@@ -129,7 +129,7 @@ async function read(folder: string, segments: readonly number[]): Promise<Recove
     if (lastBatch === 0) lastBatch = reader.number - 1
     let batch = reader.next(lastBatch + 1)
     if (headIn(batch, segment) === undefined)
-      throw new Damage(`${join(folder, segmentName(segment))} does not begin with batch ${lastBatch + 1}`)
+      throw new Damage(`${join(folder, segmentName(segment))} does not start with batch ${lastBatch + 1}`)
     for (; batch !== undefined; batch = reader.next(lastBatch + 1)) {
       await redo(batch, segment, contents, entries)
       lastBatch += 1

@@ -21,7 +21,7 @@ const placeAt = 10
 const contentAt = 14
 const contentBytes = sectorBytes - contentAt
 
-/** Each batch begins with the length of its content. */
+/** Each batch starts with the length of its content. */
 const lengthBytes = 4
 
 const zeros = Buffer.alloc(sectorBytes)

@@ -1,4 +1,4 @@
-// Snapshots, each in a file of its own. The bytes of a new snapshot go to disk first, then its file name, then the
+// Snapshots, each in its own file. The bytes of a new snapshot go to disk first, then its file name, then the
 // reference to it in the log. Only then is the file of the previous snapshot deleted.
 
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
@@ -13,7 +13,7 @@ import type { SnapshotFile } from './operations.ts'
 /** Size of the length and checksum before each chunk. */
 const headBytes = 8
 
-/** A background sync begins after this many bytes. This shortens the last sync, for which all writes wait. */
+/** A background sync starts after this many bytes. This shortens the last sync, for which all writes wait. */
 const unsyncedBytesMax = 8 * 1024 * 1024
 
 /** A snapshot whose chunks are still arriving. */

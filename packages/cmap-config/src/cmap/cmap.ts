@@ -34,8 +34,8 @@ export interface CmapOptions {
  * means that an argument is wrong.
  *
  * Calls wait for the daemon on another thread, one after the other. If the daemon hangs, they wait until `close`. If it
- * does not run, they fail at once with `CS_ERR_LIBRARY`. A write that was in flight when the daemon died may or may not
- * have been made.
+ * does not run, they fail immediately with `CS_ERR_LIBRARY`. A write that was in flight when the daemon died may or may
+ * not have been made.
  *
  * Trackings continue after a restart of the daemon. All changes made meanwhile are reported together, with the cause
  * `reconnect`. The changes of a reload (corosync-cfgtool -R) are also reported together, with the cause `reload`.

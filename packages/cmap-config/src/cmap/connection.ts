@@ -80,8 +80,8 @@ export class CmapConnection extends CmapHandle {
   }
 
   /**
-   * Like `get`, without blocking the event loop while the daemon hangs. Until the daemon answers, other calls of this
-   * connection fail with `CS_ERR_TRY_AGAIN`. `close` ends the wait.
+   * Like `get`, without blocking the event loop while the daemon hangs. Until the daemon responds, other calls of this
+   * connection fail with `CS_ERR_TRY_AGAIN`. `close` cancels the wait.
    */
   async getOnThread<Type extends CmapType>(key: string, type: Type): Promise<CmapValues[Type]> {
     return bareValue(await this.valueOnThread(key), type, key)
@@ -108,7 +108,7 @@ export class CmapConnection extends CmapHandle {
     this.#keyed('cmap_dec', key)
   }
 
-  /** Lists the keys that begin with `prefix`, in the order of the map: cmap_iter_init(3), _next(3), _finalize(3). */
+  /** Lists the keys that start with `prefix`, in the order of the map: cmap_iter_init(3), _next(3), _finalize(3). */
   keys(prefix = ''): CmapKey[] {
     const iteration = new BigUint64Array(1)
     this.#keyed('cmap_iter_init', prefix, iteration)
@@ -137,7 +137,7 @@ export class CmapConnection extends CmapHandle {
    *
    * A reload of corosync.conf reports each key separately, between two changes of `config.reload_in_progress`.
    *
-   * @param key name of the key or, with the flag `PREFIX`, the beginning of the names
+   * @param key name of the key or, with the flag `PREFIX`, the start of the names
    * @throws {CorosyncError} `CS_ERR_NOT_SUPPORTED`: in the map `stats`, `PREFIX` needs `ADD` and `DELETE`
    */
   track(key: string, flags: readonly CmapTrackFlag[], handler: CmapChangeHandler): CmapTracking {

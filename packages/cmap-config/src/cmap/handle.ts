@@ -49,7 +49,7 @@ export async function openHandle(
   }
 }
 
-/** Memory for the answer of cmap_get(3). */
+/** Memory for the response of cmap_get(3). */
 export class ValueMemory {
   readonly bytes: Buffer = Buffer.alloc(valueBytesMax)
   readonly length: BigUint64Array = BigUint64Array.of(BigInt(valueBytesMax))
@@ -63,7 +63,7 @@ export class ValueMemory {
 
 /** A connection with methods that run on another thread, so that a hung daemon does not block the event loop. */
 export abstract class CmapHandle extends Handle<Trackings> {
-  /** Returns the names of the keys that begin with `prefix`, without blocking the event loop. */
+  /** Returns the names of the keys that start with `prefix`, without blocking the event loop. */
   async keysOnThread(prefix = ''): Promise<string[]> {
     const iteration = new BigUint64Array(1)
     await this.keyedOnThread('cmap_iter_init', prefix, iteration)
@@ -101,7 +101,7 @@ export abstract class CmapHandle extends Handle<Trackings> {
 
 // Change notifications of cmap_track_add(3). All trackings share one native callback.
 
-/** CMAP_TRACK_*: the changes to report. `PREFIX` selects all keys that begin with the given text. */
+/** CMAP_TRACK_*: the changes to report. `PREFIX` selects all keys that start with the given string. */
 const trackFlags = { ADD: 4, DELETE: 1, MODIFY: 2, PREFIX: 8 } as const
 export type CmapTrackFlag = keyof typeof trackFlags
 

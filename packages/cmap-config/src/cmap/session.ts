@@ -23,7 +23,7 @@ import {
 const everyChange: readonly CmapTrackFlag[] = ['ADD', 'DELETE', 'MODIFY']
 
 /**
- * One connection of a `Cmap`. It ends when the daemon dies.
+ * One connection of a `Cmap`. It closes when the daemon dies.
  *
  * Calls run one after the other. Before each call, the session yields to the event loop, and dispatches the changes
  * that have arrived.

@@ -92,7 +92,7 @@ const binary: Codec = {
   decode: (bytes) => Uint8Array.from(bytes),
 }
 
-/** The codecs are in the order of the numbers CMAP_VALUETYPE_*, which begin with 1. */
+/** The codecs are in the order of the numbers CMAP_VALUETYPE_*, which start with 1. */
 const codecs: Readonly<Record<CmapType, Codec>> = {
   int8: integer(Int8Array, Number),
   uint8: integer(Uint8Array, Number),
@@ -127,7 +127,7 @@ export function encodeValue<Type extends CmapType>(type: Type, value: CmapInput<
   throw new RangeError(`CMAP's ${type} cannot hold ${String(value)}. Choose another type or value.`)
 }
 
-/** Replaces empty memory by one byte, since koffi passes empty memory as a null pointer, which libcmap refuses. */
+/** Replaces empty memory by one byte, since koffi passes empty memory as a null pointer, which libcmap rejects. */
 export function withAddress(bytes: Uint8Array): Uint8Array {
   return bytes.length > 0 ? bytes : new Uint8Array(1)
 }
@@ -170,7 +170,7 @@ export const keyMemoryBytes: number = 255 + 1
 /**
  * Encodes a key or a prefix with a final NUL. The daemon checks which characters are allowed.
  *
- * libcmap must not get a key that is too long: if it refuses one in cmap_iter_init(3) or cmap_track_add(3), the
+ * libcmap must not get a key that is too long: if it rejects one in cmap_iter_init(3) or cmap_track_add(3), the
  * connection can never be freed.
  */
 export function encodeKey(key: string, call: string): Uint8Array {

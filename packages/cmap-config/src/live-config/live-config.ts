@@ -9,7 +9,7 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
   /** A `Cmap`, a `FileMap`, or a `StoreClient`. In the store, slashes take the place of dots. */
   readonly map: ConfigSource
   /**
-   * Section of the map, with or without the final dot: `service` stands for all keys that begin with `service.`, and
+   * Section of the map, with or without the final dot: `service` stands for all keys that start with `service.`, and
    * `''` for all keys.
    */
   readonly prefix: string
@@ -23,7 +23,7 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
  * Opens a configuration that follows the map. The keys below the prefix become one object: dots separate its levels,
  * and a level with the names 0, 1, … is an array.
  *
- * A value that the schema refuses is tried as other types, such as a number or a boolean. If the schema refuses all of
+ * A value that the schema rejects is tried as other types, such as a number or a boolean. If the schema rejects all of
  * them, `problems` lists the value. The last valid value stays in use, or the schema's default if there was none.
  * If the configuration is then still invalid, the whole change is ignored.
  *
@@ -39,7 +39,7 @@ export interface LiveConfigOptions<Schema extends StandardSchemaV1> {
  * config.on('change', ({ value, differences }) => console.log(value.batchMax, differences))
  * ```
  *
- * @throws {ConfigError} the schema refuses the configuration and has no default; lists all problems
+ * @throws {ConfigError} the schema rejects the configuration and has no default; lists all problems
  * @throws {TypeError} `schema` does not implement Standard Schema
  */
 export async function liveConfig<Schema extends StandardSchemaV1>(
@@ -71,8 +71,8 @@ function warn(problems: readonly ConfigProblem[]): void {
 }
 
 /**
- * A key whose value has changed. Keys that the schema ignores are listed, too, but cause no `ConfigChange` by
- * themselves.
+ * A key whose value has changed. Keys that the schema ignores are listed, too, but cause no `ConfigChange` on their
+ * own.
  */
 export interface ConfigDifference {
   /** Full name of the key in the map. */
@@ -129,7 +129,7 @@ export class LiveConfig<T> implements AsyncDisposable {
     this.#invalid = invalid
   }
 
-  /** Internal: programs call `liveConfig`. */
+  /** Internal: applications call `liveConfig`. */
   static async open<T>(settings: Settings<T>): Promise<LiveConfig<T>> {
     const config = new LiveConfig(settings)
     const { map, prefix } = settings

@@ -3,7 +3,7 @@ import type { StandardJSONSchemaV1, StandardSchemaV1 } from '@standard-schema/sp
 import leven, { closestMatch } from 'leven'
 import type { Rejections } from './schema.ts'
 
-/** A key whose value is not used, or a section that the schema refuses as a whole. */
+/** A key whose value is not used, or a section that the schema rejects as a whole. */
 export interface ConfigProblem {
   /** Full name of the key in the map; `''` stands for the whole map. */
   readonly key: string
@@ -32,7 +32,7 @@ export function reportNew(
   if (fresh.length > 0) queueMicrotask(() => report(fresh))
 }
 
-/** Error of `liveConfig`: the schema refuses the whole configuration, or a key that has no valid default. */
+/** Error of `liveConfig`: the schema rejects the whole configuration, or a key that has no valid default. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError'
   readonly problems: readonly ConfigProblem[]
@@ -56,7 +56,7 @@ interface JsonSchema {
 
 /**
  * Returns a function that finds misspelt keys. Most schemas ignore such a key, so the default of the intended key would
- * apply silently. Unknown keys that resemble no known key are allowed, since they may belong to another program.
+ * apply silently. Unknown keys that resemble no known key are allowed, since they may belong to another application.
  */
 export function spellChecker(
   schema: StandardSchemaV1,
@@ -77,7 +77,7 @@ export function spellChecker(
 function jsonSchemaOf(schema: StandardSchemaV1): JsonSchema {
   const standard: StandardSchemaV1.Props & Partial<StandardJSONSchemaV1.Props> = schema['~standard']
   try {
-    // Without this option, zod refuses to describe a schema that contains a bigint.
+    // Without this option, zod cannot describe a schema that contains a bigint.
     const libraryOptions = { unrepresentable: 'any' }
     return standard.jsonSchema?.input({ target: 'draft-2020-12', libraryOptions }) ?? {}
   } catch {

@@ -6,7 +6,7 @@ import type { SourceValue } from '../config-map.ts'
 /** Values by their path below the prefix, such as `limits.batchMax`. */
 export type Readings = ReadonlyMap<string, unknown>
 
-/** Reasons why values are refused or missing, by path. The path `''` stands for the whole configuration. */
+/** Reasons why values are rejected or missing, by path. The path `''` stands for the whole configuration. */
 export type Rejections = ReadonlyMap<string, string>
 
 export interface Accepted<T> {
@@ -21,7 +21,7 @@ export interface Evaluation<T> {
   readonly rejections: Rejections
 }
 
-/** A refused value: its conversions that were not tried yet, and the schema's reasons so far. */
+/** A rejected value: its conversions that were not tried yet, and the schema's reasons so far. */
 interface Rejected {
   readonly untried: unknown[]
   readonly reasons: string[]
@@ -29,7 +29,7 @@ interface Rejected {
 
 /**
  * Reads the entries with the schema. The schema first gets each value as it is, so a value that it accepts is never
- * converted. If the schema refuses a value, it gets that value converted to other types, one by one. If it refuses all
+ * converted. If the schema rejects a value, it gets that value converted to other types, one by one. If it rejects all
  * of these, it gets the last accepted value.
  *
  * @param last entries that were accepted before; `null` the first time
@@ -44,7 +44,7 @@ export async function accept<T>(
     path.map((segment) => String(typeof segment === 'object' ? segment.key : segment)).join(separator)
   const rejections = new Map<string, string>()
   const readings = new Map(found)
-  // `limits` cannot have a value of its own if there is `limits.batchMax`.
+  // `limits` cannot itself have a value if there is `limits.batchMax`.
   for (const [path, below] of levelsOf(found.keys(), separator))
     if (readings.delete(path))
       rejections.set(path, `it cannot have a value, because it is the section that contains ${below}`)
@@ -57,7 +57,7 @@ export async function accept<T>(
     const issues = new Map(result.issues.toReversed().map((issue) => [pathOf(issue), issue]))
     const converted = [...issues].map(([path, issue]) => convert(path, issue, readings, rejected))
     if (converted.includes(true)) continue
-    // No conversion is left. Fall back to the last accepted values, unless the schema has refused these, too.
+    // No conversion is left. Fall back to the last accepted values, unless the schema has rejected these, too.
     const newlyRejected = new Set(result.issues.map(pathOf).filter((path) => !rejections.has(path)))
     for (const path of newlyRejected) {
       rejections.set(path, (rejected.get(path) as Rejected).reasons.slice(0, 2).join('; '))
@@ -79,7 +79,7 @@ async function validate<T>(
   }
 }
 
-/** Replaces the refused value by its next conversion. Returns false if there is none. */
+/** Replaces the rejected value by its next conversion. Returns false if there is none. */
 function convert(
   path: string,
   issue: StandardSchemaV1.Issue,

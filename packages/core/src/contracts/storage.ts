@@ -5,7 +5,7 @@ import type { Storage, StorageWrite, Stored, StoredSnapshot } from '../ports/sto
 import { emptyRecord, entriesAfter, numberedRecord, sampleOwner } from './storage-samples.ts'
 import type { ContractCase } from './transport.ts'
 
-/** A disk on which one storage after another is opened. */
+/** A disk on which one `Storage` after another is opened. */
 export interface ContractDisk {
   open(): Promise<Storage>
   /** Simulates a crash of the process or a power failure. The open storage is not used afterwards. */
@@ -28,7 +28,7 @@ export interface StorageContractSubject {
 type Scenes = Readonly<Record<string, (disk: ContractDisk) => Promise<void>>>
 
 /**
- * Returns the tests of the guarantees in {@link Storage}, for any test framework. Each test uses a disk of its own.
+ * Returns the tests of the guarantees in {@link Storage}, for any test framework. Each test uses its own disk.
  *
  * ```ts
  * for (const { name, run } of storageContract(subject)) test(name, run)
@@ -54,7 +54,7 @@ const archive = { archive: true, owner: sampleOwner } as const
 const written = (storage: Storage, write: StorageWrite): Promise<void> =>
   promisify(storage.write.bind(storage))(write)
 
-/** Opens a storage, writes an owner and a record, then makes `writes` in order, and closes it. */
+/** Opens the storage, writes an owner and a record, then makes `writes` in order, and closes it. */
 async function writeAll(disk: ContractDisk, ...writes: StorageWrite[]): Promise<void> {
   const storage = await disk.open()
   await Promise.all(

@@ -45,7 +45,7 @@ export const orderScenes: Scenes = {
     }
   },
 
-  async 'the longest allowed message arrives, and a longer one is refused with a RangeError'(stage) {
+  async 'the longest allowed message arrives, and a longer one is rejected with a RangeError'(stage) {
     const three = await stage.joinThree()
     const { messageBytesMax } = three[0].member
     await assert.rejects(three[0].offer([new Uint8Array(messageBytesMax + 1)]), { name: 'RangeError' })
@@ -53,7 +53,7 @@ export const orderScenes: Scenes = {
     for (const witness of three) await witness.untilLastOf(three[0])
   },
 
-  async 'a full queue refuses messages, drains, and delivers exactly those it has accepted'(stage) {
+  async 'a full queue rejects messages, drains, and delivers exactly those it has accepted'(stage) {
     const three = await stage.joinThree()
     const [sender] = three
     let round = 0
@@ -63,7 +63,7 @@ export const orderScenes: Scenes = {
       accepted = await sender.offer(numbered(`flood ${round}`, floodMessages, floodMessageBytes))
       round += 1
     }
-    await sender.until('drain after the refusal', () => sender.has('drain'))
+    await sender.until('drain after the rejection', () => sender.has('drain'))
     await sender.sendAll([patterned('after the flood', 0)])
     for (const witness of three) {
       await witness.untilLastOf(sender)
@@ -91,7 +91,7 @@ export const membershipScenes: Scenes = {
     assert.equal(late.messages.length, 10)
   },
 
-  async 'each join and each leave gives every member a view with exactly the present members'(stage) {
+  async 'each join and each leave gives every member a view with exactly the current members'(stage) {
     const [a, b, c] = await stage.joinThree()
     await b.member.close()
     for (const witness of [a, c]) await witness.untilMembers([a, c])
@@ -133,12 +133,12 @@ export const membershipScenes: Scenes = {
     }
   },
 
-  async 'an invalid group name is refused with a BadOption'(stage) {
+  async 'an invalid group name is rejected with a BadOption'(stage) {
     for (const name of ['', 'x'.repeat(128), 'é'.repeat(64), 'nul\0inside'])
       await assert.rejects(
         stage.cluster.join(stage.node(1), name),
         { name: 'QuorateError', code: 'BadOption' },
-        `${JSON.stringify(name)} must be refused`,
+        `${JSON.stringify(name)} must be rejected`,
       )
   },
 
@@ -184,7 +184,7 @@ export const killScenes: Scenes = {
 function assertLeft(witness: Witness, other: Witness, reason: LeaveReason): void {
   const departures = witness.views.flatMap(({ left }) => left.filter((each) => sameMember(each, other.self)))
   const seen = departures.at(-1)?.reason
-  // On a busy host, the ring can break by itself. The reason is then `node-lost`.
+  // On a busy host, the ring can break spontaneously. The reason is then `node-lost`.
   const hasBroken = new Set(witness.views.map(({ ring }) => ringKey(ring))).size > 1
   if (!hasBroken || seen !== 'node-lost') assert.equal(seen, reason)
 }
@@ -279,7 +279,7 @@ export const restartScenes: Scenes = {
     await everybodySends(three, 'again')
   },
 
-  async 'a send that was refused while the daemon was dead is followed by drain'(stage) {
+  async 'a send that was rejected while the daemon was dead is followed by drain'(stage) {
     const witness = await stage.join(2)
     await stage.cluster.stopDaemon?.(stage.node(2))
     await witness.until('down', () => witness.has('down'))

@@ -42,7 +42,7 @@ export function ringKey({ nodeid, seq }: RingId): string {
   return `${nodeid}:${seq}`
 }
 
-/** Identifies a message by its printable beginning, its length and a digest. */
+/** Identifies a message by its printable prefix, its length and a digest. */
 export function messageKey(bytes: Uint8Array): string {
   const start = Buffer.from(bytes.subarray(0, 16))
     .toString('latin1')

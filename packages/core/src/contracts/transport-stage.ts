@@ -118,7 +118,7 @@ export class Witness implements MemberLog {
     return this.views.at(-1)
   }
 
-  /** Whether the present ring has a quorum. `null` if no event has reported it yet. */
+  /** Whether the current ring has a quorum. `null` if no event has reported it yet. */
   get quorate(): boolean | null {
     const { view } = this
     const reports = this.events.filter((event) => event.type === 'view' || event.type === 'quorum')
@@ -136,14 +136,14 @@ export class Witness implements MemberLog {
     }
   }
 
-  /** Sends messages until one is refused. Returns how many were accepted. */
+  /** Sends messages until one is rejected. Returns how many were accepted. */
   async offer(messages: readonly Uint8Array[]): Promise<number> {
     const accepted = await this.member.send(messages)
     for (const bytes of messages.slice(0, accepted)) this.sent.push(messageKey(bytes))
     return accepted
   }
 
-  /** Sends all messages. After a refusal, waits for `drain` and continues. */
+  /** Sends all messages. After a rejection, waits for `drain` and continues. */
   async sendAll(messages: readonly Uint8Array[]): Promise<void> {
     let rest = messages
     while (rest.length > 0) {
@@ -151,7 +151,7 @@ export class Witness implements MemberLog {
       const seen = this.events.length
       const accepted = await this.offer(rest)
       rest = rest.slice(accepted)
-      if (rest.length > 0) await this.until('drain after a refused send', () => this.has('drain', seen))
+      if (rest.length > 0) await this.until('drain after a rejected send', () => this.has('drain', seen))
     }
   }
 

@@ -35,7 +35,7 @@ export interface ContractMember {
   readonly self: Member
   readonly messageBytesMax: number
   /**
-   * Sends the messages in order, without a pause, until one is refused. Returns how many were accepted.
+   * Sends the messages in order, without a pause, until one is rejected. Returns how many were accepted.
    *
    * @throws what `Channel.send` throws, with the same `name`
    */

@@ -40,11 +40,11 @@ const assertWaits = async (taken: Promise<HeldVote>): Promise<void> =>
   assert.equal(await Promise.race([taken, sleep(settleMs)]), undefined)
 
 const scenes: Scenes = {
-  async 'a free vote is taken at once, and again after its release'(lock, vote) {
+  async 'a free vote is taken immediately, and again after its release'(lock, vote) {
     for (let i = 0; i < 3; i++) await (await lock.take(vote, mustNotWait)).release()
   },
 
-  async 'each node has a vote of its own in each group'(lock, { group }) {
+  async 'each node has its own vote in each group'(lock, { group }) {
     // A group name has at most 127 bytes. These two names differ only in the last byte.
     const long = group.padEnd(126, '-')
     const names = [

@@ -43,7 +43,7 @@ export class MemoryChannel implements Channel, Client {
   readonly self: Member
   readonly group: string
   readonly messageBytesMax: number
-  /** Fulfilled once the first membership has begun. */
+  /** Fulfilled once the first membership has started. */
   readonly joined: Promise<Channel>
   readonly #node: Node
   readonly #options: ChannelOptions
@@ -64,7 +64,7 @@ export class MemoryChannel implements Channel, Client {
   /** True once `join` has returned the channel. No event is delivered before. */
   #handedOver = false
   #dispatching = false
-  /** True if a `send` was refused and no `drain` has followed. */
+  /** True if a `send` was rejected and no `drain` has followed. */
   #rejected = false
   /** Number of messages that were accepted and are not ordered yet. */
   #queued = 0
@@ -184,7 +184,9 @@ export class MemoryChannel implements Channel, Client {
     this.#deliver(this.#views.ringChanged({ ring: id, nodeids: [...nodes] }))
   }
 
-  /** While the process joins, it reads the report at once. Its first view can then say whether the ring is quorate. */
+  /**
+   * While the process joins, it reads the report immediately. Its first view can then say whether the ring is quorate.
+   */
   quorumReported(ring: Ring): void {
     this.#quorumUnread = ring
     if (this.#state !== 'up' || this.#options.quorum === 'before') this.readQuorum()

@@ -19,9 +19,9 @@ import { type ChannelNetwork, type ChannelOptions, MemoryChannel, type Node } fr
 import { MemoryVoteLock } from './memory-vote-lock.ts'
 import { formRing } from './ring.ts'
 
-/** Highest number of packets in flight in a ring. At this limit, all nodes wait for the slowest one. */
+/** Maximum number of packets in flight in a ring. At this limit, all nodes wait for the slowest one. */
 const windowPackets = 4096
-/** Highest number of packets that a node broadcasts each time it has the token. */
+/** Maximum number of packets that a node broadcasts each time it has the token. */
 const packetsPerToken = 64
 
 interface MemoryNode extends Node {
@@ -124,7 +124,7 @@ export class MemoryNetwork {
 
   /**
    * Sets the failure detection time that a node reports, as a reload of Corosync's timeouts does. At first, it is 0.
-   * It changes only the lifetime of leases: this network always notices a failure at once.
+   * It changes only the TTL of leases: this network always notices a failure immediately.
    */
   setFailureDetection(nodeid: number, ms: number): void {
     checkNumber('the failure detection time', ms, 0)
@@ -234,7 +234,9 @@ export class MemoryNetwork {
     return true
   }
 
-  /** Takes steps until nothing is left to do. `drain` never returns if a listener answers each message with another. */
+  /**
+   * Takes steps until nothing is left to do. `drain` never returns if a listener responds to each message with another.
+   */
   drain(): void {
     while (this.#rotate());
   }

@@ -5,7 +5,7 @@
 //   commands share one draft.
 // - Once a command has put an object into a draft, the next command gets a new draft. In the old draft, immer would let
 //   the next command change the object itself instead of a copy. The change would then also appear wherever else the
-//   state or the program uses the object.
+//   state or the application uses the object.
 // - If a command is rejected or fails, its draft is dropped. The commands before it run again on a new draft. Tables
 //   are not drafts: a journal undoes their changes.
 // - States are always frozen, in production too. Otherwise `Object.isFrozen` could return different results on
@@ -96,7 +96,7 @@ export class ApplicationState {
   }
 
   /**
-   * Returns one answer for each command. A rejected or failed command changes nothing.
+   * Returns one response for each command. A rejected or failed command changes nothing.
    *
    * @throws an error that other replicas might not get (see `isDeterministic`). The caller must then `rollback`
    */
@@ -178,7 +178,7 @@ export class ApplicationState {
     return fingerprintOf(this.#state)
   }
 
-  /** Applies as many commands as can share one draft, beginning at `start`. Returns the place of the next command. */
+  /** Applies as many commands as can share one draft, starting at `start`. Returns the place of the next command. */
   #applyWithOneDraft(batch: Batch, start: number, end: number): number {
     let place = start
     let haveAllRun = false
@@ -200,7 +200,10 @@ export class ApplicationState {
     })
   }
 
-  /** Answers the command at `failed`, and applies those before it again. Returns the place of the next command. */
+  /**
+   * Records the response to the command at `failed`, and applies those before it again. Returns the place of the next
+   * command.
+   */
   #applyWithout(batch: Batch, start: number, failed: number, error: unknown): number {
     const { failures } = batch.context
     const failuresBefore = failures.length
@@ -318,7 +321,7 @@ function unknownReducer(name: string, machine: Machine, { index, phase }: EntryC
   return new QuorateError(
     'UnknownReducer',
     `Entry ${index} needs the ${what}, which version ${machine.version} of machine '${machine.name}' lacks in this ` +
-      'program. Another program has a different definition with the same version. Start that program here. Add or ' +
+      'build. Another build has a different definition with the same version. Start that build here. Add or ' +
       "remove functions only in a new version, which names the unchanged old one as 'previous'",
   )
 }

@@ -4,7 +4,7 @@ import type { Command, InputVariant } from './commands.ts'
 
 /** A client that the submitting process has authenticated. No input of the client can change it. */
 export interface Caller {
-  /** Identifies the client. In a service, the names of its own users begin with `user:`. */
+  /** Identifies the client. In a service, the names of its own users start with `user:`. */
   readonly name: string
   /** The client's role, such as `client` or `operator`. */
   readonly role: string

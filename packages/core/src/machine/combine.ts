@@ -62,7 +62,7 @@ type FullNames<All> = {
 }[keyof All & string]
 
 /**
- * Combines machines into one. A single replica then runs all of them, with one group, one log and one storage.
+ * Combines machines into one. A single replica then runs all of them, with one group, one log and one data directory.
  *
  * ```ts
  * const first = combine({ name: 'services', version: 1, parts: { locks } })
@@ -71,8 +71,8 @@ type FullNames<All> = {
  * await replica.part('locks').submit.acquire('reports')
  * ```
  *
- * In this example, the group began with `locks` alone. Once all its replicas run this program, the group adopts version
- * 2, and `jobs` begins with its initial state.
+ * In this example, the group started with `locks` alone. Once all its replicas run this build, the group adopts version
+ * 2, and `jobs` starts with its initial state.
  *
  * @throws {QuorateError} `BadOption`: the parts do not fit `previous`; the message says what to change
  */
@@ -81,7 +81,7 @@ export function combine<const All extends Parts, Previous extends Machine | unde
 ): CombinedMachine<All, NoInfer<Previous>> {
   checkCombination(combination)
   const { name, version, previous, parts } = combination
-  // Sort the parts: programs may list them in different orders, but states, revisions and random numbers depend on the
+  // Sort the parts: builds may list them in different orders, but states, revisions and random numbers depend on the
   // order.
   const all = Object.keys(parts)
     .toSorted()

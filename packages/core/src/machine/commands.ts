@@ -1,7 +1,7 @@
 // PROPOSE messages and timers contain each command as its length (4 bytes), name and input. The lengths let a reader
 // jump back to earlier commands, which may have to run again when a command is rejected (application-state.ts).
 //
-// If the program has several versions of its machine, the input is followed by the versions whose schemas parse it that
+// If the build has several versions of its machine, the input is followed by the versions whose schemas parse it that
 // way. More such pairs can follow. A version that is not listed does not apply the command (R10.9).
 
 import { digestOf } from '../digest.ts'
@@ -87,7 +87,7 @@ export class CommandBatch implements CommandSource {
   input: unknown
 
   /**
-   * @param total number of commands in `bytes`. The batch begins at place `from`, and ends before place `to`
+   * @param total number of commands in `bytes`. The batch starts at place `from`, and ends before place `to`
    * @param version the version of the machine that applies the commands. With 0, each command has its first input
    */
   constructor(bytes: Uint8Array, total: number, from = 0, to: number = total, version = 0) {

@@ -70,8 +70,8 @@ export interface Context<
    */
   readonly caller: Caller | null
   /**
-   * The default lifetime of a lease, in milliseconds. A holder that renews after a third of it keeps its lease when
-   * another host dies. It follows the timeouts of Corosync, so it can change. Name the lifetime in each grant or
+   * The default TTL of a lease, in milliseconds. A holder that renews after a third of it keeps its lease when
+   * another host dies. It follows the timeouts of Corosync, so it can change. Name the TTL in each grant or
    * renewal, and never shorten what was granted.
    */
   readonly leaseMs: number
@@ -101,7 +101,7 @@ export interface Context<
   cancel(key: string): void
   /**
    * Returns the known next times of the timer with this key, as times of day. They may have passed. In the function of a
-   * cron timer, these are the times after the present one. Empty if there is no such timer, and shortly after a cron
+   * cron timer, these are the times after the current one. Empty if there is no such timer, and shortly after a cron
    * timer was scheduled.
    */
   timesOf(key: string): readonly number[]
@@ -119,14 +119,14 @@ export interface Context<
    */
   start(...effect: Started<Effects>): boolean
   /**
-   * Stops the effect with this key, if there is one. The key stays in use until the performer has ended its work or
+   * Stops the effect with this key, if there is one. The key stays in use until the worker has stopped its work or
    * lost its lease. Then `done` receives the outcome `stopped`, or the result if the work has succeeded nevertheless.
    */
   stop(key: string): void
   /** Sends a frozen copy of an event to the readers of `replica.events()`, unless the reducer's changes are undone. */
   emit(event: Event): void
   /**
-   * Returns a `Rejection` with one of the codes in the machine's `rejections`. Throw it to refuse the command.
+   * Returns a `Rejection` with one of the codes in the machine's `rejections`. Throw it to reject the command.
    *
    * ```ts
    * if (state.balance < amount) throw ctx.rejection('insufficient-funds', 'The balance is too low', { amount })
@@ -154,7 +154,7 @@ export type When =
 /** Fires the timer at each time of a cron expression, until the timer is cancelled. */
 export interface CronWhen {
   /**
-   * For example `0 2 * * *`: two o'clock every night. If `timeZone` is UTC, the expression can begin with an additional
+   * For example `0 2 * * *`: two o'clock every night. If `timeZone` is UTC, the expression can start with an additional
    * field for the seconds. See https://croner.56k.guru
    */
   readonly cron: string
@@ -163,7 +163,7 @@ export interface CronWhen {
   /**
    * Policy for times at which the group could not run the timer. `once` (the default): the timer runs once for all of
    * them. `all`: it runs once for each. `skip`: it does not run for them. A time is not missed if its run is at most a
-   * minute late, and begins before the next time.
+   * minute late, and starts before the next time.
    */
   readonly missed?: MissedRuns
   /** The timer fires only for times after this date. The date may be in the past (see `missed`). Default: now. */
@@ -503,7 +503,7 @@ export class EntryContext implements Context {
 
   #assertRunning(method: string): void {
     if (!this.#isRunning)
-      badOption(`ctx.${method} was called after its reducer had ended. Use ctx only inside the reducer`)
+      badOption(`ctx.${method} was called after its reducer had returned. Use ctx only inside the reducer`)
   }
 }
 

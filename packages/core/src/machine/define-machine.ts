@@ -157,7 +157,7 @@ type OrEmpty<Option> = unknown extends Option ? Record<never, never> : Option
  * }
  * ```
  *
- * If it throws, all its changes are undone. Throw a `Rejection` to refuse a command; any other error counts as a bug.
+ * If it throws, all its changes are undone. Throw a `Rejection` to reject a command; any other error counts as a bug.
  *
  * Every replica runs the reducer and must get the same result. So a reducer
  * - is synchronous, and uses nothing but its arguments: no clock, no randomness, no I/O, no module variable that
@@ -190,7 +190,7 @@ export interface MachineDefinition<
   Previous = Machine | undefined,
   Membership = unknown,
 > {
-  /** Identifies the machine for replicas and storages. It must never change. */
+  /** Identifies the machine for replicas and stored data. It must never change. */
   readonly name: string
   /** A positive integer. Raise it by one if a change makes the same commands lead to another state or other results. */
   readonly version: number
@@ -199,7 +199,7 @@ export interface MachineDefinition<
    * Timers and effects that are pending then continue with this version's functions of the same names.
    */
   readonly previous?: Previous
-  /** Returns the state in which a group begins. It must be the same on every node. */
+  /** Returns the state in which a group starts. It must be the same on every node. */
   initial(): State
   /**
    * The type of the events that `ctx.emit` accepts and `replica.events()` yields: a Standard Schema, or
@@ -227,7 +227,7 @@ export interface MachineDefinition<
     >
   }
   /**
-   * Work outside of the log, such as running a program or calling another service. `context.start` starts an effect,
+   * Work outside of the log, such as running a command or calling another service. `context.start` starts an effect,
    * and one of the replicas that call `replica.perform` performs it.
    *
    * Write `effects` above `reducers`. Otherwise the compiler does not know the effects' inputs in reducers.
@@ -280,7 +280,7 @@ export interface MachineDefinition<
    * ```
    *
    * The group first tries it. If it throws, the group keeps its version, and the replicas emit `machine-failed`.
-   * `context.now` is the time at which this trial began.
+   * `context.now` is the time at which this trial started.
    */
   readonly migrate?: (
     old: NoInfer<StateOf<Previous>>,
@@ -300,19 +300,21 @@ type OwnContext<Timers, Effects, Event> = Context<
 export interface MachineLimits {
   /** A process that is absent for longer than this loses its session. Milliseconds of cluster time. */
   readonly sessionTimeoutMs: number
-  /** Highest number of sessions. If there are more, the processes that have been absent longest lose theirs. */
+  /** Maximum number of sessions. If there are more, the processes that have been absent longest lose theirs. */
   readonly sessionsMax: number
-  /** Highest number of commands that one process can have in flight. */
+  /** Maximum number of commands that one process can have in flight. */
   readonly openCommandsMax: number
-  /** Highest number of timers. A command that schedules one more is rejected with `too-many-timers`. */
+  /** Maximum number of timers. A command that schedules one more is rejected with `too-many-timers`. */
   readonly timersMax: number
-  /** Highest number of open effects. A command that starts one more is rejected with `too-many-effects`. */
+  /** Maximum number of open effects. A command that starts one more is rejected with `too-many-effects`. */
   readonly effectsMax: number
   /** How long the group remembers an idempotency key without a deadline, in milliseconds of cluster time. */
   readonly idempotencyKeyMs: number
-  /** Memory for the idempotency keys of one client and their outcomes. Beyond it, the client's new keys are refused. */
+  /**
+   * Memory for the idempotency keys of one client and their outcomes. Beyond it, the client's new keys are rejected.
+   */
   readonly idempotencyBytesMax: number
-  /** Highest number of timers that fire in one entry. The others fire in the next entries. Default: no limit. */
+  /** Maximum number of timers that fire in one entry. The others fire in the next entries. Default: no limit. */
   readonly timersPerEntryMax?: number
 }
 
@@ -341,7 +343,7 @@ export interface Machine<
 > {
   readonly name: string
   readonly version: number
-  /** The version before this one; `undefined` if the program cannot run it. */
+  /** The version before this one; `undefined` if the build cannot run it. */
   readonly previous: Machine | undefined
   readonly limits: MachineLimits
   /** The schemas of the commands that have one. */
@@ -456,7 +458,7 @@ function checkFunctions(
   for (const [command, reducer] of Object.entries(reducers)) {
     checkReducer(`reducer '${command}'`, reducer)
     if (isReserved(command))
-      badOption(`the reducer '${command}' needs another name: names that begin with $ belong to Quorate`)
+      badOption(`the reducer '${command}' needs another name: names that start with $ belong to Quorate`)
   }
   for (const [timer, reducer] of Object.entries(timers)) checkReducer(`timer '${timer}'`, reducer)
   if (Object.hasOwn(reducers, 'then'))

@@ -10,7 +10,7 @@ import { internalsOf, Table } from './tables/table.ts'
 /** A fingerprint is remembered only for objects with at least this many values and characters. */
 const rememberedFrom = 64
 
-/** For texts of at least this length, `digestOf` is faster than a loop over the characters. */
+/** For strings of at least this length, `digestOf` is faster than a loop over the characters. */
 const digestedFrom = 256
 
 const remembered = new WeakMap<object, number>()
@@ -31,7 +31,7 @@ export function fingerprintOf(value: unknown): number {
   return finished()
 }
 
-/** Begins with the kind of the value, so that `[]` and `{}` differ. */
+/** Starts with the kind of the value, so that `[]` and `{}` differ. */
 function begin(kind: string): void {
   low = 0x9e3779b9
   high = 0x85ebca6b

@@ -125,7 +125,7 @@ function encoderOf(
     scheduled: timers.scheduled,
     stalledMs: timers.stalledMs,
     effects: savedEffects,
-    metadata: metadata.texts,
+    metadata: metadata.encoded,
   }
   return new ChunkEncoder([magic, format, machine.name, state.versions.machine, group, application])
 }
@@ -133,24 +133,24 @@ function encoderOf(
 /**
  * @param snapshot the decoded snapshot. Its objects become part of the restored state
  * @throws {QuorateError} `Malformed`: it is not a snapshot; `WrongMachine`: it belongs to another machine;
- * `VersionTooNew`, `VersionTooOld`: this program cannot read its format, or `machine` cannot run its version
+ * `VersionTooNew`, `VersionTooOld`: this build cannot read its format, or `machine` cannot run its version
  */
 export function restoreGroupState(
   machine: Machine,
   snapshot: unknown,
 ): { readonly group: GroupState; readonly application: unknown } {
-  if (!Array.isArray(snapshot) || snapshot[0] !== magic) malformed('the beginning is wrong')
+  if (!Array.isArray(snapshot) || snapshot[0] !== magic) malformed('the header is wrong')
   const [, writtenFormat, name, version, group, application] = snapshot
   if (writtenFormat !== format)
     throw new QuorateError(
       writtenFormat < format ? 'VersionTooOld' : 'VersionTooNew',
-      `The snapshot has format ${writtenFormat}, but this program reads only format ${format}. ` +
-        'Start the version of the program that wrote it',
+      `The snapshot has format ${writtenFormat}, but this build reads only format ${format}. ` +
+        'Start the build that wrote it',
     )
   if (name !== machine.name)
     throw new QuorateError(
       'WrongMachine',
-      `The snapshot belongs to machine '${name}', and this program runs '${machine.name}'`,
+      `The snapshot belongs to machine '${name}', and this build runs '${machine.name}'`,
     )
   checkVersion(machine, version, 'The snapshot')
   try {
@@ -160,20 +160,20 @@ export function restoreGroupState(
   }
 }
 
-/** Throws if the machine cannot run version `needed`. The message begins with `what`, such as 'The group'. */
+/** Throws if the machine cannot run version `needed`. The message starts with `what`, such as 'The group'. */
 export function checkVersion(machine: Machine, needed: number, what: string): void {
   const { name, version } = machine
   const lowest = lowestVersion(machine)
-  const runs = `this program has version ${version} of machine '${name}' (lowest supported: ${lowest})`
+  const runs = `this build has version ${version} of machine '${name}' (lowest supported: ${lowest})`
   if (needed > version)
     throw new QuorateError(
       'VersionTooNew',
-      `${what} has version ${needed}, but ${runs}. Start a newer program`,
+      `${what} has version ${needed}, but ${runs}. Start a newer build`,
     )
   if (needed !== 0 && needed < lowest)
     throw new QuorateError(
       'VersionTooOld',
-      `${what} has version ${needed}, but ${runs}. First upgrade the group with a program that runs versions ` +
+      `${what} has version ${needed}, but ${runs}. First upgrade the group with a build that runs versions ` +
         `${needed} to ${lowest}. A machine runs the versions that it names as 'previous'`,
     )
 }

@@ -90,7 +90,7 @@ export interface HistoryBatch<State = unknown> {
 
 /**
  * The last entries that a replica has applied, and the state after each. Entries that did nothing are left out. The
- * first entry after a start has no records: it only holds the state with which the history began.
+ * first entry after a start has no records: it only holds the state with which the history started.
  *
  * The history starts over when the replica receives a snapshot, emits `diverged`, or emits the warning `archived`. So
  * each of its states follows from the one before.
@@ -179,7 +179,7 @@ export class History<State> {
 
   /**
    * Calls `listener` with the entries that are applied from now on. If the listener returns a promise, the next call
-   * waits for it, and brings all entries that were applied meanwhile. Returns a function that ends the calls.
+   * waits for it, and brings all entries that were applied meanwhile. Returns a function that cancels the calls.
    *
    * ```ts
    * const stop = replica.history.follow(async ({ entries, missed }) => {
@@ -229,7 +229,7 @@ interface Calls extends Pick<EntryContext, 'phase' | 'origin'> {
   /** The functions' names and inputs, encoded as commands. */
   readonly commands: Uint8Array
   readonly responses: readonly CommandResponse[]
-  /** Errors that the functions threw. `errors[i]` belongs to `answers[i]`. */
+  /** Errors that the functions threw. `errors[i]` belongs to `responses[i]`. */
   readonly errors: readonly string[]
 }
 
@@ -415,7 +415,7 @@ const kinds: Readonly<Record<Phase, HistoryRecord['kind']>> = {
   effects: 'effect',
 }
 
-/** A Date or Uint8Array in an answer cannot be frozen. Without a copy, a reader could change the replicated state. */
+/** A Date or Uint8Array in a response cannot be frozen. Without a copy, a reader could change the replicated state. */
 function outcomeOf(response: CommandResponse, error: string | undefined): RecordOutcome {
   if (error !== undefined) return { status: 'failed', error }
   if (!(response instanceof RejectedResponse))

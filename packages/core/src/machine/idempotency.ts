@@ -1,6 +1,6 @@
 // Idempotency keys (R10.8). A session protects a command between its replica and the group. A key extends this to the
 // remote client, which may send the command again, through any replica. The group remembers each key with the outcome
-// of its command, and answers every copy with this outcome.
+// of its command, and responds to every copy with this outcome.
 
 import { QuorateError, type Rejection } from '../errors.ts'
 import { type Caller, readCaller } from './caller.ts'
@@ -19,7 +19,7 @@ export interface Idempotency {
   /** Names the command among those of its client, in at most 255 characters. A UUID will do. */
   readonly key: string
   /**
-   * Cluster time after which the group refuses the command, at most a day ahead. All copies must name the same time.
+   * Cluster time after which the group rejects the command, at most a day ahead. All copies must name the same time.
    * The group keeps the key until shortly after it, so no copy can ever be applied as a new command.
    *
    * Default: none. The group then keeps the key for `limits.idempotencyKeyMs`, and takes a later copy for a new command.
@@ -40,7 +40,7 @@ export type KeyedInput = readonly [
   input: unknown,
 ]
 
-/** Highest length of a key, and of the name of its client. */
+/** Maximum length of a key, and of the name of its client. */
 export const idempotencyKeyLengthMax = 255
 
 /** A key outlives its `notAfterMs` by this time. Meanwhile, a missing key proves that the command was never applied. */
@@ -58,7 +58,7 @@ const sweepDelayMs = 10_000
 /** Each entry drops this many more expired keys than it adds. More would stall the replicas. */
 const sweptPerEntry = 1_000
 
-/** `answer` has one character for each byte. A Uint8Array would double the memory of a key. */
+/** `response` has one character for each byte. A Uint8Array would double the memory of a key. */
 type Remembered = readonly [expiresAtMs: number, digest: number, response: string]
 
 const byExpiry = { expiry: (value: unknown) => (value as Remembered)[0] }
@@ -150,12 +150,15 @@ interface FirstCopy {
   readonly expiresAtMs: number
 }
 
-/** The fate of a command with a key: it runs, it gets the answer of another command of its entry, or it gets `answer`. */
+/**
+ * The fate of a command with a key: it runs, it gets the response of another command of its entry, or it gets
+ * `response`.
+ */
 type Verdict = 'runs' | { readonly copyOf: number } | { readonly response: CommandResponse }
 
 /**
  * The commands of an entry, as the machine sees them. It gets a command with a key like any other, but only the first
- * copy. `finish` then supplies the answers to the other copies.
+ * copy. `finish` then supplies the responses to the other copies.
  */
 export class KeyedCommands implements CommandSource {
   readonly count: number
@@ -196,7 +199,7 @@ export class KeyedCommands implements CommandSource {
     return this.#commands.encoded()
   }
 
-  /** Remembers the new keys with the machine's `answers`. Returns the answers to all commands. */
+  /** Remembers the new keys with the machine's `responses`. Returns the responses to all commands. */
   finish(responses: readonly CommandResponse[]): readonly CommandResponse[] {
     if (this.#verdicts.size === 0) return responses
     for (const [id, { place, digest, expiresAtMs }] of this.#firstCopies)
@@ -264,12 +267,12 @@ function encodeResponse(response: CommandResponse): Uint8Array {
 function decodeResponse(bytes: Uint8Array): CommandResponse {
   const reader = new Reader(bytes)
   const kind = read(reader)
-  const next = (): unknown => frozenCopy(read(reader), 'A remembered answer')
+  const next = (): unknown => frozenCopy(read(reader), 'A remembered response')
   if (kind === 'failed') return failedResponse
   return kind === 'result' ? next() : new RejectedResponse(`${next()}`, `${next()}`, next())
 }
 
-/** The group's refusals. Sessions keep them as rejections with these codes. */
+/** The group's rejections. Sessions keep them as rejections with these codes. */
 const rejections = {
   $reused: [
     'KeyReused',
@@ -302,7 +305,7 @@ const reject = (code: keyof typeof rejections): Verdict => ({
   response: new RejectedResponse(code, '', undefined),
 })
 
-/** Returns the error for the caller if a rejection stands for a refusal of the group; otherwise `null`. */
+/** Returns the error for the caller if a rejection stands for a rejection of the group; otherwise `null`. */
 export function rejectionError({ code }: Rejection): QuorateError | null {
   if (!Object.hasOwn(rejections, code)) return null
   const [errorCode, outcome, message] = rejections[code as keyof typeof rejections]

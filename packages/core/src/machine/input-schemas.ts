@@ -47,7 +47,7 @@ export function parseInput(schema: Schema, command: string, input: unknown): unk
     // zod also returns a promise if a check throws. Without this handler, an input could end the process.
     result.catch(() => {})
     badOption(
-      `The schema of '${command}' is asynchronous, or has thrown an error. It must return its issues at once`,
+      `The schema of '${command}' is asynchronous, or has thrown an error. It must return its issues synchronously`,
     )
   }
   if (result.issues === undefined) return result.value
@@ -60,7 +60,7 @@ export function parseInput(schema: Schema, command: string, input: unknown): unk
   })
 }
 
-/** Highest number of issues in a message. A short input can have tens of thousands. */
+/** Maximum number of issues in a message. A short input can have tens of thousands. */
 const issuesMax = 10
 
 function describeIssue({ message, path = [] }: StandardSchemaV1.Issue): string {

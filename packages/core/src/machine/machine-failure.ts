@@ -26,7 +26,7 @@ export function isDeterministic(error: unknown): boolean {
 
 /**
  * Matches only whole messages, because some messages quote a client's input. Otherwise, a client could stop the
- * replicas by sending one of these texts.
+ * replicas by sending one of these messages.
  */
 const isExhaustion = (error: unknown): boolean =>
   isError(error) &&
@@ -62,7 +62,7 @@ function hintFor(thrown: unknown, message: string): string {
   if (!isError(thrown)) return ''
   if (revoked.test(message))
     return (
-      'a part of the state was used after its reducer or Table.update had ended. ' +
+      'a part of the state was used after its reducer or Table.update had returned. ' +
       'Copy what you want to keep'
     )
   return frozen.test(message)

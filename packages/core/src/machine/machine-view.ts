@@ -1,5 +1,5 @@
-// One version of a machine, or of one of its parts, as a program uses it. The group may run another version. A view
-// never shows a state of another shape, and never lets a reducer get an input that another version has parsed.
+// One version of a machine, or of one of its parts, as an application uses it. The group may run another version. A
+// view never shows a state of another shape, and never lets a reducer get an input that another version has parsed.
 
 import { isDeepStrictEqual } from 'node:util'
 import { QuorateError } from '../errors.ts'
@@ -30,7 +30,7 @@ export class MachineView {
   readonly prefix: string
   /** Views of the parts. Empty unless `machine` is a combined one. */
   readonly parts: ReadonlyMap<string, MachineView>
-  /** The newest version of the whole machine that the program has. */
+  /** The newest version of the whole machine that the build has. */
   readonly #latest: Machine
   /** Made only once, because `subscribe` would report a new object as a change. */
   #initial: unknown
@@ -181,7 +181,7 @@ export class MachineView {
       ? new QuorateError('VersionTooNew', `${problem}. Use that version instead`, options)
       : new QuorateError(
           'VersionTooOld',
-          `${problem}. Try again when all voters run the new program`,
+          `${problem}. Try again when all voters run the new build`,
           options,
         )
   }

@@ -78,7 +78,7 @@ function step(before: Migration, next: Machine): Migration {
 function checkPendingWork({ functions, version }: Machine, timers: Timers, effects: Effects): void {
   const lacks =
     `which version ${version} lacks. ` +
-    'Keep the function in the new version, or end what needs it in migrate, with ctx.cancel or ctx.stop'
+    'Keep the function in the new version, or cancel what needs it in migrate, with ctx.cancel or ctx.stop'
   for (const timer of timers.all()) {
     const name = String(decodeTimer(timer).name)
     if (!functions.timers.has(name))

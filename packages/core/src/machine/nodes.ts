@@ -1,5 +1,5 @@
 // Replicated facts about the nodes: how long their transports take to notice a failure, and which of them are
-// draining. The first determines the default lifetime of all leases (R14.7). The second keeps effects away (R14.12).
+// draining. The first determines the default TTL of all leases (R14.7). The second keeps effects away (R14.12).
 
 import type { Process } from '../model/identity.ts'
 import type { Journal } from './journal.ts'
@@ -9,10 +9,10 @@ import type { GroupMember } from './sessions.ts'
 export const waitMsMax = 3_600_000
 
 /**
- * Returns the default lifetime of a lease. When a host dies, nobody can renew a lease until the transport has noticed
- * the failure, and a lease must outlast that (R14.7).
+ * Returns the default TTL of a lease. When a host dies, nobody can renew a lease until the transport has noticed
+ * the failure, and a lease must survive that (R14.7).
  *
- * Holders stop up to 7 s and a tenth of the lifetime early, and renew after a third of the rest. So one and a half
+ * Holders stop up to 7 s and a tenth of the TTL early, and renew after a third of the rest. So one and a half
  * times `failureDetectionMs` is always left, less half a second.
  */
 const defaultLeaseMs = (failureDetectionMs: number): number =>
@@ -62,13 +62,13 @@ export class Nodes {
     this.#changed = changed
   }
 
-  /** The longest time that a present voter has reported. */
+  /** The longest time that a voter in the view has reported. */
   get failureDetectionMs(): number {
     const voters = this.#saved.members.filter(({ role }) => role === 'voter')
     return Math.max(0, ...voters.map(({ failureDetectionMs }) => failureDetectionMs))
   }
 
-  /** The default lifetime of a lease. */
+  /** The default TTL of a lease. */
   get leaseMs(): number {
     return defaultLeaseMs(this.failureDetectionMs)
   }

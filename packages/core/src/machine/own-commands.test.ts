@@ -67,7 +67,7 @@ function assertIgnored(name: string, inputs: readonly unknown[]): void {
     group.submit(name, input)
     assert.equal(group.quorateState, before, `input ${place}`)
   }
-  // The lease ends, and the effect that was waiting is performed.
+  // The lease expires, and the effect that was waiting is performed.
   group.replicated.apply(group.replicated.index + 1, tick(11_000), process(1).incarnation)
   group.submit('$offer', offer)
   assert.is(group.replicated.state.ended, 1)

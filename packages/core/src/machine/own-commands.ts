@@ -20,7 +20,7 @@ import { checkLabels } from './effects/labels.ts'
 import type { MetadataChange } from './metadata.ts'
 import { type DrainOrder, type ProcessReport, waitMsMax } from './nodes.ts'
 
-/** Highest number of nodes that can be draining. No cluster has that many. */
+/** Maximum number of nodes that can be draining. No cluster has that many. */
 const nodesMax = 1_000
 
 export const ownCommands: ReadonlyMap<string, ReducerFunction> = new Map(

@@ -11,7 +11,7 @@ export class RandomStream {
   #d = 0
 
   /**
-   * Begins the random numbers of one function call. Two calls get the same numbers with a probability of about 2^-127.
+   * Starts the random numbers of one function call. Two calls get the same numbers with a probability of about 2^-127.
    * `seed` has up to 53 bits.
    */
   seed(seed: number, index: number, place: number): void {

@@ -152,7 +152,7 @@ test('ctx has the index of the entry, the cluster time and the origin', () => {
 test('ctx throws when it is used after its reducer has ended', () => {
   const ledger = new Ledger()
   ledger.submit(['keep'])
-  assert.match(errorOf(() => kept?.random()).message, /ctx\.random was called after its reducer had ended/)
+  assert.match(errorOf(() => kept?.random()).message, /ctx\.random was called after its reducer had returned/)
 })
 
 test('each command has a higher revision than all before it, also after a snapshot', () => {

@@ -120,8 +120,8 @@ export class ReplicatedState<State = unknown> {
   }
 
   /**
-   * Next cluster time at which a timer or a pulse (R11.12) is due, an effect's lease ends, an effect can be assigned,
-   * or idempotency keys must be dropped; `null` if there is none.
+   * Next cluster time at which a timer or a pulse (R11.12) is due, an effect's lease expires, an effect can be
+   * assigned, or idempotency keys must be dropped; `null` if there is none.
    */
   get nextTimerMs(): number | null {
     const { timers, effects, keys, timeMs } = this.#group
@@ -151,7 +151,7 @@ export class ReplicatedState<State = unknown> {
 
   /** The values of the metadata as JSON. Each change replaces the map. */
   get metadata(): ReadonlyMap<string, string> {
-    return this.#group.metadata.texts
+    return this.#group.metadata.encoded
   }
 
   /** Returns up to `max` timers with a cron expression whose next times must be searched. */
@@ -458,7 +458,7 @@ function seedAfter(seed: number, { ballot, participants }: ViewBody): number {
   return digestOf(encode([seed, ballot.number, ballot.nodeid, ballot.incarnation, incarnations])) || 1
 }
 
-/** Returns the number after which the entry's revisions begin. They never repeat, even if commands are lost (R10.7). */
+/** Returns the number after which the entry's revisions start. They never repeat, even if commands are lost (R10.7). */
 function revisionBefore({ id, revision }: GroupState, body: EntryBody): number {
   if (body.type !== 'view') return revision
   const first = Math.floor(body.timeMs) * revisionsPerMs

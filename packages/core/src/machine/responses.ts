@@ -1,4 +1,4 @@
-// The result of a command in two forms: an answer, which the session keeps, and an outcome for the process that sent
+// The result of a command in two forms: a response, which the session keeps, and an outcome for the process that sent
 // the command.
 
 import { types } from 'node:util'
@@ -8,7 +8,7 @@ import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineFailure } from './machine-failure.ts'
 import type { Session } from './sessions.ts'
 
-/** The answer to a command: its result, a `RejectedResponse`, `failedResponse` or `notCalled`. */
+/** The response to a command: its result, a `RejectedResponse`, `failedResponse` or `notCalled`. */
 export type CommandResponse = unknown
 
 /** The reducer threw a `Rejection` with this content. */
@@ -28,8 +28,8 @@ export class RejectedResponse {
 export const failedResponse: unique symbol = Symbol('failed')
 
 /**
- * The answer of a timer that was due, but was cancelled, replaced or skipped before it ran. Also that of a command that
- * has no input for the version that the group runs.
+ * The response of a timer that was due, but was cancelled, replaced or skipped before it ran. Also that of a command
+ * that has no input for the version that the group runs.
  */
 export const notCalled: unique symbol = Symbol('not called')
 
@@ -61,7 +61,7 @@ export type CommandOutcome =
   | { readonly type: 'rejected'; readonly number: number; readonly rejection: Rejection }
   /**
    * The reducer threw an error. `failure` is `null` if the entry only repeats a command that ran before, or if the
-   * answer comes from a snapshot.
+   * response comes from a snapshot.
    */
   | { readonly type: 'failed'; readonly number: number; readonly failure: MachineFailure | null }
   /** The command has no input for the version that the group ran. It was not applied. */
@@ -70,7 +70,7 @@ export type CommandOutcome =
   | { readonly type: 'expired'; readonly number: number }
   /** An earlier command is missing. The process must send this command and all later ones again (R10.5). */
   | { readonly type: 'passed-over'; readonly number: number }
-  /** The process has already confirmed that it received the answer, so the session no longer keeps it. */
+  /** The process has already confirmed that it received the response, so the session no longer keeps it. */
   | { readonly type: 'ignored'; readonly number: number }
 
 /** @param failures errors of this entry's commands, by command number */

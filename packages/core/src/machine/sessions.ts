@@ -89,7 +89,7 @@ function leaveReason(member: Process, view: ViewBody): LeaveReason {
   return known?.reason ?? (hasEnded(member, view) ? 'process-died' : 'node-lost')
 }
 
-/** The session of one process: its unconfirmed answers, and the number of its next command. */
+/** The session of one process: its unconfirmed responses, and the number of its next command. */
 export class Session {
   /** Frozen, because reducers get it as `ctx.origin`. */
   readonly process: Process
@@ -97,9 +97,9 @@ export class Session {
   readonly index: Index
   /** Cluster time of the first VIEW entry without the process; `null` while the process is in the view. */
   absentSinceMs: number | null = null
-  /** Number of the first command whose answer the process has not confirmed. */
+  /** Number of the first command whose response the process has not confirmed. */
   lowest: number
-  /** Answers to the commands from `lowest` on. */
+  /** Responses to the commands from `lowest` on. */
   readonly responses: CommandResponse[]
 
   constructor(process: Process, index: Index, lowest = 1, responses: readonly CommandResponse[] = []) {
@@ -114,7 +114,7 @@ export class Session {
     return this.lowest + this.responses.length
   }
 
-  /** Drops the answers to commands below `lowest`. Does nothing if an earlier call had a higher number. */
+  /** Drops the responses to commands below `lowest`. Does nothing if an earlier call had a higher number. */
   confirm(lowest: number): void {
     if (lowest <= this.lowest) return
     this.responses.splice(0, lowest - this.lowest)
@@ -136,8 +136,8 @@ export class Session {
   }
 
   /**
-   * `'ignored'`: the answer was confirmed already. `'passed-over'`: the command was not applied, and must be sent again
-   * (R10.5).
+   * `'ignored'`: the response was confirmed already. `'passed-over'`: the command was not applied, and must be sent
+   * again (R10.5).
    */
   statusOf(number: number): 'ignored' | 'completed' | 'passed-over' {
     if (number < this.lowest) return 'ignored'
@@ -168,7 +168,7 @@ export class SessionTable {
     return [...this.#byIncarnation.values()]
   }
 
-  /** Ends sessions, and then opens new ones. So a participant whose session ends gets a new one at once (R10.6). */
+  /** Ends sessions, and then opens new ones. So a participant whose session ends gets a new one immediately (R10.6). */
   applyView(index: Index, view: ViewBody, nowMs: number, limits: MachineLimits): void {
     for (const session of this.all()) this.#update(session, view, nowMs, limits.sessionTimeoutMs)
     for (const { nodeid, pid, incarnation } of view.participants) {

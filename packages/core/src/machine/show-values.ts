@@ -1,5 +1,5 @@
 // Converts values, such as a state or a command's input, to JSON and to text. In JSON, a value such as a Map becomes an
-// object with one key that begins with a dollar sign. The text is like that of `util.inspect`.
+// object with one key that starts with a dollar sign. The text is like that of `util.inspect`.
 
 import { inspect } from 'node:util'
 import { isBytes, isDate, isMap, isSet, localPrototype } from '../realms.ts'
@@ -16,7 +16,7 @@ function isTable(value: object): value is TableLike {
 /**
  * Converts a value so that `JSON.stringify` loses nothing.
  *
- * @param lengthMax approximate limit for the characters of JSON. If the value needs more, long texts are cut and end
+ * @param lengthMax approximate limit for the characters of JSON. If the value needs more, long strings are cut and end
  * with `…`, and `{ $more: 5 }` stands for five parts that are left out
  */
 export const asJson = (value: unknown, lengthMax: number = Number.POSITIVE_INFINITY): unknown =>

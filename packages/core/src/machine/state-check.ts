@@ -1,9 +1,9 @@
 // Checks what reducers have put into a state, in two steps:
 //
-// 1. `checkDraft` runs before immer finishes the draft. It refuses very long arrays with holes, and very deep objects.
+// 1. `checkDraft` runs before immer finishes the draft. It rejects very long arrays with holes, and very deep objects.
 //    Immer visits every hole and recurses into every level. If a client can choose an index or a path, immer could be
 //    busy for minutes, or exhaust the stack, which stops the replica.
-// 2. `checkState` runs on the finished state. It refuses values that a snapshot cannot contain or would change. With a
+// 2. `checkState` runs on the finished state. It rejects values that a snapshot cannot contain or would change. With a
 //    function in the state, no snapshot could be taken. A Buffer would become a Uint8Array, so that replicas would
 //    differ.
 //
@@ -122,8 +122,8 @@ function checkObject(value: object, before: unknown): void {
 }
 
 function checkArray(value: readonly unknown[], before: unknown): void {
-  // Arrays can have properties that are not items. In development, immer refuses most of them, but not `-1`. In
-  // production, it refuses none.
+  // Arrays can have properties that are not items. In development, immer rejects most of them, but not `-1`. In
+  // production, it rejects none.
   if (Object.keys(value).length !== value.length) fail(notDense)
   const partsBefore = Array.isArray(before) ? before : []
   for (let at = 0; at < value.length; at++) {
@@ -169,7 +169,7 @@ function checkPart(key: unknown, value: unknown, before: unknown): void {
 }
 
 /**
- * Refuses objects as keys of a Map and as items of a Set. An object equals only itself, so no command could find the
+ * Rejects objects as keys of a Map and as items of a Set. An object equals only itself, so no command could find the
  * entry after a snapshot was restored.
  */
 function checkKey(key: unknown, what: string): void {

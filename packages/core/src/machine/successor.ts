@@ -77,7 +77,7 @@ type BrokenTimers<Old, New> = {
     : `timers.${Name} must accept the input of the previous version, or get another name`
 }[keyof Old & keyof New & string]
 
-/** The new program's handler performs the effect for both versions. So the old `done` must accept its result. */
+/** The new build's handler performs the effect for both versions. So the old `done` must accept its result. */
 type BrokenEffects<Old, New> = {
   [Name in keyof Old & keyof New & string]: [Old[Name], New[Name]] extends [
     (...input: infer OldInput) => infer OldResult,

@@ -125,7 +125,7 @@ test('a program that is too old for a group or a snapshot refuses it', () => {
     assert.is(error.code, 'VersionTooNew')
     assert.match(
       error.message,
-      /has version 2, but this program has version 1 of machine 'tally' \(lowest supported: 1\)\. Start a newer program/,
+      /has version 2, but this build has version 1 of machine 'tally' \(lowest supported: 1\)\. Start a newer build/,
     )
   }
 })
@@ -136,7 +136,7 @@ test('a program that is too new for a snapshot refuses it', () => {
   const latest = defineMachine({ name: 'tally', version: 4, initial: () => ({}), reducers: {} })
   const error = errorOf(() => new ReplicatedState(latest).restore(older.snapshot()))
   assert.is(error.code, 'VersionTooOld')
-  assert.match(error.message, /First upgrade the group with a program that runs versions 1 to 4\./)
+  assert.match(error.message, /First upgrade the group with a build that runs versions 1 to 4\./)
 })
 
 test('a migration that fails leaves the state unchanged', () => {

@@ -1,4 +1,4 @@
-// The versions of a machine. Each definition names the one before it as `previous`, so a program has a chain of them.
+// The versions of a machine. Each definition names the one before it as `previous`, so a build has a chain of them.
 // The group runs one of these definitions at a time (docs/protocol.md, "Versions").
 
 import { inspect } from 'node:util'
@@ -12,7 +12,7 @@ import {
 } from '../model/versions.ts'
 import type { Machine } from './define-machine.ts'
 
-/** Returns the versions that a program with this machine can run, the oldest first. */
+/** Returns the versions that a build with this machine can run, the oldest first. */
 export function listVersions(machine: Machine): readonly Machine[] {
   return machine.previous === undefined ? [machine] : [...listVersions(machine.previous), machine]
 }
@@ -20,11 +20,11 @@ export function listVersions(machine: Machine): readonly Machine[] {
 export const lowestVersion = (machine: Machine): number =>
   machine.previous === undefined ? machine.version : lowestVersion(machine.previous)
 
-/** Returns the definition with this version. For 0, returns `machine`, with which a new group begins. */
+/** Returns the definition with this version. For 0, returns `machine`, with which a new group starts. */
 export function findVersion(machine: Machine, version: number): Machine {
   if (version === 0 || version === machine.version) return machine
   if (machine.previous === undefined)
-    throw new RangeError(`This program has no version ${version} of machine '${machine.name}'`)
+    throw new RangeError(`This build has no version ${version} of machine '${machine.name}'`)
   return findVersion(machine.previous, version)
 }
 
@@ -71,7 +71,7 @@ export function callInitial<T>({ name }: Machine, call: () => T): T {
 }
 
 /**
- * Checks that the program has the stored names for the stored version, which it must be able to run (R5.42).
+ * Checks that the build has the stored names for the stored version, which it must be able to run (R5.42).
  *
  * @throws {QuorateError} `MachineChanged`
  */
@@ -80,7 +80,7 @@ export function checkNames(machine: Machine, { machine: version, names }: Agreed
   if (difference === undefined) return
   throw new QuorateError(
     'MachineChanged',
-    `The stored data has another definition of version ${version} of machine '${machine.name}': this program ` +
+    `The stored data has another definition of version ${version} of machine '${machine.name}': this build ` +
       `${describeNames(difference)}. Restore ${newVersionAdvice(version)}`,
   )
 }

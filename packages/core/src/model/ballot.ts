@@ -1,7 +1,7 @@
 import type { Incarnation } from './identity.ts'
 
 /**
- * Identifies a round (the attempt of a coordinator to begin an epoch), and the epoch itself. Ballots are ordered by
+ * Identifies a round (the attempt of a coordinator to start an epoch), and the epoch itself. Ballots are ordered by
  * number, node id and incarnation.
  */
 export interface Ballot {

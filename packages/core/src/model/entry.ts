@@ -33,7 +33,7 @@ export interface Participant extends Process {
   readonly storeId: StoreId | 0
 }
 
-/** A member of an epoch's view. `incarnation` is 0 if the member had not answered before INSTALL (R4.6). */
+/** A member of an epoch's view. `incarnation` is 0 if the member had not responded before INSTALL (R4.6). */
 export interface ViewMember extends Member {
   readonly incarnation: Incarnation | 0
 }

@@ -16,7 +16,7 @@ export interface ReplicaTimeouts {
    * this interval (R11.5).
    */
   readonly tickMs: number
-  /** With a storage: a new snapshot is written once the last one is this old. */
+  /** With storage: a new snapshot is written once the last one is this old. */
   readonly snapshotMs: number
   /** How long a replica may be without a primary view until linearizable reads fail with `NoQuorum`. */
   readonly noQuorumMs: number
@@ -42,20 +42,20 @@ export interface ReplicaLimits {
    */
   readonly retainedEntriesMax: number
   readonly retainedBytesMax: number
-  /** With a storage: a new snapshot is written once the log exceeds both this size and that of the last snapshot. */
+  /** With storage: a new snapshot is written once the log exceeds both this size and that of the last snapshot. */
   readonly logBytesMax: number
   /** Bytes of one CHUNK, and of one chunk of a stored snapshot. */
   readonly chunkBytesMax: number
   /** CHUNKs that a joiner requests, and a donor sends, at a time. */
   readonly chunksInFlightMax: number
   /**
-   * Highest number of commands in flight. Further commands wait, or are rejected: see the option `overload`. Reads have
+   * Maximum number of commands in flight. Further commands wait, or are rejected: see the option `overload`. Reads have
    * the same limit, and are rejected above it.
    */
   readonly openCommandsMax: number
   /** Highest total size of the encoded commands in flight, in bytes. A single command may be larger. */
   readonly openBytesMax: number
-  /** Highest number of events that a reader of `events()` may leave unread. */
+  /** Maximum number of events that a reader of `events()` may leave unread. */
   readonly unreadEventsMax: number
 }
 

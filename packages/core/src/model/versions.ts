@@ -17,7 +17,7 @@ export interface AgreedVersions extends Versions {
 /** The versions before the first VIEW entry. */
 export const noVersions: AgreedVersions = { protocol: 0, machine: 0, names: [] }
 
-/** How the names in a program differ from those that the group has for the same version. */
+/** How the names in a build differ from those that the group has for the same version. */
 export interface NameDifference {
   readonly added: Names
   readonly removed: Names

@@ -15,7 +15,7 @@ export interface Clock {
   /**
    * Calls `fire` once after `delayMs`.
    *
-   * @param keepsAlive false: the process may end before the timer fires. Default: true
+   * @param keepsAlive false: the process may exit before the timer fires. Default: true
    */
   setTimer(delayMs: number, fire: () => void, keepsAlive?: boolean): CancelTimer
 }

@@ -5,7 +5,7 @@ import type { StorageRecord } from '../model/storage-record.ts'
 
 export type { StorageRecord } from '../model/storage-record.ts'
 
-/** The replica to which a storage belongs. No two replicas may share a storage. */
+/** The replica to which the storage belongs. Two replicas must never share it. */
 export interface StorageOwner {
   readonly group: string
   readonly nodeid: number
@@ -31,13 +31,13 @@ export interface SnapshotChunk {
  */
 export interface StorageWrite {
   /**
-   * Archives the present content for later investigation, and leaves the storage empty. An empty storage is not
-   * archived. A storage never deletes its archives.
+   * Archives the current content for later investigation, and leaves the storage empty. An empty storage is not
+   * archived. The backend never deletes its archives.
    */
   readonly archive?: true
-  /** Comes with the first write to an empty storage, and with `archive`. Replaces the present owner. */
+  /** Comes with the first write to an empty storage, and with `archive`. Replaces the current owner. */
   readonly owner?: StorageOwner
-  /** Replaces the present record. */
+  /** Replaces the current record. */
   readonly record?: StorageRecord
   /**
    * A chunk of a new snapshot. Such a write has no other field. Offset 0 starts a new snapshot, in place of an
@@ -57,7 +57,7 @@ export interface StorageWrite {
 }
 
 /**
- * Checks whether a write fits the log and the incomplete snapshot of a storage. Implementations may call this first.
+ * Checks whether a write fits the log and the incomplete snapshot of the storage. Implementations may call this first.
  *
  * @param log `start` is the index before the first entry, and `end` that of the last entry
  * @param chunkBytes size of the incomplete snapshot
@@ -83,7 +83,7 @@ export function checkWrite(
     throw new Error(`forget must be at most ${newEnd}, the end of the log (got ${forget}).`)
 }
 
-/** Contents of a storage when it was opened. */
+/** Contents of the storage when it was opened. */
 export interface Stored {
   readonly owner: StorageOwner
   readonly record: StorageRecord

@@ -1,5 +1,5 @@
 // The transport port: the interface to a totally ordered multicast with membership. It promises only what Corosync's
-// CPG gives (docs/transport.md). A program that relies only on these guarantees works on every implementation.
+// CPG gives (docs/transport.md). An application that relies only on these guarantees works on every implementation.
 
 import type { Departed, Member, RingId } from '../model/identity.ts'
 import type { VoteLock } from './vote-lock.ts'
@@ -22,11 +22,11 @@ export interface View {
   readonly ring: RingId
   /** Nodes of `ring` in ascending order, including those without a member. */
   readonly nodeids: readonly number[]
-  /** `'membership'`: a process joined, left or died, or a ring change began. `'ring'`: a new ring is in force. */
+  /** `'membership'`: a process joined, left or died, or a ring change started. `'ring'`: a new ring is in force. */
   readonly cause: 'membership' | 'ring'
   /**
    * Whether `ring` has a quorum, according to the quorum service. `null` while the ring is changing, and while the
-   * service has not answered. Its answer follows as a {@link QuorumChange}.
+   * service has not responded. Its response follows as a {@link QuorumChange}.
    */
   readonly quorate: boolean | null
 }
@@ -60,8 +60,8 @@ export interface Drain {
  * The membership has ended without `close`: the local daemon died or expelled this process. It is unknown whether the
  * others received messages that were accepted and not yet delivered.
  *
- * The channel joins again by itself, as a **new membership** that starts with {@link Up} and a view. While it cannot
- * join, `down` is repeated only if the reason changes.
+ * The channel joins again automatically, as a **new membership** that starts with {@link Up} and a view. While it
+ * cannot join, `down` is repeated only if the reason changes.
  */
 export interface Down {
   readonly type: 'down'
@@ -108,7 +108,7 @@ export type DirectListener = (event: DirectEvent) => void
 /** Another process on this node that does not keep up with its messages. It may belong to any group. */
 export interface Consumer {
   readonly pid: number
-  /** Name of its program, as the daemon knows it. */
+  /** Name of its binary, as the daemon knows it. */
   readonly name: string
   /** Number of messages that the daemon keeps for it in RAM. */
   readonly queued: number
@@ -143,7 +143,7 @@ export interface Channel {
    * Returns the other processes of this node that have unread messages in the daemon. Closing the channel rejects the
    * promise. A transport whose daemon does not keep unread messages leaves this method out.
    *
-   * @throws {Error} the daemon cannot answer
+   * @throws {Error} the daemon cannot respond
    */
   consumers?(): Promise<readonly Consumer[]>
   /**
@@ -155,7 +155,7 @@ export interface Channel {
 
 /** How long this node takes to notice that another one is lost, and to continue without it. */
 export interface FailureDetection {
-  /** The longest time in milliseconds, according to the present configuration of this node. */
+  /** The longest time in milliseconds, according to the current configuration of this node. */
   readonly ms: number
   /** Stops following the configuration. Takes a bounded time even if the daemon hangs. */
   close(): Promise<void>
@@ -214,7 +214,7 @@ export interface Transport {
    */
   configuredNodes?(): Promise<readonly number[]>
   /**
-   * Follows the failure detection time of this node, and calls `changed` after each change. The lifetime of leases
+   * Follows the failure detection time of this node, and calls `changed` after each change. The TTL of leases
    * depends on it. Without this method, replicas assume less than three seconds.
    *
    * @throws {Error} the configuration cannot be read

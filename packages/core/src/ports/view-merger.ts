@@ -62,7 +62,7 @@ export class ViewMerger {
 
   /**
    * Returns a view even if the members are the same, because messages may have been missed between the two rings.
-   * Returns `undefined` if Corosync repeats the present ring. It may do so when any process joins any group.
+   * Returns `undefined` if Corosync repeats the current ring. It may do so when any process joins any group.
    */
   ringChanged({ ring, nodeids }: RingChange): View | undefined {
     if (this.#ring !== undefined && sameRing(ring, this.#ring.ring)) return undefined
@@ -73,7 +73,7 @@ export class ViewMerger {
   }
 
   /**
-   * Returns an event if the verdict changes what is known about the present ring. A verdict on a later ring becomes
+   * Returns an event if the verdict changes what is known about the current ring. A verdict on a later ring becomes
    * part of that ring's view.
    */
   quorumReported(quorum: RingQuorum): QuorumChange | undefined {

@@ -16,7 +16,7 @@ export interface HeldVote {
 
 /** Options of a process that waits for a vote. */
 export interface VoteWait {
-  /** Ends the wait. */
+  /** Cancels the wait. */
   readonly signal?: AbortSignal | undefined
   /** Called once if another process holds the vote. `where` names the lock, to help find that process. */
   waiting(where: string): void
@@ -34,7 +34,7 @@ export interface VoteLock {
   /**
    * Waits until this process holds the vote.
    *
-   * @throws {unknown} the signal's reason, if the signal ends the wait
+   * @throws {unknown} the signal's reason, if the signal cancels the wait
    * @throws {Error} the lock cannot be used at all
    */
   take(name: VoteName, wait: VoteWait): Promise<HeldVote>

@@ -48,7 +48,7 @@ export function onFetch(state: State, from: Process, request: Fetch, isDirect = 
 }
 
 /**
- * Handles a joiner whose program no longer supports the machine version of the committed entries. A later VIEW entry
+ * Handles a joiner whose build no longer supports the machine version of the committed entries. A later VIEW entry
  * raises the version, but is not committed yet.
  *
  * If a majority has the VIEW entry, the group will soon commit it, and can then help the joiner. Otherwise the commit

@@ -182,7 +182,7 @@ function receiveDirect(state: State, received: Received): void {
   dispatch(directReceivers, state, received)
 }
 
-/** A ballot number may rise by at most this much at once (R5.3). 2^40 rounds at ten per second take 3,000 years. */
+/** A ballot number may rise by at most this much in one step (R5.3). 2^40 rounds at ten per second take 3,000 years. */
 const ballotLeapMax = 2 ** 40
 
 const isAbsurd = ({ highestBallotNumber, promised }: State, { number }: Ballot): boolean =>

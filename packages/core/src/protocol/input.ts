@@ -35,7 +35,7 @@ export type Input =
   /** The storage has all chunks of this replica's own snapshot at `at`. The next write makes it current (R9.7). */
   | { readonly type: 'compact'; readonly at: Position }
   | AppliedInput
-  /** Answers the output `take-snapshot`: the machine now keeps its state at `index` for joiners. */
+  /** Responds to the output `take-snapshot`: the machine now keeps its state at `index` for joiners. */
   | { readonly type: 'snapshot'; readonly index: Index }
   /** The next chunk of the snapshot at `index`. It has the requested length, unless it is the last one. */
   | {
@@ -101,7 +101,7 @@ export interface AppliedInput {
 
 /** An order to change the voters (R5.39). Both lists are ascending and not empty. */
 export interface VoterChange {
-  /** The present voters. The order has no effect if the group has others. */
+  /** The current voters. The order has no effect if the group has others. */
   readonly from: readonly number[]
   readonly to: readonly number[]
 }
@@ -112,6 +112,6 @@ export interface Force {
   readonly missing: readonly number[]
   /** Node whose log to take. `null` leaves the choice to the protocol. */
   readonly logOf: number | null
-  /** New voter set, or `null` to keep the present one. A joint set leaves its new voters. */
+  /** New voter set, or `null` to keep the current one. A joint set leaves its new voters. */
   readonly voters: VoterSet | null
 }

@@ -20,7 +20,7 @@ import { dropPartial } from './round/view.ts'
 import type { InstalledState, JoinerState, PartialState, QueuedProposal, State } from './state.ts'
 import { advanceCommit, expectVoters, limitAckBounds } from './transitions.ts'
 
-/** Begins to fetch what this replica's log lacks. */
+/** Starts to fetch what this replica's log lacks. */
 export function beginJoining(state: State): void {
   const { install } = state.installed as InstalledState
   state.joiner = {
@@ -43,7 +43,7 @@ export function beginJoining(state: State): void {
   fetchNext(state, state.joiner)
 }
 
-/** Returns the position after which to fetch: `commit`, or for a later generation, the beginning (R5.31). */
+/** Returns the position after which to fetch: `commit`, or for a later generation, the start (R5.31). */
 function startOf(state: State, install: Install): Position {
   const { commit, log } = state
   if (isOfLaterGeneration(state, install)) return beginning
@@ -133,7 +133,7 @@ const donorsFor = ({ self }: State, { donors }: Install): readonly Incarnation[]
 
 /**
  * Asks again, because the next chunk is late. If some of the requested chunks have come, requests only that many from
- * now on (R8.10). Asks the next donor, except if the present one has just sent a part of a snapshot (R8.12). If a
+ * now on (R8.10). Asks the next donor, except if the current one has just sent a part of a snapshot (R8.12). If a
  * direct FETCH has brought nothing, asks the same donor through the ring (R8.13).
  */
 export function onStall(state: State, joiner: JoinerState): void {
@@ -217,7 +217,7 @@ function freshEntries(
   return entries.slice(known, Math.max(known, end - from.index))
 }
 
-/** Applies committed entries at once, whatever becomes of the epoch (R8.2). */
+/** Applies committed entries immediately, whatever becomes of the epoch (R8.2). */
 function takeCommitted(state: State, joiner: JoinerState, donorCommit: Index): void {
   const { install } = joiner
   const first = joiner.at.index - joiner.tail.length
@@ -319,7 +319,7 @@ export function onSnapshotChunk(state: State, from: Process, chunk: SnapshotMess
   if (state.unsavedSnapshot !== null) persist(state)
 }
 
-/** Adds a chunk to the snapshot that is being received, or begins a new one. Returns `null` if the chunk is useless. */
+/** Adds a chunk to the snapshot that is being received, or starts a new one. Returns `null` if the chunk is useless. */
 function continuePartial(
   state: State,
   joiner: JoinerState,
@@ -329,7 +329,7 @@ function continuePartial(
   const { partial } = state
   const same = partial !== null && samePosition(partial.at, snapshot)
   const continues = same && offset === partial.bytes
-  if (!continues && !mayBegin(state, joiner, from, { offset, same })) return null
+  if (!continues && !mayStart(state, joiner, from, { offset, same })) return null
   const donor = from.incarnation
   const current: PartialState = continues
     ? partial
@@ -343,8 +343,8 @@ function continuePartial(
   return current
 }
 
-/** Whether a chunk may begin a new snapshot. All chunks received so far are then discarded (R8.12). */
-function mayBegin(
+/** Whether a chunk may start a new snapshot. All chunks received so far are then discarded (R8.12). */
+function mayStart(
   state: State,
   { install, asked, credit, creditMax }: JoinerState,
   from: Process,

@@ -14,7 +14,7 @@ import {
 import { type AgreedVersions, noVersions } from '../model/versions.ts'
 import { isView } from '../wire/entry-bytes.ts'
 
-/** The position after which the kept entries begin. */
+/** The position after which the kept entries start. */
 export interface LogStart extends Position {
   /** Versions agreed at this position. */
   readonly versions: AgreedVersions

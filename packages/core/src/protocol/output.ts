@@ -8,7 +8,7 @@ import type { NameDifference, Versions } from '../model/versions.ts'
 import type { DirectMessage, Message } from '../wire/messages.ts'
 import type { State } from './state.ts'
 
-/** Write this in one transaction, then report it with the input `stored`. Without a storage, report it at once. */
+/** Write this in one transaction, then report it with the input `stored`. Without storage, report it immediately. */
 export interface PersistOutput {
   readonly type: 'persist'
   readonly token: number
@@ -39,15 +39,15 @@ export interface RestoreChunkOutput {
   readonly bytes: Uint8Array
 }
 
-/** Members whose programs cannot run the `needed` versions. */
+/** Members whose builds cannot run the `needed` versions. */
 export interface Unable {
   readonly needed: Versions
   readonly nodeids: readonly number[]
-  /** Present if a program has the needed version of the machine, but with other names (R5.42). */
+  /** Present if a build has the needed version of the machine, but with other names (R5.42). */
   readonly names?: NameDifference
 }
 
-/** Why no epoch can begin in this view. */
+/** Why no epoch can start in this view. */
 export type Obstacle =
   /**
    * Too few intact voters participate. These nodes are missing. A voter is intact if it remembers everything that it
@@ -58,8 +58,8 @@ export type Obstacle =
   /** This node does not vote, and reaches too few of the voters. They may well have a quorum among themselves. */
   | { readonly reason: 'cut-off'; readonly missing: readonly number[] }
   /**
-   * A new group needs all voters, and an answer of every member (R5.23). These nodes are missing, or have not answered.
-   * If `missing` is empty, no new group may begin, because one already exists.
+   * A new group needs all voters, and a response from every member (R5.23). These nodes are missing, or have not
+   * responded. If `missing` is empty, no new group may start, because one already exists.
    */
   | { readonly reason: 'bootstrap'; readonly missing: readonly number[] }
   /**
@@ -69,7 +69,7 @@ export type Obstacle =
   | { readonly reason: 'ambiguous'; readonly index: Index; readonly missing: readonly number[] }
   /** Members belong to different groups. */
   | { readonly reason: 'groups'; readonly nodeids: readonly number[] }
-  /** These voters are in the view, but belong to another group of the same name, or would begin one (R5.28). */
+  /** These voters are in the view, but belong to another group of the same name, or would start one (R5.28). */
   | { readonly reason: 'strangers'; readonly nodeids: readonly number[] }
   /** Two processes of the same node claim its vote (R5.29). */
   | { readonly reason: 'two-votes'; readonly nodeids: readonly number[] }
@@ -120,7 +120,7 @@ export type Notice =
       readonly index: Index
       readonly nodeids: readonly (readonly number[])[]
     }
-  /** The state was archived: an operator has forced another log, or the voters have begun another group (R5.27). */
+  /** The state was archived: an operator has forced another log, or the voters have started another group (R5.27). */
   | { readonly notice: 'archived' }
 
 /** The replica must stop, because continuing would do harm. */
@@ -156,7 +156,7 @@ export type Output =
   | { readonly type: 'numbered'; readonly first: number; readonly requests: readonly number[] }
   /** This replica will never learn the outcome of these commands, because their session has ended. */
   | { readonly type: 'expired'; readonly numbers: readonly number[] }
-  /** Answer these reads from the machine's current state. */
+  /** Serve these reads from the machine's current state. */
   | { readonly type: 'readable'; readonly reads: readonly number[] }
   | { readonly type: 'notice'; readonly notice: Notice }
   | StopOutput

@@ -97,7 +97,7 @@ export interface InstalledState {
   trialStartMs: number | null
   /** Highest index that this replica has acked, but at least the base. */
   sentAck: Index
-  /** For each voter node, the `number` of this replica's last PROBE that the node has answered. */
+  /** For each voter node, the `number` of this replica's last PROBE to which the node has responded. */
   readonly seen: Map<number, number>
   /** For each reader, the `number` of its last PROBE that was delivered here. */
   readonly probes: Map<Incarnation, number>
@@ -165,7 +165,7 @@ export interface PartialState {
   readonly digest: RunningDigest
   /** The donor that sent the last chunk. */
   donor: Incarnation
-  /** Number of unanswered requests since the last chunk came. */
+  /** Number of requests without a response since the last chunk came. */
   stalls: number
   /** The joiner's `creditMax` after its last stall, for the next round (R8.10). Missing before the first stall. */
   creditMax?: number
@@ -247,7 +247,7 @@ export interface EngineOptions extends ReplicaBounds {
   readonly mayVote: boolean
   /** The configured voters. They apply until this replica belongs to a group (R3.5). */
   readonly voters: VoterSet
-  /** A group that this replica begins has at most this many of the configured voters (R5.23). Default: all. */
+  /** A group that this replica starts has at most this many of the configured voters (R5.23). Default: all. */
   readonly votersMax?: number | undefined
   /** A new store id, for a replica without a stored one. */
   readonly storeId: StoreId
@@ -306,12 +306,12 @@ export class State {
   unsavedSnapshot: Position | null = null
   /** The next write can delete the entries up to this index, because this replica's own snapshot covers them. */
   unsavedForget: Index | null = null
-  /** If the log was started over since the last write, the position after which it begins. */
+  /** If the log was started over since the last write, the position after which it starts. */
   unsavedBegin: Position | null = null
   lastToken = 0
   readonly writes: WriteState[] = []
   readonly backlog = { entries: 0, bytes: 0 }
-  /** True after the backlog has exceeded its limit, until everything is on disk or another round begins (R9.6). */
+  /** True after the backlog has exceeded its limit, until everything is on disk or another round starts (R9.6). */
   lagging = false
 
   // The machine
@@ -336,7 +336,7 @@ export class State {
   view: ViewState | null = null
   /** Members to which the direct channel has a connection. */
   connections: readonly Member[] = []
-  /** Participants of `epoch` that have left since it began, by incarnation (R4.9). */
+  /** Participants of `epoch` that have left since it started, by incarnation (R4.9). */
   readonly departed: Map<Incarnation, Departed<Process>> = new Map()
   quorum: QuorumNotification | null = null
   promise: PromiseState | null = null
@@ -368,7 +368,7 @@ export class State {
   trial: Trial | null = null
   /** If `trial` has failed, the first view from this time on forgets it. */
   retryTrialMs = 0
-  /** When the postponed round begins, or `null` if there is none (R5.7). */
+  /** When the postponed round starts, or `null` if there is none (R5.7). */
   delayedRoundMs: number | null = null
   /** Number of rounds in this view that were caused by late PROMISEs and by REFUSEs of an INSTALL (R5.7). */
   causedRounds = 0

@@ -80,7 +80,7 @@ export function acceptTime(state: State, timeMs: number): boolean {
 export const isTimely = (state: State, installed: InstalledState): boolean =>
   toMessageTime(estimateTime(state)) <= latestTime(installed)
 
-/** Goes back to the voters' time if their answers to a PROBE show that this member's clock has leapt (R11.9). */
+/** Goes back to the voters' time if their responses to a PROBE show that this member's clock has leapt (R11.9). */
 export function followVoters(state: State, installed: InstalledState, { timeMs }: ProbeState): void {
   if (timeMs <= latestTime(installed)) return
   const aheadMs = timeMs - Math.max(installed.timeMs, installed.votersMs)
@@ -99,13 +99,13 @@ export function tickDueMs(state: State): number | null {
   return dueMs + rankOf(state) * timeouts.tickMs
 }
 
-/** Returns the cluster time with which a new group begins: the median of the voters' wall clocks (R11.3). */
+/** Returns the cluster time with which a new group starts: the median of the voters' wall clocks (R11.3). */
 export const firstTime = (state: State, voters: VoterSet, responses: readonly PrepareResponse[]): number =>
   highMedian(
     votersOf(voters, responses).map((response) => response.promise.wallMs + sinceMs(state, response)),
   )
 
-/** Returns the cluster time with which the next epoch begins; 0 if no member knows it (R11.3, R11.8). */
+/** Returns the cluster time with which the next epoch starts; 0 if no member knows it (R11.3, R11.8). */
 export function newestTime(state: State, voters: VoterSet, responses: readonly PrepareResponse[]): number {
   const known = responses.filter(({ promise }) => promise.timeMs > 0)
   const newest = highestEpoch(votersOf(voters, known))?.ballot ?? noBallot
@@ -115,11 +115,11 @@ export function newestTime(state: State, voters: VoterSet, responses: readonly P
   const lasting = timesOf(ofNewest.filter(hasLasted))
   if (lasting.length > 0) return highMedian(lasting)
   // All members of the newest epoch have restarted, so their estimates depend on their wall clocks. If a member of an
-  // older epoch has kept running, the next epoch begins at that member's estimate or earlier (R11.8).
+  // older epoch has kept running, the next epoch starts at that member's estimate or earlier (R11.8).
   return Math.min(lowMedian(timesOf(ofNewest)), ...timesOf(known.filter(hasLasted)))
 }
 
-/** Returns the answers of the voters; all answers if no voter has answered. */
+/** Returns the responses of the voters; all responses if no voter has responded. */
 function votersOf(voters: VoterSet, responses: readonly PrepareResponse[]): readonly PrepareResponse[] {
   const voting = votingIn(voters, responses)
   return voting.length > 0 ? voting : responses

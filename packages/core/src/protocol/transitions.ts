@@ -126,6 +126,6 @@ function checkAckBounds({ commit, certain, possible, log }: State): void {
 
 function broken(what: string): never {
   throw new BrokenInvariant(
-    `An invariant of the protocol is broken: ${what}. To protect the group's data, this replica has stopped. Please report this as a bug, with the program's log messages. A restart continues from the disk.`,
+    `An invariant of the protocol is broken: ${what}. To protect the group's data, this replica has stopped. Please report this as a bug, with the application's log messages. A restart continues from the disk.`,
   )
 }

@@ -38,7 +38,7 @@ export class Applier {
     return applied
   }
 
-  /** Replaces the state by a snapshot, which also has the answers to open commands of this process (R8.7). */
+  /** Replaces the state by a snapshot, which also has the responses to open commands of this process (R8.7). */
   restore(snapshot: IncomingSnapshot): void {
     this.#replicated.restoreFrom(snapshot.decoder)
     for (const outcome of this.#replicated.storedOutcomes(this.#own)) this.#note(outcome)

@@ -14,7 +14,7 @@ import { divergencesMax, divergencesWithinMs } from './supervision.ts'
 export function overloaded(count: number, bytes: number): QuorateError {
   return new QuorateError(
     'Overloaded',
-    `${count} commands with ${bytes} bytes in total are open. Try again when some of them are answered, or open the ` +
+    `${count} commands with ${bytes} bytes in total are open. Try again when some of them have completed, or open the ` +
       "replica with overload: 'wait' or higher limits",
     { outcome: 'unapplied' },
   )
@@ -36,7 +36,7 @@ export function commandFailed(failure: MachineFailure | null): QuorateError {
 export function describeMachineFailure(index: Index, { phase, name, error }: MachineFailure): string {
   const why = explain(error)
   if (phase === 'migration')
-    return `The state cannot be migrated: ${why}. The group keeps its version. Start a program whose migrate works`
+    return `The state cannot be migrated: ${why}. The group keeps its version. Start a build whose migrate works`
   const what = { timers: `The timer '${name}'`, effects: `The function 'done' of the effect '${name}'` }[
     phase as string
   ]
@@ -47,13 +47,13 @@ export function describeMachineFailure(index: Index, { phase, name, error }: Mac
 export const leaseEnded = (): QuorateError =>
   new QuorateError(
     'Aborted',
-    'The lease has ended, and another replica may perform the effect. This process was paused or cut off from its group',
+    'The lease has expired, and another replica may perform the effect. This process was paused or cut off from its group',
   )
 
 export function sessionExpired(): QuorateError {
   return new QuorateError(
     'SessionExpired',
-    'The group ended the session of this process before the command was answered, because the process was away for ' +
+    'The group expired the session of this process before the command completed, because the process was away for ' +
       'too long. Look at the state to see whether the command was applied',
     { outcome: 'unknown' },
   )
@@ -75,7 +75,7 @@ export function historyChanged(versions: Versions, index: Index): QuorateError {
     'MachineChanged',
     `Replaying the stored log up to entry ${index} gives another state than this replica had, so confirmed results ` +
       'would change. The storage is unchanged. If you changed a reducer, initial or limits, restore ' +
-      `${newVersionAdvice(versions.machine)}. If the other nodes run well with this program, a reducer may not be ` +
+      `${newVersionAdvice(versions.machine)}. If the other nodes run well with this build, a reducer may not be ` +
       'deterministic: start this node with an empty storage. If the old code is lost, follow "If you forget to raise ' +
       `the version" in the documentation, with --accept-history ${index} (in openReplica: acceptHistory)`,
   )
@@ -95,7 +95,7 @@ export function snapshotFailed(cause: unknown): QuorateError {
 export function divergedAgainHint(machine: Machine): string {
   return (
     ` This happened ${divergencesMax} times within ${divergencesWithinMs / 60_000} minutes, although the replica started over. ` +
-    'Find out what differs on this node: the build of the program, the version of Node.js, a variable or a file that a ' +
+    'Find out what differs on this node: the build of the application, the version of Node.js, a variable or a file that a ' +
     `reducer reads, or a floating-point function. ${hintOnPrevious(machine)}To find reducers that ` +
     'use clocks, randomness or I/O, set the option guard to true on all nodes. If nothing differs, test the RAM. ' +
     'Then open the replica again'
@@ -104,7 +104,7 @@ export function divergedAgainHint(machine: Machine): string {
 
 function hintOnPrevious({ name, previous }: Machine): string {
   if (previous === undefined) return ''
-  return `Also check that 'previous' of machine '${name}' is exactly the definition that the older programs run. `
+  return `Also check that 'previous' of machine '${name}' is exactly the definition that the older builds run. `
 }
 
 export function notAFunction(what: string, given: unknown, example: string): QuorateError {
@@ -114,7 +114,7 @@ export function notAFunction(what: string, given: unknown, example: string): Quo
   )
 }
 
-/** @param when end of the message, such as `before the read was answered` */
+/** @param when end of the message, such as `before the read completed` */
 export function givenUp(reason: GiveUpReason, cause: unknown, when: string, outcome?: Outcome): QuorateError {
   const why = reason === 'DeadlineExceeded' ? 'The deadline passed' : 'The signal fired'
   return new QuorateError(reason, `${why} ${when}`, { cause, outcome })
@@ -134,9 +134,9 @@ export function withCommandName(rejection: Rejection, command: string): Rejectio
 }
 
 /**
- * Makes the stack trace of an error show the call that failed, even if nobody awaits the answer. This takes time in each
- * call, and delays each answer a little, so the caller's next command can miss a batch. Therefore it is used only with
- * the option `guard`.
+ * Makes the stack trace of an error show the call that failed, even if nobody awaits the response. This takes time in
+ * each call, and delays each response a little, so the caller's next command can miss a batch. Therefore it is used
+ * only with the option `guard`.
  */
 export function withCallerStack<T>(result: Promise<T>): Promise<T> {
   const call: { stack?: string } = {}

@@ -24,7 +24,7 @@ function describeUnable({ needed: { machine, protocol }, nodeids, names }: Unabl
   if (names === undefined)
     return (
       `${nodes(nodeids)} cannot run machine version ${machine} with protocol version ${protocol}: ` +
-      'start a program there that supports these versions'
+      'start a build there that supports these versions'
     )
   return (
     `the definition of machine version ${machine} on ${nodes(nodeids)} ${describeNames(names)}: ` +
@@ -44,8 +44,8 @@ const obstacleTexts: ObstacleTexts = {
   bootstrap: ({ missing }, force) =>
     missing.length === 0
       ? 'the voters in the view have no state, but another member knows of an earlier group: start the voters that ' +
-        `have the storages of that group, or start over with ${force}`
-      : `the group has not begun, because not all nodes have answered: start ${nodes(missing)}, or restart ` +
+        `have the data directories of that group, or start over with ${force}`
+      : `the group has not started, because not all nodes have responded: start ${nodes(missing)}, or restart ` +
         `${them(missing)} if ${missing.length === 1 ? 'it already runs' : 'they already run'}`,
   ambiguous: ({ index, missing }, force) =>
     `the logs differ at entry ${index}, and ` +
@@ -53,17 +53,17 @@ const obstacleTexts: ObstacleTexts = {
       ? `no node can tell which is right: see ${force}, and name the log to use`
       : `only a missing node can tell which is right: start ${nodes(missing)}. If that is impossible, see ${force}, and name the log to use`),
   groups: ({ nodeids }) =>
-    `${nodes(nodeids)} belong to two groups of the same name: give one group another name, or open its replicas with empty storages`,
+    `${nodes(nodeids)} belong to two groups of the same name: give one group another name, or open its replicas with empty data directories`,
   strangers: ({ nodeids }) =>
     `${nodes(nodeids)} ${nodeids.length === 1 ? 'has' : 'have'} a different list of voters, or the storage of another group of this ` +
-    'name: compare `status.voters` of all nodes, and use `quorate inspect` to compare their storages. Then restart each wrongly ' +
+    'name: compare `status.voters` of all nodes, and use `quorate inspect` to compare their data directories. Then restart each wrongly ' +
     'configured node with an empty storage and the correct list of voters',
   'two-votes': ({ nodeids }) =>
     nodeids.length === 1
-      ? `${nodes(nodeids)} runs two voting processes, and neither vote counts: end one of the processes`
-      : `${nodes(nodeids)} each run two voting processes, and none of these votes counts: end one process on each node`,
+      ? `${nodes(nodeids)} runs two voting processes, and neither vote counts: stop one of the processes`
+      : `${nodes(nodeids)} each run two voting processes, and none of these votes counts: stop one process on each node`,
   'broken-order': ({ index }) =>
-    `two different entries were committed at index ${index}, which the transport must prevent: keep all storages, ` +
+    `two different entries were committed at index ${index}, which the transport must prevent: keep all data directories, ` +
     'and report the bug',
   version: describeUnable,
   'no-such-log': ({ nodeid }) =>
@@ -74,7 +74,7 @@ const obstacleTexts: ObstacleTexts = {
 }
 
 /**
- * Describes an obstacle as `CAUSE: REMEDY`, such as `nodes 2, 3 are missing, …: check …`. The cause has no colon, and
+ * Describes an obstacle as `CAUSE: HINT`, such as `nodes 2, 3 are missing, …: check …`. The cause has no colon, and
  * the text has no full stop at its end.
  *
  * @param force what an operator uses to force the group. Default: `replica.force`
@@ -90,7 +90,7 @@ type WarningTexts = {
 }
 
 const impureReducer =
-  'Look for a reducer that uses anything other than its arguments, such as a variable of the module. If the programs ' +
+  'Look for a reducer that uses anything other than its arguments, such as a variable of the module. If the builds ' +
   'differ, look for a definition that was changed without a new version.'
 
 const warningTexts: WarningTexts = {
@@ -99,11 +99,11 @@ const warningTexts: WarningTexts = {
   'left-out': (unable) => `A member is left out of the group, because ${describeUnable(unable)}.`,
   'upgrade-blocked': ({ needed, nodeids, names = { added: [], removed: [] } }) =>
     `The group keeps its version, because the definition of machine version ${needed.machine} on ${nodes(nodeids)} ` +
-    `${describeNames(names)}. Start the same program on all nodes.`,
+    `${describeNames(names)}. Start the same build on all nodes.`,
   'slow-disk': ({ entries, bytes }) =>
     `The disk is ${entries} entries (${bytes} bytes) behind the group. This replica takes no part until the disk has caught up.`,
   'fencing-rejected': ({ fenced }) =>
-    `Node ${fenced} was reported as fenced, but it is in the view, or an epoch has begun since the fencing. The report was late or wrong, and is ignored.`,
+    `Node ${fenced} was reported as fenced, but it is in the view, or an epoch has started since the fencing. The report was late or wrong, and is ignored.`,
   diverged: ({ after, index }) =>
     `The state of this replica has differed from that of a majority since an entry between ${after + 1} and ${index}, so the replica ` +
     `gives it up. ${impureReducer}`,
@@ -111,12 +111,12 @@ const warningTexts: WarningTexts = {
     `The states of ${nodeids.map(nodes).join(' and ')} have differed since an entry between ${after + 1} and ${index}, and no majority ` +
     `tells which is right. ${impureReducer} Where the state is wrong, restart the replica with an empty storage.`,
   archived: () =>
-    "The group no longer continues this replica's log: an operator has forced another one, or the voters have begun a new group. This replica archives its state, and fetches that of the group.",
+    "The group no longer continues this replica's log: an operator has forced another one, or the voters have started a new group. This replica archives its state, and fetches that of the group.",
   'voters-differ': ({ voters, configured }) =>
     `This node is configured with ${nodes(configured)}, and the voters of the group are ${nodes(voters)}. The ` +
     'configuration should list all voters. To let other nodes vote, use replica.changeVoters or `quorate members`.',
   'vote-held': ({ lock }) =>
-    `Another replica on this node has the node's vote (${lock}). This replica waits until the other has ended. Close the other, or open this one with ` +
+    `Another replica on this node has the node's vote (${lock}). This replica waits until the other has stopped. Close the other, or open this one with ` +
     "role: 'learner' (`ss -xlp | grep quorate-vote` shows the other process).",
 }
 

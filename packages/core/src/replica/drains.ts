@@ -1,5 +1,5 @@
 // Drains and resumes nodes (R14.12). The replicated state says which nodes are draining (machine/nodes.ts), and the
-// performer of each replica acts on that. This file has the calls that begin and end a drain, and wait for it.
+// worker of each replica acts on that. This file has the calls that start and end a drain, and wait for it.
 
 import { inspect } from 'node:util'
 import { checkChoice, namesOf } from '../check-options.ts'
@@ -46,7 +46,7 @@ interface DrainsOptions {
   self(): Process
   voters(): readonly number[]
   submit(command: '$drain', order: DrainOrder, call: CallOptions): Promise<unknown>
-  /** Called when this replica begins or ceases to drain, or when the end of its drain changes. */
+  /** Called when this replica starts or ceases to drain, or when the end of its drain changes. */
   changed(until: DrainEnd | null): void
   /** Resolves when the effects that this process performs now have ended. */
   finished(): Promise<void>
@@ -61,7 +61,7 @@ export class Drains {
   readonly #options: DrainsOptions
   /** The end of this replica's drain, as last passed to `changed`. */
   #reported: DrainEnd | null = null
-  /** Functions that answer the callers of `drain` if their wait is over, or if they receive an error. */
+  /** Functions that respond to the callers of `drain` if their wait is over, or if they receive an error. */
   readonly #waiters = new Set<(error?: QuorateError) => void>()
   #ended: QuorateError | null = null
 

@@ -119,7 +119,7 @@ export interface ReplicaEventMap {
   readonly voters: { readonly voters: VoterSet }
   /** The leader has changed. `leader` is `null` if nobody leads, or if this replica does not know. */
   readonly leader: { readonly leader: Leader | null }
-  /** This replica has begun to drain: see `replica.drain`. `until` is `null` if it was resumed instead. */
+  /** This replica has started to drain: see `replica.drain`. `until` is `null` if it was resumed instead. */
   readonly drain: { readonly until: DrainEnd | null }
   /** `replica.metadata.records` has changed. */
   readonly metadata: object
@@ -166,9 +166,9 @@ export interface ReplicaEventMap {
    * stops instead. There is also a `warning` each time.
    */
   readonly diverged: { readonly after: Index; readonly index: Index }
-  /** The local daemon has died, or the group cannot be joined. The replica tries again by itself. */
+  /** The local daemon has died, or the group cannot be joined. The replica tries again automatically. */
   readonly down: { readonly error: Error }
-  /** The replica has stopped by itself and left the group, because it could not continue correctly. */
+  /** The replica has stopped itself and left the group, because it could not continue correctly. */
   readonly stopped: { readonly error: QuorateError }
 }
 
@@ -214,7 +214,7 @@ export class ReplicaEvents {
     this.#source = source
   }
 
-  /** Calls each listener in a microtask of its own. If one throws, the others still run. */
+  /** Calls each listener in its own microtask. If one throws, the others still run. */
   publish<Name extends ReplicaEventName>(name: Name, event: ReplicaEventMap[Name]): void {
     channel(`quorate:${name}`).publish({ ...this.#source, ...event })
     if (name === 'warning' && !this.hasListeners(name)) this.#warnProcess(event as Warning)
@@ -286,7 +286,7 @@ export interface Emitted<Event = unknown> {
   readonly event: Event
 }
 
-/** A stream of events. It ends with `return()`, with `break` in a `for await` loop, and when the replica ends. */
+/** A stream of events. It ends with `return()`, with `break` in a `for await` loop, and when the replica stops. */
 export type EmittedStream<Event = unknown> = AsyncIterableIterator<Emitted<Event>, void, void> &
   AsyncDisposable
 

@@ -1,5 +1,5 @@
 // The event loop around the protocol engine. It turns events into inputs of the engine, and carries out the engine's
-// outputs in order. The loop is synchronous and has no clock of its own, so it also runs in the simulator.
+// outputs in order. The loop is synchronous and does not own a clock, so it also runs in the simulator.
 
 import { isReadable } from '../machine/commands.ts'
 import type { ChunkDecoder } from '../machine/data/chunk-decoder.ts'
@@ -33,12 +33,12 @@ import { Outbox } from './outbox.ts'
 import { Compaction, IncomingSnapshot, OutgoingSnapshot } from './snapshots.ts'
 import { archiveOnFirstWrite, storedState } from './stored-state.ts'
 
-/** The content of a storage whose snapshot has been read. */
+/** The stored content whose snapshot has been read. */
 export interface LoadedState extends Omit<Stored, 'owner' | 'snapshot'> {
   readonly snapshot: { readonly index: Index; readonly bytes: number; readonly decoder: ChunkDecoder } | null
   /** The state after the committed entries. If it is missing, the loop applies these entries itself. */
   readonly replayed?: Replayed
-  /** Why the replayed state cannot be migrated to the program's version, if it cannot. */
+  /** Why the replayed state cannot be migrated to the build's version, if it cannot. */
   readonly migrationFailure?: MachineFailure | null
 }
 
@@ -81,12 +81,12 @@ export type BlockingWork = 'migration' | 'restore'
 
 /** Receives what the loop reports. The methods may add inputs to the loop, which processes them afterwards. */
 export interface LoopListener {
-  /** These requests were sent. Later calls identify them by consecutive numbers, which begin with `first`. */
+  /** These requests were sent. Later calls identify them by consecutive numbers, which start with `first`. */
   numbered(first: number, requests: readonly number[]): void
   outcomes(outcomes: readonly CommandOutcome[]): void
   /** The group has ended the session of these commands. Whether they were applied is unknown. */
   expired(numbers: readonly number[]): void
-  /** These reads can now be answered from the present state. */
+  /** These reads can now be served from the current state. */
   readable(reads: readonly number[]): void
   /** Stored entries up to `index` were applied. Their events were emitted before the restart. */
   replayed(index: Index): void
@@ -198,7 +198,7 @@ export class Loop {
 
   /**
    * @param makeState creates the machine's state before the first entry
-   * @throws {QuorateError} the stored state belongs to another machine, or to a version that this program cannot run
+   * @throws {QuorateError} the stored state belongs to another machine, or to a version that this build cannot run
    */
   constructor(
     makeState: () => ReplicatedState,
@@ -240,7 +240,7 @@ export class Loop {
     handle(event)
   }
 
-  /** Processes an input at once. If another input is being processed, this one follows it. */
+  /** Processes an input immediately. If another input is being processed, this one follows it. */
   input(input: Input): void {
     if (this.#stopped) return
     this.#inputs.push(input)
@@ -332,7 +332,7 @@ export class Loop {
     this.#store({ record, truncate, append, ...snapshotWrite, ...(forget !== null && { forget }) }, token)
   }
 
-  /** Writes to the storage. Without a storage, every write counts as stored at once. */
+  /** Writes to the storage. Without storage, every write counts as stored immediately. */
   #store(write: StorageWrite, token: number): void {
     const stored: Input = { type: 'stored', token }
     if (this.#storage === null) this.#inputs.push(stored)

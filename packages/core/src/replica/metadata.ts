@@ -8,19 +8,19 @@ import type { CallOptions } from './call-options.ts'
 
 interface MetadataOptions {
   readonly clock: Clock
-  texts(): ReadonlyMap<string, string>
+  encoded(): ReadonlyMap<string, string>
   barrier(call: CallOptions): Promise<void>
   submit(command: '$metadata', change: MetadataChange, call: CallOptions): Promise<unknown>
 }
 
 /**
- * Small records of the program that hosts the machine, such as the identities of its clients. They are part of snapshots
- * and backups, and do not depend on the machine's version. Reducers cannot see them, and `replica.history` never shows
- * them, so they may contain secrets. Values are JSON, and all records together may have 4 MiB.
+ * Small records of the application that hosts the machine, such as the identities of its clients. They are part of
+ * snapshots and backups, and do not depend on the machine's version. Reducers cannot see them, and `replica.history`
+ * never shows them, so they may contain secrets. Values are JSON, and all records together may have 4 MiB.
  */
 export class Metadata {
   readonly #options: MetadataOptions
-  #texts: ReadonlyMap<string, string> = new Map()
+  #encoded: ReadonlyMap<string, string> = new Map()
   #records: ReadonlyMap<string, unknown> = new Map()
 
   /** Only the replica calls this. */
@@ -33,12 +33,12 @@ export class Metadata {
    * the event `metadata`. Unchanged values stay the same objects.
    */
   get records(): ReadonlyMap<string, unknown> {
-    const texts = this.#options.texts()
-    if (texts === this.#texts) return this.#records
+    const encoded = this.#options.encoded()
+    if (encoded === this.#encoded) return this.#records
     const parse = (key: string, text: string): unknown =>
-      this.#texts.get(key) === text ? this.#records.get(key) : frozenCopy(JSON.parse(text), key)
-    this.#records = new Map([...texts].map(([key, text]) => [key, parse(key, text)]))
-    this.#texts = texts
+      this.#encoded.get(key) === text ? this.#records.get(key) : frozenCopy(JSON.parse(text), key)
+    this.#records = new Map([...encoded].map(([key, text]) => [key, parse(key, text)]))
+    this.#encoded = encoded
     return this.#records
   }
 
@@ -55,7 +55,7 @@ export class Metadata {
    */
   async update<T>(key: string, change: (value: unknown) => T, call: CallOptions = {}): Promise<T> {
     if (typeof key !== 'string') badOption('replica.metadata.update: the key must be a string')
-    const { clock, texts, barrier, submit } = this.#options
+    const { clock, encoded, barrier, submit } = this.#options
     const beganMs = clock.monotonicMs()
     const rest = (): CallOptions => ({
       ...call,
@@ -63,7 +63,7 @@ export class Metadata {
     })
     await barrier(call)
     for (;;) {
-      const before = texts().get(key) ?? null
+      const before = encoded().get(key) ?? null
       const value = change(this.records.get(key))
       const after = JSON.stringify(value) ?? null
       if (after === before) return value

@@ -32,15 +32,15 @@ import { openingAborted, takeVote } from './vote-lock.ts'
  * ```
  *
  * Each node has one vote in a group. If another replica on this node holds the vote, `openReplica` warns, and waits
- * until that replica has ended.
+ * until that replica has stopped.
  *
  * @throws {QuorateError} `BadOption`: an option is not valid, or the storage belongs to another group, node or machine;
- * `Aborted`: the signal fired; `VersionTooNew`, `VersionTooOld`, `UnknownReducer`: this program cannot use the stored
+ * `Aborted`: the signal fired; `VersionTooNew`, `VersionTooOld`, `UnknownReducer`: this build cannot use the stored
  * data; `MachineChanged`: the machine was changed without a new version; `MachineFailed`: the machine has a bug
  * @throws {Error} the storage cannot be read, the group cannot be joined, or the cluster's configuration cannot be read
  */
 export async function openReplica<M extends Machine>(options: ReplicaOptions<M>): Promise<Replica<M>> {
-  // This call stands before `try`, because `catch` must not close a storage that another replica uses.
+  // This call stands before `try`, because `catch` must not close a `Storage` that another replica uses.
   takeStorage(options?.storage)
   try {
     checkOptions(options)
@@ -54,13 +54,13 @@ export async function openReplica<M extends Machine>(options: ReplicaOptions<M>)
     const ready = { ...complete, loopStorage: opened }
     return await join({ ...ready, vote: await takeVote(ready, nodeid) }, nodeid)
   } catch (error) {
-    // Callers without TypeScript may pass no options, or something that is not a storage.
+    // Callers without TypeScript may pass no options, or something that is not a `Storage`.
     await options?.storage?.close?.()
     throw error
   }
 }
 
-/** Storages that were given to a replica. The replica closes them, so they cannot be used again. */
+/** `Storage` objects that were given to a replica. The replica closes them, so they cannot be used again. */
 const takenStorages = new WeakSet<object>()
 
 function takeStorage(storage: Storage | undefined): void {
@@ -145,7 +145,7 @@ async function openUnlessAborted<T extends { close(): Promise<void> }>(
   }
 }
 
-/** Returns the result of `work`, or throws once the signal fires. A daemon that hangs may never answer. */
+/** Returns the result of `work`, or throws once the signal fires. A daemon that hangs may never respond. */
 function unlessAborted<T>(signal: AbortSignal | undefined, when: string, work: Promise<T>): Promise<T> {
   if (signal === undefined) return work
   let unlisten = (): void => {}

@@ -81,7 +81,7 @@ const refusals: readonly [what: string, options: Wrong, message: RegExp][] = [
     /signal must be an AbortSignal.* pass its \.signal/,
   ],
   ['an unknown policy', { policy: 'all' }, /policy must be 'majority' or 'votequorum' \(got 'all'\)/],
-  ['the policy votequorum without storage', { policy: 'votequorum' }, /'votequorum' needs a storage/],
+  ['the policy votequorum without storage', { policy: 'votequorum' }, /'votequorum' needs storage/],
   ['an unknown overload', { overload: 'drop' }, /overload must be 'wait' or 'reject' \(got 'drop'\)/],
   ['a limit of 0', { limits: { openCommandsMax: 0 } }, /limits.openCommandsMax must be a positive integer/],
   [
@@ -175,7 +175,7 @@ test('openReplica throws VersionTooNew if the storage belongs to a newer machine
   const older = openReplica({ ...options, machine: versioned(1), storage: disk.open() })
   const error = (await older.catch((thrown: unknown) => thrown)) as QuorateError
   assert.is(error.code, 'VersionTooNew')
-  assert.match(error.message, /has version 2, but this program has version 1 .* Start a newer program/)
+  assert.match(error.message, /has version 2, but this build has version 1 .* Start a newer build/)
 })
 
 test('openReplica refuses a stored command for which the machine has no reducer', async () => {
@@ -187,7 +187,7 @@ test('openReplica refuses a stored command for which the machine has no reducer'
   await first.close()
   const other = defineMachine({ name: 'counter', version: 1, initial: () => ({}), reducers: {} })
   const opened = await openReplica({ ...options, machine: other, storage: disk.open() }).catch(String)
-  assert.match(String(opened), /this program lacks command 'add'/)
+  assert.match(String(opened), /this build lacks command 'add'/)
 })
 
 // Without the option `voters`, a new group takes its voters from the cluster's configuration. An existing group keeps

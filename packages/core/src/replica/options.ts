@@ -46,7 +46,7 @@ export interface ReplicaOptions<M extends Machine = Machine> {
   readonly voters?: readonly number[] | undefined
   /**
    * A new group lets only this many of `voters` vote: those with the lowest ids. The others are standbys, but must run,
-   * too, before the group can begin. `voters-differ` then warns only of voters that the list lacks. The policy
+   * too, before the group can start. `voters-differ` then warns only of voters that the list lacks. The policy
    * `'votequorum'` ignores this limit. Default: no limit.
    */
   readonly votersMax?: number | undefined
@@ -64,7 +64,7 @@ export interface ReplicaOptions<M extends Machine = Machine> {
   readonly clock?: Clock | undefined
   /**
    * How a quorum is determined. Default: `'majority'` of the voters. `'votequorum'` follows Corosync's quorum service,
-   * and needs a storage and fencing.
+   * and needs storage and fencing.
    */
   readonly policy?: QuorumPolicy | undefined
   /**
@@ -83,7 +83,7 @@ export interface ReplicaOptions<M extends Machine = Machine> {
   readonly history?: Changes<HistoryLimits> | undefined
   /**
    * Whether clocks, randomness and I/O throw an error inside the machine. The group uses the setting of the replica
-   * that began its present epoch. Default: `true`, unless NODE_ENV is `production`.
+   * that started its current epoch. Default: `true`, unless NODE_ENV is `production`.
    */
   readonly guard?: boolean | undefined
   /**
@@ -186,7 +186,7 @@ function voterSet(voters: readonly number[], { policy = 'majority', storage }: R
   const problem = nodeListProblem(voters)
   if (problem !== null) fail(`voters ${problem}; give every node the same list`)
   if (policy === 'votequorum' && (storage ?? null) === null)
-    fail("policy 'votequorum' needs a storage. Otherwise, a node loses its log when it is fenced")
+    fail("policy 'votequorum' needs storage. Otherwise, a node loses its log when it is fenced")
   return { nodeids: [...voters].sort((a, b) => a - b), policy }
 }
 
@@ -217,7 +217,7 @@ const ports = {
   },
   storage: {
     methods: ['load', 'write', 'close'],
-    give: 'give a Storage, such as new MemoryDisk().open(), or leave it out',
+    give: 'give an implementation of Storage, such as new MemoryDisk().open(), or leave it out',
     optional: true,
   },
   clock: {
@@ -239,8 +239,8 @@ function checkPorts(options: ReplicaOptions): void {
 }
 
 /**
- * An operator's order to a group that cannot recover by itself. See `replica.force`. The empty order `{}` says that no
- * voter is missing.
+ * An operator's order to a group that cannot recover automatically. See `replica.force`. The empty order `{}` says that
+ * no voter is missing.
  */
 export interface ForceOrder {
   /** Voters that are lost, or may be lost. The group does not wait for them. */
@@ -250,7 +250,7 @@ export interface ForceOrder {
    * unclear which log has all committed entries, Quorate takes the longest log of the latest epoch.
    */
   readonly logOf?: number | undefined
-  /** Nodes that vote from now on. The quorum policy stays. Default: the present voters, or the new ones of a change. */
+  /** Nodes that vote from now on. The quorum policy stays. Default: the current voters, or the new ones of a change. */
   readonly voters?: readonly number[] | undefined
 }
 

@@ -46,12 +46,12 @@ export class Participation {
   #behind = true
   /** Index of the last snapshot that this replica received while catching up; `null` if there is none. */
   #snapshot: Index | null = null
-  /** The start of the present transfer, which can span several rounds; `null` if there is none. */
+  /** The start of the current transfer, which can span several rounds; `null` if there is none. */
   #transfer: { readonly from: Index; readonly bytes: number; readonly atMs: number } | null = null
   #cancelGrace: CancelTimer = () => {}
   /** Start of the grace period of `noQuorumMs`, in which reads wait for the next epoch; `null` if none is running. */
   #graceBeganMs: number | null = null
-  /** Functions that answer the callers of `ready`. */
+  /** Functions that respond to the callers of `ready`. */
   readonly #waiters = new Set<(error?: QuorateError) => void>()
 
   constructor(options: ParticipationOptions) {
@@ -59,7 +59,7 @@ export class Participation {
     this.#beginGrace()
   }
 
-  /** The callers of `ready` expect the new version if this is the last program to be upgraded. */
+  /** The callers of `ready` expect the new version if this is the last build to be upgraded. */
   get isReady(): boolean {
     return this.primary && !this.#options.isUpgrading()
   }
@@ -157,7 +157,7 @@ export class Participation {
     this.#options.quorumFound()
   }
 
-  /** Restarts the timer of a running grace period, with the present `noQuorumMs`. */
+  /** Restarts the timer of a running grace period, with the current `noQuorumMs`. */
   restartGraceTimer(): void {
     const { clock, timeouts } = this.#options
     if (this.#graceBeganMs === null) return

@@ -22,7 +22,7 @@ interface OpenRead {
 export class Reads {
   readonly #options: ReadsOptions
   readonly #open = new TransientMap<number, OpenRead>()
-  /** Reads whose callers gave up before the engine answered. They count towards the limit. */
+  /** Reads whose callers gave up before the engine responded. They count towards the limit. */
   readonly #abandoned = new Set<number>()
   #last = 0
 
@@ -40,10 +40,10 @@ export class Reads {
       throwIfAborted(call)
       const { openCommandsMax: readsMax } = this.#options.limits()
       if (this.#open.size + this.#abandoned.size >= readsMax)
-        throw new QuorateError('Overloaded', `${readsMax} reads are open. Try again when some are answered`)
+        throw new QuorateError('Overloaded', `${readsMax} reads are open. Try again when some have completed`)
       const read = ++this.#last
       const disarm = onGiveUp(this.#options.clock, call, (reason, cause) => {
-        this.#abandon(read, givenUp(reason, cause, 'before the read was answered'))
+        this.#abandon(read, givenUp(reason, cause, 'before the read completed'))
       })
       const settle = (error?: Error): void => {
         disarm()

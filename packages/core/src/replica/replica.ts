@@ -69,7 +69,7 @@ type ReplicaOf<M> = M extends Machine ? Replica<M> : undefined
 
 /**
  * One member of a replicated group. {@link openReplica} returns it. Calls with invalid arguments fail with `BadOption`.
- * After the replica has ended, calls fail with the code of `status.ended`, such as `Closed`.
+ * After the replica has stopped or closed, calls fail with the code of `status.ended`, such as `Closed`.
  */
 export class Replica<M extends Machine = Machine> implements BoundReplica<M>, AsyncDisposable {
   readonly submit: Commands<M>
@@ -93,7 +93,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * A replica object for the machine's `previous` version; `undefined` if it has none. Through it, a new program serves
+   * A replica object for the machine's `previous` version; `undefined` if it has none. Through it, a new build serves
    * the old version until the group switches.
    *
    * ```ts
@@ -102,7 +102,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    *
    * - Before the switch, the new version's `submit` and `read` fail with `VersionTooOld`, and its `state` is the initial
-   *   one. If the new version has no `migrate`, they work at once, except for commands that the old version lacks.
+   *   one. If the new version has no `migrate`, they work immediately, except for commands that the old version lacks.
    * - After the switch, the old version's `submit` and `read` fail with `VersionTooNew`. Its `state` is the initial one,
    *   and its subscriptions and events are silent.
    *
@@ -152,7 +152,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * const balance = replica.history.at(index)?.balance
    * ```
    *
-   * After a restart, the history begins at the newest snapshot in the storage.
+   * After a restart, the history starts at the newest snapshot in the storage.
    */
   get history(): History<StateOf<M>> {
     const { history } = this.#runtime.options
@@ -200,7 +200,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     return listEffects(this.#runtime.loop.replicated, this.#view.prefix)
   }
 
-  /** Small replicated records beside the machine's state, for the program that hosts the machine. */
+  /** Small replicated records beside the machine's state, for the application that hosts the machine. */
   get metadata(): Metadata {
     return this.#runtime.metadata
   }
@@ -271,7 +271,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Calls `listener` whenever the value that `select` returns has changed. Returns a function that ends the
+   * Calls `listener` whenever the value that `select` returns has changed. Returns a function that cancels the
    * subscription.
    *
    * If the replica starts over after `diverged`, `listener` is not called until the replica has applied as many entries
@@ -298,7 +298,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   /**
    * Calls `listener` for each entry of a table that was added, changed or removed, in the order of the keys. `before`
-   * is `undefined` for an added entry, and `after` for a removed one. Returns a function that ends the subscription.
+   * is `undefined` for an added entry, and `after` for a removed one. Returns a function that cancels the subscription.
    *
    * ```ts
    * for (const [key, job] of replica.state.jobs) show(key, job)
@@ -352,8 +352,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * Offers to perform effects of the machine on this node. The group assigns each effect to one of the replicas that
    * offer it.
    *
-   * Call the returned function to end the offer. The replica then aborts these effects, and gives them back to the
-   * group. The function's promise is fulfilled when the group has the effects back and their handlers have ended, or
+   * Call the returned function to cancel the offer. The replica then aborts these effects, and gives them back to the
+   * group. The function's promise is fulfilled when the group has the effects back and their handlers have returned, or
    * after six seconds.
    *
    * ```ts
@@ -363,8 +363,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    *
    * The machine's function `done` receives the handler's result. If the handler throws, the effect's `retry` decides
-   * whether another attempt follows. After a `Rejection`, none follows. When `signal` fires, end the work at once:
-   * another replica may soon begin it.
+   * whether another attempt follows. After a `Rejection`, none follows. When `signal` fires, stop the work immediately:
+   * another replica may soon start it.
    */
   perform(handlers: EffectHandlers<M>, options: PerformOptions = {}): () => Promise<void> {
     this.#runtime.checkOpen()
@@ -389,9 +389,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Calls `lead` whenever this replica begins to lead its group. A group has only one leader at a time, unless clocks
-   * leap (R14.4). In that case, services can refuse the leader with the lower `token`. Call the returned function to
-   * stop. Its promise is fulfilled when `lead` has ended.
+   * Calls `lead` whenever this replica starts to lead its group. A group has only one leader at a time, unless clocks
+   * leap (R14.4). In that case, services can reject the leader with the lower `token`. Call the returned function to
+   * stop. Its promise is fulfilled when `lead` has returned.
    *
    * ```ts
    * replica.whileLeading(async ({ token, signal }) => {
@@ -400,7 +400,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * ```
    *
    * A replica leads until it is closed or drained, or until it has hung or been cut off for some seconds. Then `signal`
-   * fires, and `lead` must end its work. If `lead` returns earlier, the replica still leads. If `lead` throws, the
+   * fires, and `lead` must stop its work. If `lead` returns earlier, the replica still leads. If `lead` throws, the
    * replica gives up the leadership, and emits the warning `leading-failed`.
    *
    * A leader runs only the functions that were passed to its own replica. So pass the same functions on every replica.
@@ -414,7 +414,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
 
   /**
    * Drains a node: it gets no new effects, lets its running ones finish, and hands its leadership over. It still votes,
-   * and answers commands and reads. The promise is fulfilled when the node performs nothing any more. Meanwhile,
+   * and serves commands and reads. The promise is fulfilled when the node performs nothing any more. Meanwhile,
    * `status.drains` shows what is left.
    *
    * ```ts
@@ -431,15 +431,15 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * An effect waits if only draining nodes can perform it. If all nodes are draining, nobody leads.
    *
-   * @throws {QuorateError} `DeadlineExceeded`, `Aborted`: the wait has ended, which does not end the drain. The code is also
-   * `Aborted` if somebody resumes the node first
+   * @throws {QuorateError} `DeadlineExceeded`, `Aborted`: the wait was cancelled, which does not cancel the drain. The
+   * code is also `Aborted` if somebody resumes the node first
    */
   drain(options: DrainOptions = {}): Promise<void> {
     return this.#runtime.drains.drain(options)
   }
 
   /**
-   * Ends the drain of a node, so that it gets effects again. If the node has stopped after a drain, `ctx.isDraining`
+   * Cancels the drain of a node, so that it gets effects again. If the node has stopped after a drain, `ctx.isDraining`
    * becomes false for it. The call has no effect on a replica that drains until its restart and still runs.
    *
    * @throws {QuorateError} `DeadlineExceeded`, `Aborted`
@@ -494,8 +494,8 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * Changes limits and timeouts of this replica while it runs. `undefined` restores the value given to `openReplica`.
    * If a value is not valid, nothing changes. The event `tuned` reports the change.
    *
-   * Changes take effect at once, with two exceptions: `retainedEntriesMax` and `retainedBytesMax` apply from the next
-   * entry, and `collectionMs` from the next view. `limits.chunkBytesMax` and `limits.chunksInFlightMax` cannot be
+   * Changes take effect immediately, with two exceptions: `retainedEntriesMax` and `retainedBytesMax` apply from the
+   * next entry, and `collectionMs` from the next view. `limits.chunkBytesMax` and `limits.chunksInFlightMax` cannot be
    * changed, because transfers in flight depend on them.
    *
    * ```ts
@@ -522,9 +522,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
   }
 
   /**
-   * Confirms that a node was fenced: all processes that had run there by then have ended. The report may come late, and
-   * more than once. It is ignored with the warning `fencing-rejected` if the node is in the view, or if this replica has
-   * entered an epoch since the fencing. **A false report can lose confirmed commands** (R5.22).
+   * Confirms that a node was fenced: all processes that had run there by then have stopped. The report may come late,
+   * and more than once. It is ignored with the warning `fencing-rejected` if the node is in the view, or if this
+   * replica has entered an epoch since the fencing. **A false report can lose confirmed commands** (R5.22).
    *
    * @param atMs time at which the fencing was confirmed, by this host's clock, in milliseconds since 1970. Default: now
    * @throws {QuorateError} `BadOption`: the node id is not valid, or the time lies in the future
@@ -554,15 +554,15 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * event `voters` show this. See "Changing the voters" in docs/protocol.md (R5.36 to R5.41).
    *
    * @throws {QuorateError} `Rejected`: a new node is absent or runs only a learner, the new voters would have no
-   * majority, or the policy is `votequorum`; `NoQuorum`: the present voters have no majority; `DeadlineExceeded`, `Aborted`:
-   * the change is cancelled if the error's outcome is `unapplied`. Otherwise the group may still complete it
+   * majority, or the policy is `votequorum`; `NoQuorum`: the voters in the view have no majority; `DeadlineExceeded`,
+   * `Aborted`: the change is cancelled if the error's outcome is `unapplied`. Otherwise the group may still complete it
    */
   changeVoters(options: ChangeVotersOptions): Promise<VoterPlan> {
     return this.#runtime.voterChanges.change(options)
   }
 
   /**
-   * Overrides the rules when a group cannot recover by itself, because
+   * Overrides the rules when a group cannot recover automatically, because
    *
    * - a majority of the voters is lost for good;
    * - some voters have never been started;
@@ -595,7 +595,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    * `Closed`, and streams of events end.
    *
    * First, the replica aborts its effects and gives them back to the group. This takes up to six seconds if a handler
-   * does not end, or if the group does not answer. To let the effects finish instead, call `drain` first.
+   * does not end, or if the group does not respond. To let the effects finish instead, call `drain` first.
    */
   close(): Promise<void> {
     return this.#runtime.close()

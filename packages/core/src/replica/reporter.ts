@@ -18,7 +18,7 @@ const pauseMs = 1000
 
 export class Reporter {
   readonly #options: ReporterOptions
-  /** The report that was submitted last, until it is answered. */
+  /** The report that was submitted last, until it completes. */
   #inFlight: ProcessReport | null = null
   #cancelPause: CancelTimer = () => {}
   #ended = false

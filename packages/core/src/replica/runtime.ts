@@ -8,7 +8,7 @@
 // 3. loop.ts hands it to the protocol engine, and carries out the engine's outputs.
 // 4. protocol/proposals.ts gives the command its number and proposes it. The group then commits it.
 // 5. apply.ts applies the committed entry to the machine's state, and collects the outcome.
-// 6. The outcome returns to submissions.ts, which answers the caller.
+// 6. The outcome returns to submissions.ts, which responds to the caller.
 
 import { random53 } from '../digest.ts'
 import { messageOf, QuorateError, type QuorateErrorCode } from '../errors.ts'
@@ -97,7 +97,7 @@ export class ReplicaRuntime {
   /** The metadata at the last event `metadata`. */
   #reportedMetadata: ReadonlyMap<string, string>
   #closing: Promise<void> | null = null
-  /** Fulfilled when the channel and the storage are closed and the vote is released; `null` until closing begins. */
+  /** Fulfilled when the channel and the storage are closed and the vote is released; `null` until closing starts. */
   #left: Promise<void> | null = null
   /** The functions with which a flush is queued. */
   readonly #queuedFlushes = new Set<unknown>()
@@ -148,7 +148,7 @@ export class ReplicaRuntime {
       submit: (command, order, call) => this.submissions.submitOwn(command, order, call),
       finished: () => this.worker.finished(),
       changed: (until) => {
-        // The report comes first, so that the group does not assign again what the performer gives back.
+        // The report comes first, so that the group does not assign again what the worker gives back.
         this.reporter.update()
         this.worker.drainChanged()
         this.events.publish('drain', { until })
@@ -165,7 +165,7 @@ export class ReplicaRuntime {
     })
     this.metadata = new Metadata({
       clock,
-      texts: () => this.loop.replicated.metadata,
+      encoded: () => this.loop.replicated.metadata,
       barrier: (call) => this.read(() => undefined, call),
       submit: async (command, change, call) => {
         if (this.ended !== null) throw copyOf(this.ended, 'unapplied')
@@ -231,7 +231,7 @@ export class ReplicaRuntime {
   start(self: Member): void {
     this.#diskWatch.start()
     this.loop.start(self)
-    // The report precedes all commands of the application, so that the first lease has the right lifetime.
+    // The report precedes all commands of the application, so that the first lease has the right TTL.
     this.reporter.update()
     this.consumerWatch.start()
     this.#started = true
@@ -264,12 +264,12 @@ export class ReplicaRuntime {
   }
 
   submit(view: MachineView, name: string, input: unknown, call: SubmitOptions): Promise<unknown> {
-    forbidInMachine('replica.submit', 'each replica would submit a command of its own. Use ctx.schedule')
+    forbidInMachine('replica.submit', 'each replica would submit its own command. Use ctx.schedule')
     return this.#respond(this.#submit(view, name, input, call))
   }
 
   read<T>(select: () => T, call: CallOptions, viaRing = false): Promise<T> {
-    forbidInMachine('replica.read', 'it is answered later. Use the state that the reducer gets')
+    forbidInMachine('replica.read', 'its result arrives later. Use the state that the reducer gets')
     return this.#respond(this.#read(select, call, viaRing))
   }
 
@@ -595,6 +595,6 @@ export const outageWarningMs = 5000
 /** Warns that the replica has stopped, because the service may not notice that its state is outdated. */
 function warnProcess(message: string): void {
   const detail =
-    "Its state no longer changes, and every command fails. Use replica.on('stopped', ...) to end the service or to open a new replica."
+    "Its state no longer changes, and every command fails. Use replica.on('stopped', ...) to stop the service or to open a new replica."
   process.emitWarning(message, { code: 'QUORATE_STOPPED', detail })
 }

@@ -16,7 +16,7 @@ interface Writing {
   readonly at: Position
   readonly encoder: ChunkEncoder
   offset: number
-  /** Size of the log when the snapshot was begun. */
+  /** Size of the log when the snapshot was started. */
   readonly logBytes: number
   readonly version: number
 }
@@ -58,7 +58,7 @@ export class Compaction {
   }
 
   /**
-   * Whether to store a snapshot now. A snapshot is also due when the machine's version was raised: a later program may
+   * Whether to store a snapshot now. A snapshot is also due when the machine's version was raised: a later build may
    * be unable to apply entries of the old version.
    */
   isDue(
@@ -121,7 +121,7 @@ export class OutgoingSnapshot {
   #encoder: ChunkEncoder | null = null
   #offset = 0
 
-  /** Replaces the snapshot with one of the present state. Returns its index. */
+  /** Replaces the snapshot with one of the current state. Returns its index. */
   take(replicated: ReplicatedState): Index {
     this.#buffers.reuse()
     this.#encoder = replicated.captureSnapshot()
@@ -198,7 +198,7 @@ export class IncomingSnapshot {
   }
 }
 
-/** Returns the present state as `Storage.load` would. Later commands do not change it. */
+/** Returns the current state as `Storage.load` would. Later commands do not change it. */
 export function capture({ engine, replicated }: Loop, owner: StorageOwner): Stored {
   const { index } = replicated
   const { log, limits } = engine.state

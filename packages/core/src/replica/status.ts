@@ -23,7 +23,7 @@ export interface ReplicaStatus {
   readonly voters: VoterSet
   /** Nodes that take part without a vote, and can be added to the voters. Ascending; empty between two epochs. */
   readonly standbys: readonly number[]
-  /** Voters and standbys that have caught up in the present epoch. Ascending; empty between two epochs. */
+  /** Voters and standbys that have caught up in the current epoch. Ascending; empty between two epochs. */
   readonly upToDate: readonly number[]
   /** Random id of the group. A restored backup gets a new one. `null` while this replica belongs to no group. */
   readonly groupId: number | null
@@ -45,11 +45,11 @@ export interface ReplicaStatus {
   /** The nodes that are draining, sorted by node id: see `replica.drain`. */
   readonly drains: readonly NodeDrain[]
   /**
-   * How long the group stands still when a host dies, in milliseconds: the longest time that a present voter reports.
-   * 0 if the transport does not know it.
+   * How long the group is unavailable when a host dies, in milliseconds: the longest time that a voter in the view
+   * reports. 0 if the transport does not know it.
    */
   readonly failureDetectionMs: number
-  /** The default lifetime of a lease in milliseconds, which follows from `failureDetectionMs`. See `ctx.leaseMs`. */
+  /** The default TTL of a lease in milliseconds, which follows from `failureDetectionMs`. See `ctx.leaseMs`. */
   readonly leaseMs: number
   /** Why the view is not primary; `null` if it is, or if this replica does not know the reason. */
   readonly obstacle: Obstacle | null
@@ -63,13 +63,13 @@ export interface ReplicaStatus {
   readonly committed: Index
   /** Cluster time at `applied`, in milliseconds since 1970. */
   readonly timeMs: number
-  /** This replica's estimate of the present cluster time. */
+  /** This replica's estimate of the current cluster time. */
   readonly nowMs: number
   /** True from the warning `wrong-clock` until this node's clock agrees with the group's time again. */
   readonly hasWrongClock: boolean
   /** Versions of the protocol and the machine that the group runs. */
   readonly versions: Versions
-  /** Calls on this replica that are not answered yet. */
+  /** Calls on this replica that have no response yet. */
   readonly pending: {
     readonly commands: number
     /** How many of the commands wait because `limits.openCommandsMax` or `limits.openBytesMax` leaves no room. */

@@ -346,7 +346,7 @@ test('openReplica refuses an unknown type of entry that is not committed', async
   const payload = pack([9, 1])
   const view = viewEntry(1, 1)
   const unknown = new StoredEntry(payload, chainAfter(view.chain, payload))
-  assert.match(await resultOfOpening(view, unknown), /^Malformed: .*an entry that this program cannot read/)
+  assert.match(await resultOfOpening(view, unknown), /^Malformed: .*an entry that this build cannot read/)
 })
 
 test.run()

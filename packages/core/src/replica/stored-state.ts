@@ -110,17 +110,17 @@ export function archiveOnFirstWrite({ write }: LoopStorage): LoopStorage {
   }
 }
 
-/** Versions of the protocol that this program supports. */
+/** Versions of the protocol that this build supports. */
 export const protocolVersions = { lowest: 1, highest: 1 }
 
-/** Returns the versions of the machine that this program supports. */
+/** Returns the versions of the machine that this build supports. */
 export function machineVersions(machine: Machine): MachineVersions {
   const names = listVersions(machine).map(listNames)
   return { lowest: lowestVersion(machine), highest: machine.version, names }
 }
 
 /**
- * Checks that this program supports the versions in the last VIEW entry of the log (R5.34). Call this before anything
+ * Checks that this build supports the versions in the last VIEW entry of the log (R5.34). Call this before anything
  * is applied.
  */
 export function checkStoredVersions({ entries, start, record }: LoadedState, machine: Machine): void {
@@ -139,7 +139,7 @@ export function checkProtocolVersion({ protocol }: Versions, stored: 'log' | 'sn
   if (protocol <= protocolVersions.highest) return
   throw new QuorateError(
     'VersionTooNew',
-    `The stored ${stored} has version ${protocol} of Quorate's protocol, and this program supports up to ` +
-      `${protocolVersions.highest}. Start a program with a newer @quorate/core`,
+    `The stored ${stored} has version ${protocol} of Quorate's protocol, and this build supports up to ` +
+      `${protocolVersions.highest}. Start a build with a newer @quorate/core`,
   )
 }

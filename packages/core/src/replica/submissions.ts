@@ -27,7 +27,9 @@ import {
   throwIfAborted,
 } from './call-options.ts'
 
-/** Behaviour of `submit` when too many commands are open: wait until some are answered, or reject with `Overloaded`. */
+/**
+ * Behaviour of `submit` when too many commands are open: wait until some have completed, or reject with `Overloaded`.
+ */
 export type Overload = 'wait' | 'reject'
 
 interface SubmissionsOptions {
@@ -56,7 +58,7 @@ interface Submission {
 
 const nothing = (): void => {}
 
-/** Makes a submission without object spread (`...`), which would cost 60 % more processor time per command. */
+/** Makes a submission without object spread (`...`), which would cost 60 % more CPU time per command. */
 const submissionOf = (
   name: string,
   rejection: Submission['rejection'],
@@ -79,7 +81,7 @@ export class Submissions {
     this.#options = options
   }
 
-  /** The commands that are not answered yet, as `ReplicaStatus` describes them. */
+  /** The commands that have no response yet, as `ReplicaStatus` describes them. */
   get pending(): { readonly commands: number; readonly waiting: number; readonly bytes: number } {
     const waiting = this.#queue.size
     return { commands: waiting + this.#admitted, waiting, bytes: this.#bytes }
@@ -125,7 +127,7 @@ export class Submissions {
     })
   }
 
-  /** The engine is sending these requests. Their numbers are consecutive, and begin with `first`. */
+  /** The engine is sending these requests. Their numbers are consecutive, and start with `first`. */
   numbered(first: number, requests: readonly number[]): void {
     let number = first
     for (const request of requests) {
@@ -226,7 +228,7 @@ export class Submissions {
     this.#options.input({ type: 'submit', request: submission.request, command: submission.command })
   }
 
-  /** Removes and returns a command that is being answered; `undefined` if it is not open. */
+  /** Removes and returns a command that is being completed; `undefined` if it is not open. */
   #take(number: number): Submission | undefined {
     const submission = this.#byNumber.get(number)
     if (submission === undefined) return undefined

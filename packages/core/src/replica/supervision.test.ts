@@ -283,7 +283,7 @@ test('the warning names the process and its queue, and says what to do', async (
   const [{ notice, text, ...rest }] = node.warnings as [SlowConsumer]
   assert.is(notice, 'slow-consumer')
   assert.equal(rest, consumer(1234))
-  for (const part of ['Process 7 (service)', '1234 unread messages', 'End this process', 'WatchdogSec='])
+  for (const part of ['Process 7 (service)', '1234 unread messages', 'Kill this process', 'WatchdogSec='])
     assert.ok(text.includes(part), text)
 })
 

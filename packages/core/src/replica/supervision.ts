@@ -1,4 +1,4 @@
-// Notices problems that cause no error by themselves: a disk that does not answer, other processes of this node that
+// Notices problems that cause no error on their own: a disk that does not respond, other processes of this node that
 // hang, and a state that diverges again and again.
 
 import { channel as diagnosticsChannel } from 'node:diagnostics_channel'
@@ -22,8 +22,8 @@ export const silentMs = 10_000
 const confirmMs = 100
 
 /**
- * Warns if the disk does not answer. Nothing else would, since a write that hangs causes no error. While the replica is
- * idle, it makes an empty write every 10 seconds, so that the storage can check whether its disk still works.
+ * Warns if the disk does not respond. Nothing else would, since a write that hangs causes no error. While the replica
+ * is idle, it makes an empty write every 10 seconds, so that the storage can check whether its disk still works.
  */
 export class DiskWatch {
   readonly #clock: Clock
@@ -31,7 +31,7 @@ export class DiskWatch {
   readonly #fail: (error: Error) => void
   #storage: LoopStorage | null = null
   #inFlight = 0
-  /** Time when the last write ended, or when a write began on an idle disk, whichever is later. */
+  /** Time when the last write ended, or when a write started on an idle disk, whichever is later. */
   #sinceMs = 0
   #silentChecks = 0
   #cancel: CancelTimer | null = null
@@ -55,7 +55,7 @@ export class DiskWatch {
     }
   }
 
-  /** Begins to make empty writes while the replica is idle. */
+  /** Starts to make empty writes while the replica is idle. */
   start(): void {
     if (this.#storage !== null) this.#checkAfter(silentMs)
   }
@@ -214,8 +214,8 @@ function slowConsumer(consumer: Consumer): SlowConsumer {
   const { pid, name, queued } = consumer
   const text =
     `Process ${pid} (${name}) on this node has ${queued} unread messages, and their number grows: it hangs or is too slow. ` +
-    "The node's daemon keeps them in RAM. Other processes are not slowed down. End this process, or " +
-    'let its service manager end it when it hangs (WatchdogSec= of systemd)'
+    "The node's daemon keeps them in RAM. Other processes are not slowed down. Kill this process, or " +
+    'let its service manager kill it when it hangs (WatchdogSec= of systemd)'
   return { notice: 'slow-consumer', ...consumer, text }
 }
 

@@ -225,7 +225,7 @@ test('if `previous` is not what the old program runs, the replica stops, and the
   network.reform(nodes)
   const { code, message } = (await stopped).error
   assert.is(code, 'Diverged')
-  assert.match(message, /'previous' of machine 'tally' is exactly the definition that the older programs run/)
+  assert.match(message, /'previous' of machine 'tally' is exactly the definition that the older builds run/)
   assert.is(await first.submit.add(1), 2)
   await Promise.all([upgraded, ...old].map((replica) => replica.close()))
 })

@@ -11,7 +11,7 @@ import type { CompleteOptions } from './options.ts'
 
 const noVote: HeldVote = { release: async () => {} }
 
-/** Waits until this process holds the node's vote. Returns at once if this replica can never vote. */
+/** Waits until this process holds the node's vote. Returns immediately if this replica can never vote. */
 export async function takeVote(options: CompleteOptions, nodeid: number): Promise<HeldVote> {
   const { role, group, transport, signal } = options
   // A standby takes the vote, too, because its node can be added to the voters at any time (R5.38).
@@ -81,7 +81,7 @@ export function makeSystemVoteLock(listenerOf?: (name: string) => SocketListener
   }
 }
 
-/** The vote lock of transports that have none of their own. */
+/** The vote lock of transports that provide none. */
 export const systemVoteLock: VoteLock = makeSystemVoteLock()
 
 /** Listens on an abstract socket. Returns `null` if its name is taken. */
@@ -125,8 +125,8 @@ function blocked({ group, nodeid }: VoteName, socket: string, by: string, cause?
 }
 
 /**
- * Pads a name with NULs. Node.js 20 does this by itself, but Node.js 24 does not. Without `fill`, their sockets would
- * have different names, and two replicas could hold the same vote.
+ * Pads a name with NULs. Node.js 20 does this automatically, but Node.js 24 does not. Without `fill`, their sockets
+ * would have different names, and two replicas could hold the same vote.
  */
 const fill = (name: string): string => name + '\0'.repeat(nameBytesMax - Buffer.byteLength(name))
 

@@ -20,7 +20,7 @@ export interface ChangeVotersOptions extends CallOptions {
   readonly add?: readonly number[] | undefined
   /** Ids of the nodes that do not vote after the change. Nodes that do not vote are ignored. */
   readonly remove?: readonly number[] | undefined
-  /** If true, the call only checks the change, and returns at once. Default: false. */
+  /** If true, the call only checks the change, and returns immediately. Default: false. */
   readonly dryRun?: boolean | undefined
 }
 
@@ -30,7 +30,7 @@ export interface VoterPlan {
   readonly from: readonly number[]
   /** The voters after the change. They equal `from` if there was nothing to do. */
   readonly to: readonly number[]
-  /** Nodes that must catch up before the change can begin. Empty unless the call was a dry run. */
+  /** Nodes that must catch up before the change can start. Empty unless the call was a dry run. */
   readonly waitingFor: readonly number[]
 }
 
@@ -88,7 +88,7 @@ export class VoterChanges {
     return this.#carryOut({ add: [...add], remove: [...remove] }, { ...call, deadlineMs })
   }
 
-  /** Answers the first call, or orders its change. To be called whenever the replica becomes primary. */
+  /** Responds to the first call, or orders its change. To be called whenever the replica becomes primary. */
   update(): void {
     const [call] = this.#calls
     if (call === undefined) return
@@ -147,7 +147,7 @@ export class VoterChanges {
       return 'before the change of the voters was done. The group may still complete it: see status.voters'
     const { change, installed } = this.#options.state()
     const waitingFor = change && installed ? laggards(change, [...installed.upToDate]) : []
-    const until = waitingFor.length > 0 ? `${nodes(waitingFor)} had caught up` : 'the change could begin'
+    const until = waitingFor.length > 0 ? `${nodes(waitingFor)} had caught up` : 'the change could start'
     return `before ${until}. The voters were not changed`
   }
 

@@ -58,7 +58,7 @@ export function oneOf<T extends string>(...names: readonly T[]): Codec<T> {
   }
 }
 
-/** A field that always has `value`, encoded as `code`. Log entries begin with such a field, which shows their type. */
+/** A field that always has `value`, encoded as `code`. Log entries start with such a field, which shows their type. */
 export function constant<T extends string>(value: T, code: number): Codec<T> {
   return {
     encode: () => code,

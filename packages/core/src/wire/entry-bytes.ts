@@ -99,6 +99,6 @@ export function storedBody(payload: Uint8Array): EntryBody {
   if (body !== undefined) return body
   throw new QuorateError(
     'Malformed',
-    'The stored log contains an entry that this program cannot read. Start the version of @quorate/core that wrote it.',
+    'The stored log contains an entry that this build cannot read. Start the version of @quorate/core that wrote it.',
   )
 }

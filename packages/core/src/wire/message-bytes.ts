@@ -1,7 +1,7 @@
 // Encoding and decoding of whole messages. Peers may send any bytes. Decoding them never throws, and allocates at most
 // a small multiple of their size (R4.1).
 //
-// Every message begins with this header, which never changes (R4.2). Numbers are big-endian.
+// Every message starts with this header, which never changes (R4.2). Numbers are big-endian.
 //
 //   offset  size
 //        0     4  magic bytes, "Quor"
@@ -30,7 +30,7 @@ export function encodeMessage(sender: Sender, message: Message): Uint8Array {
 
 /**
  * Why bytes cannot be decoded. `foreign`: not a message of Quorate. `damaged`: wrong checksum or content. `version`:
- * another format version. `kind`: this program does not know the kind of message.
+ * another format version. `kind`: this build does not know the kind of message.
  */
 export type UnreadableReason = 'foreign' | 'damaged' | 'version' | 'kind'
 

@@ -7,7 +7,7 @@ import type { Incarnation, Process, RingId, Role, StoreId } from '../model/ident
 import type { EpochRecord, StateDigest } from '../model/storage-record.ts'
 import type { AgreedVersions, Names } from '../model/versions.ts'
 
-/** Begins a round, and asks for PROMISEs. */
+/** Starts a round, and asks for PROMISEs. */
 export interface Prepare {
   readonly type: 'prepare'
   readonly ballot: Ballot
@@ -24,13 +24,13 @@ export interface QuorumNotification {
   readonly ring: RingId
 }
 
-/** The versions that a program can run, from `lowest` to `highest`. */
+/** The versions that a build can run, from `lowest` to `highest`. */
 export interface VersionRange {
   readonly lowest: number
   readonly highest: number
 }
 
-/** The versions of the machine that a program can run. */
+/** The versions of the machine that a build can run. */
 export interface MachineVersions extends VersionRange {
   /** The names of each version, from `lowest` to `highest` (R5.42). */
   readonly names: readonly Names[]
@@ -44,7 +44,7 @@ export interface Trial extends Position {
   readonly hasFailed: boolean
 }
 
-/** Answer to PREPARE: what the replica had when it delivered the PREPARE (R5.8). */
+/** Response to PREPARE: what the replica had when it delivered the PREPARE (R5.8). */
 export interface PromiseMessage {
   readonly type: 'promise'
   readonly ballot: Ballot
@@ -86,7 +86,7 @@ export interface PromiseMessage {
 export type RefuseReason =
   /** The sender has promised this ballot before, or a higher one. */
   | 'promised'
-  /** The coordinator is a stranger: it belongs to another group of the same name, or would begin one (R5.28). */
+  /** The coordinator is a stranger: it belongs to another group of the same name, or would start one (R5.28). */
   | 'stranger'
   /** The sender has not received a participant's PROMISE, or has not promised this ballot in this view. */
   | 'missed'
@@ -113,7 +113,7 @@ export interface Refuse {
   readonly commit: Index
 }
 
-/** Begins an epoch with the log that the coordinator has chosen. `ViewBody` explains the inherited fields. */
+/** Starts an epoch with the log that the coordinator has chosen. `ViewBody` explains the inherited fields. */
 export interface Install extends Omit<ViewBody, 'type'> {
   readonly type: 'install'
   /** Index of the last entry of the chosen log. `chain` is the chain there. */
@@ -168,11 +168,11 @@ export interface Probe {
   readonly timeMs: number
 }
 
-/** A voter's answer to PROBEs. */
+/** A voter's response to PROBEs. */
 export interface Seen {
   readonly type: 'seen'
   readonly ballot: Ballot
-  /** For each reader, the last of its PROBEs that the voter has delivered. The SEEN also answers the earlier ones. */
+  /** For each reader, the last of its PROBEs that the voter has delivered. The SEEN also covers the earlier ones. */
   readonly probes: readonly { readonly reader: Incarnation; readonly number: number }[]
   /** The sender's estimate of cluster time. */
   readonly timeMs: number
@@ -240,7 +240,7 @@ export interface SnapshotMessage {
   readonly digest: number | null
 }
 
-/** Answer to a FETCH: the committed entries of donor and joiner up to `index` differ (R8.4). */
+/** Response to a FETCH: the committed entries of donor and joiner up to `index` differ (R8.4). */
 export interface Mismatch extends Position {
   readonly type: 'mismatch'
   readonly ballot: Ballot

@@ -36,8 +36,8 @@ const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 const scratch = new DataView(new ArrayBuffer(8))
 
 /**
- * Reads nil, booleans, integers, 64-bit floats, strings and arrays. Refuses all other types of MessagePack: a few bytes of some
- * types, such as extensions, can take any amount of time or memory to decode.
+ * Reads nil, booleans, integers, 64-bit floats, strings and arrays. Rejects all other types of MessagePack: a few bytes
+ * of some types, such as extensions, can take any amount of time or memory to decode.
  */
 class FieldReader {
   readonly #bytes: Uint8Array
@@ -49,7 +49,7 @@ class FieldReader {
     this.at = from
   }
 
-  /** Returns `undefined` if the value is truncated, nested too deeply, or of a refused type. */
+  /** Returns `undefined` if the value is truncated, nested too deeply, or of a rejected type. */
   read(): unknown {
     const value = this.#value(nestingMax)
     return this.at <= this.#bytes.length ? value : undefined

@@ -158,7 +158,7 @@ test('other files, and backups with a newer format, are refused', async () => {
   await refused(Buffer.from('{"name":"something else"}'), 'Malformed', /is not a backup of a replica/)
   const newer = readFileSync(file('whole'))
   newer[19] = 2
-  await refused(newer, 'VersionTooNew', /has format 2, and this program reads formats up to 1\. Use a newer/)
+  await refused(newer, 'VersionTooNew', /has format 2, and this build reads formats up to 1\. Use a newer/)
   const none = await openBackup(file('none')).catch((thrown: Error) => thrown)
   match(String(none), /cannot be read: ENOENT/)
 })

@@ -1,14 +1,14 @@
-// The format of a backup. The file begins with the magic bytes and the number of the format, and then contains frames.
+// The format of a backup. The file starts with the magic bytes and the number of the format, and then contains frames.
 // A frame has a kind, a length and its content. The frames contain the header, the `StorageRecord`, the chunks of the
 // snapshot, the payloads of the entries, and at the end the SHA-256 of everything before it. The snapshot is written
-// and read chunk by chunk, but all entries are in memory at once.
+// and read chunk by chunk, but all entries are in memory at the same time.
 
 import type { Position, StorageOwner } from '@quorate/core/ports'
 
-/** Beginning of each backup. Copying the file as text changes the line end, which reveals the damage. */
+/** First bytes of each backup. Copying the file as text changes the line end, which reveals the damage. */
 export const magic: Buffer = Buffer.from('quorate-backup\r\n')
 
-/** Incremented with each change that an older program would misread. */
+/** Incremented with each change that an older build would misread. */
 export const format = 1
 
 export const prefix: Buffer = Buffer.concat([magic, Buffer.of(0, 0, 0, format)])
@@ -23,7 +23,7 @@ export const digestBytes = 32
 /** The header, which is stored as JSON. */
 export interface Header {
   readonly owner: StorageOwner
-  /** Position of the snapshot. `null` if there is none: the log then begins at index 1. */
+  /** Position of the snapshot. `null` if there is none: the log then starts at index 1. */
   readonly snapshot: Position | null
   /** Position before the first entry. */
   readonly start: Position

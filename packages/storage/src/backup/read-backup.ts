@@ -123,7 +123,7 @@ async function checkPrefix(handle: FileHandle, size: number): Promise<void> {
   if (written > format)
     throw new QuorateError(
       'VersionTooNew',
-      `The backup has format ${written}, and this program reads formats up to ${format}. Use a newer quorate`,
+      `The backup has format ${written}, and this build reads formats up to ${format}. Use a newer quorate`,
     )
 }
 

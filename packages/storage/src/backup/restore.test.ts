@@ -239,7 +239,7 @@ test('a replica cannot open a directory whose restore is not finished', async ()
     outcome = await open().then(() => 'opened', String)
   }
   is(await meanwhile(path, tryToOpen), 'restored')
-  match(outcome, /unfinished-restore-\S+', which is not part of a storage/)
+  match(outcome, /unfinished-restore-\S+', which is not part of a data directory/)
   equal(readdirSync(path).sort(), ['lock', 'storage'])
   await open()
 })

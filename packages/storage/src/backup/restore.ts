@@ -24,7 +24,7 @@ import { openStorage } from '../open-storage.ts'
 import type { LongWork } from './write-backup.ts'
 
 /**
- * Creates a storage from a backup that was already checked. If it fails, it deletes the unfinished storage.
+ * Creates a data directory from a backup that was already checked. If it fails, it deletes the unfinished storage.
  *
  * @param path absolute path of the directory, which must be empty or missing
  * @throws {QuorateError} `BadOption`: an option is wrong, the directory is not empty, or root would write in a folder of
@@ -70,7 +70,7 @@ function checkOwners(path: string): void {
   }
 }
 
-/** Rewords the error of a storage that cannot write, because its advice is meant for a running replica. */
+/** Rewords the storage error for a failed write, because its advice is meant for a running replica. */
 function reworded(path: string, error: unknown): unknown {
   if (!(error instanceof QuorateError) || error.code !== 'StorageFailed') return error
   const { message: problem } = types.isNativeError(error.cause) ? error.cause : error
@@ -85,7 +85,7 @@ function namesIn(path: string): string[] | null {
 }
 
 /**
- * Moves the finished storage into place, beginning with the folder `lock`. This first rename fails if a process already
+ * Moves the finished storage into place, starting with the folder `lock`. This first rename fails if a process already
  * uses the directory: the `lock` folder there then contains a socket, and a rename replaces only an empty folder.
  */
 async function moveUp(unfinished: string, path: string): Promise<void> {

@@ -25,7 +25,7 @@ import { checkBackup, Damage } from './read-backup.ts'
  *
  * @param file path of the new file
  * @throws {QuorateError} as `Replica.read`, for example `NoQuorum`; `BadOption`: the file exists, or its folder belongs
- * to a storage; `StorageFailed`: the file cannot be written; `Unserializable`: the state cannot be encoded
+ * to a data directory; `StorageFailed`: the file cannot be written; `Unserializable`: the state cannot be encoded
  * @throws the signal's reason, if the signal interrupts the writing
  */
 export async function backUp(replica: Replica, file: string, work: LongWork = {}): Promise<BackupSummary> {
@@ -122,7 +122,7 @@ export async function* checkBlocks(blocks: AsyncIterable<Uint8Array>): AsyncGene
   if (!hash.digest().equals(tail)) throw new QuorateError('Malformed', 'The backup is incomplete or damaged')
 }
 
-/** Rejects a folder of a storage. A backup there would be lost together with the data. */
+/** Rejects a folder within a data directory. A backup there would be lost together with the data. */
 function checkFolder(folder: string): void {
   const storage = [folder, dirname(folder)].find(isStorage)
   if (storage === undefined) return
@@ -196,7 +196,7 @@ async function nameFile(unfinished: string, file: string): Promise<void> {
   try {
     await link(unfinished, file)
   } catch {
-    // The name is taken, or the file system does not support links. `checkAbsent` refuses the first case.
+    // The name is taken, or the file system does not support links. `checkAbsent` rejects the first case.
     checkAbsent(file)
     await rename(unfinished, file)
   }

@@ -55,7 +55,7 @@ export function explainTimes<State, Input, Output>(
   model: Model<State, Input, Output>,
 ): string {
   return [
-    `${name}: these operations were applied in this order, although the second one had returned before the first began:`,
+    `${name}: these operations were applied in this order, although the second one had returned before the first started:`,
     ...drawTimeline([earlier], [later], model),
   ].join('\n')
 }

@@ -53,7 +53,7 @@ export interface StepResult<State> {
 
 /** Sequential specification of an object: how it behaves if operations come one after the other. */
 export interface Model<State, Input, Output> {
-  /** The state before the first operation. If `key` divides the object into parts, each part begins in this state. */
+  /** The state before the first operation. If `key` divides the object into parts, each part starts in this state. */
   readonly initial: State
   /**
    * Returns whether `input` can lead to `output` in `state`, and the state afterwards. For `unknownOutput`, returns the
@@ -63,7 +63,7 @@ export interface Model<State, Input, Output> {
    */
   step(state: State, input: Input, output: Output | UnknownOutput): StepResult<State>
   /**
-   * Returns the part of the object that the operation concerns. Each part is checked by itself, which makes long
+   * Returns the part of the object that the operation concerns. Each part is checked separately, which makes long
    * histories feasible. So parts must be independent. Without this function, everything is one part.
    */
   key?(input: Input): string | number

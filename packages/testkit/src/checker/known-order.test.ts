@@ -61,7 +61,7 @@ test('an operation must be applied before every operation that began after its r
   assert.is(
     violationInOrder(order, counterModel()),
     `
-Key "x": these operations were applied in this order, although the second one had returned before the first began:
+Key "x": these operations were applied in this order, although the second one had returned before the first started:
   ✓ client 1: read → 0        ├──┤
   ✗ client 3: read → 0  ├──┤
 `.trim(),

@@ -85,7 +85,7 @@ export interface LockState {
 
 /**
  * A lock with fencing tokens. Each holder gets a higher token than all before it, so that the protected resource can
- * refuse a former holder.
+ * reject a former holder.
  */
 export function lockModel(): Model<LockState, LockInput, LockOutput> {
   return {

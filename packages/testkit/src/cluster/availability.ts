@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 const capabilities = { CAP_NET_ADMIN: 12, CAP_SYS_ADMIN: 21 } as const
 
-/** The Debian package of each program that a cluster needs. */
+/** The Debian package of each binary that a cluster needs. */
 const packages = {
   corosync: 'corosync',
   'corosync-cfgtool': 'corosync',

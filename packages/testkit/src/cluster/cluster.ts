@@ -37,15 +37,15 @@ export interface ImpairOptions extends Impairment {
 }
 
 export interface WaitOptions {
-  /** Time limit in ms; 300,000 by default. */
+  /** Timeout in ms; 300,000 by default. */
   readonly timeoutMs?: number
 }
 
 /**
- * A cluster of corosync daemons, each in a network namespace of its own on this host.
+ * A cluster of corosync daemons, each in its own network namespace on this host.
  *
- * Several clusters can run at once. When this process ends, even by SIGKILL, the kernel ends the cluster's processes
- * and removes its networks and files.
+ * Several clusters can run concurrently. When this process exits, even by SIGKILL, the kernel kills the cluster's
+ * processes and removes its networks and files.
  */
 export class CorosyncCluster {
   /** All nodes, in order of nodeid. */
@@ -111,7 +111,7 @@ export class CorosyncCluster {
     await this.#setDirection(from, to, false)
   }
 
-  /** Ends all partitions and blocks, but no impairment. */
+  /** Removes all partitions and blocks, but no impairment. */
   async heal(): Promise<void> {
     await this.#network.setBlocked(() => false)
   }
@@ -129,7 +129,7 @@ export class CorosyncCluster {
     )
   }
 
-  /** Ends the impairment of the nodes `from` (all by default) that was made with this `traffic`. */
+  /** Removes the impairment of the nodes `from` (all by default) that was made with this `traffic`. */
   unimpair(from: readonly number[] = this.#ids, traffic: Traffic = 'all'): Promise<void> {
     return this.impair({ from, to: [], traffic })
   }
@@ -137,7 +137,7 @@ export class CorosyncCluster {
   /**
    * Waits until the named nodes agree on one ring with exactly these members.
    *
-   * @throws {Error} it takes too long; the message contains each node's answer and the end of its log
+   * @throws {Error} it takes too long; the message contains each node's response and the end of its log
    */
   async waitForRing(ids: readonly number[], options: WaitOptions = {}): Promise<void> {
     await this.#waitUntil(`a ring with exactly these members: ${ids.join(', ')}`, ids, options, (statuses) =>
@@ -202,7 +202,7 @@ export class CorosyncCluster {
     )
   }
 
-  /** Asks the nodes until `holds` returns true. The status of a node that does not answer is `undefined`. */
+  /** Asks the nodes until `holds` returns true. The status of a node that does not respond is `undefined`. */
   async #waitUntil(
     what: string,
     ids: readonly number[],
@@ -225,7 +225,7 @@ export class CorosyncCluster {
   }
 }
 
-/** Returns whether all answers name one ring of exactly these members. */
+/** Returns whether all responses name one ring of exactly these members. */
 export function isRingOf(statuses: readonly (RingStatus | undefined)[], members: readonly number[]): boolean {
   const wanted = [...members].sort((a, b) => a - b).join(' ')
   const ringId = statuses[0]?.ringId
@@ -236,7 +236,7 @@ function describeNode(node: ClusterNode, status: RingStatus | undefined): string
   const result = !node.daemon.running
     ? 'its daemon is not running'
     : status === undefined
-      ? 'no answer'
+      ? 'no response'
       : `ring ${status.ringId} of ${status.members.join(', ')}, ${status.quorate ? '' : 'not '}quorate`
   return `node${node.id}: ${result}. The last lines of its log:\n${node.logTail()}`
 }

@@ -22,7 +22,7 @@ export class Daemon {
     this.#namespace = namespace
   }
 
-  /** True from `start` until the process has ended. A paused daemon (SIGSTOP) counts as running. */
+  /** True from `start` until the process has exited. A paused daemon (SIGSTOP) counts as running. */
   get running(): boolean {
     return this.#process !== undefined && isAlive(this.#process)
   }
@@ -50,10 +50,10 @@ export class Daemon {
   }
 
   /**
-   * Ends Corosync with SIGTERM, as a service manager does. The other nodes are notified that this one leaves. Does
+   * Stops Corosync with SIGTERM, as a service manager does. The other nodes are notified that this one leaves. Does
    * nothing if the daemon is not running.
    *
-   * @throws {Error} the daemon does not end, for example after SIGSTOP
+   * @throws {Error} the daemon does not exit, for example after SIGSTOP
    */
   async stop(): Promise<void> {
     await this.#end('SIGTERM')
@@ -66,7 +66,7 @@ export class Daemon {
 
   /**
    * Sends a signal. SIGKILL simulates a crash, SIGSTOP a hang, and SIGCONT ends the hang. After SIGKILL, waits until
-   * the process has ended.
+   * the process has exited.
    *
    * @throws {Error} the daemon is not running
    */
@@ -89,7 +89,7 @@ export class Daemon {
   async #end(signal: NodeJS.Signals): Promise<void> {
     if (this.#process === undefined) return
     this.#process.kill(signal)
-    await within(ended(this.#process), `the ${this.#name} to end after ${signal}`)
+    await within(ended(this.#process), `the ${this.#name} to exit after ${signal}`)
   }
 
   #spawn(): ChildProcess {
@@ -109,6 +109,6 @@ export class Daemon {
     if (readyPattern.test(this.#node.log().slice(from))) return true
     if (isAlive(child)) return undefined
     const how = child.signalCode ?? `exit code ${child.exitCode}`
-    throw new Error(`The ${this.#name} ended while starting (${how}):\n${this.#node.logTail()}`)
+    throw new Error(`The ${this.#name} exited while starting (${how}):\n${this.#node.logTail()}`)
   }
 }

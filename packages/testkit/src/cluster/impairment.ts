@@ -71,7 +71,7 @@ export class Impairer {
   async #order(order: RelayOrder): Promise<void> {
     this.#relay ??= this.#start()
     const relay = await this.#relay
-    if (!isAlive(relay)) throw new Error('The relay for impaired packets has ended; see its standard error.')
+    if (!isAlive(relay)) throw new Error('The relay for impaired packets has exited; see its standard error.')
     relay.send(order)
   }
 

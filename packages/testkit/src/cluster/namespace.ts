@@ -1,6 +1,6 @@
 // Namespaces for the network, mounts and host name of a node. One process, the holder, keeps them alive. When the test
-// process ends, the holder's stdin closes. The holder then kills all other programs in the namespaces, and ends. After
-// that, the kernel removes the namespaces with their devices and file systems.
+// process ends, the holder's stdin closes. The holder then kills all other processes in the namespaces, and exits.
+// After that, the kernel removes the namespaces with their devices and file systems.
 
 import {
   type ChildProcess,
@@ -13,8 +13,8 @@ import { extname } from 'node:path'
 import { searchPath } from './availability.ts'
 import { detach, ended, isAlive, output, within } from './wait.ts'
 
-// With rp_filter, the kernel would drop packets that arrive on one device if their answer leaves through another. IPv6
-// is off, because its neighbour discovery would cause traffic that no test asked for.
+// With rp_filter, the kernel would drop packets that arrive on one device if their response leaves through another.
+// IPv6 is off, because its neighbour discovery would cause traffic that no test asked for.
 const holderScript = `
   hostname=$1; shift
   for directory do mount -t tmpfs tmpfs "$directory"; done
@@ -35,7 +35,7 @@ const holderScript = `
     sleep 0.1
   done`
 
-/** Options of `child_process.spawn`. Programs run as the user of this process. */
+/** Options of `child_process.spawn`. Processes run as the user of this process. */
 export interface ProcessOptions extends Omit<SpawnOptions, 'shell' | 'uid' | 'gid' | 'argv0'> {
   /** Working directory; by default that of this process. */
   readonly cwd?: string
@@ -54,12 +54,12 @@ export class Namespace {
   /**
    * Creates the namespaces. Each of `directories` is an empty tmpfs in them.
    *
-   * @throws {Error} the kernel or a security policy refuses; the message contains the output of the programs
+   * @throws {Error} the kernel or a security policy denies it; the message contains the output of the processes
    */
   static async create(hostname: string, directories: readonly string[]): Promise<Namespace> {
     const unshare = ['--net', '--mount', '--uts', '--propagation', 'private']
     const sh = ['sh', '-ec', holderScript, 'holder', hostname, ...directories]
-    // The holder has a session of its own, so that Ctrl-C reaches only the tests, which then close the cluster.
+    // The holder has a separate session, so that Ctrl-C reaches only the tests, which then close the cluster.
     const env = environment()
     const holder = spawn('unshare', [...unshare, ...sh], { env, detached: true })
     try {
@@ -90,7 +90,7 @@ export class Namespace {
     return ['nsenter', ...enter, 'env', `--chdir=${cwd}`, ...command]
   }
 
-  /** Starts a program, which is killed when this process ends. The child's `pid` is that of the program. */
+  /** Starts a process, which is killed when this process exits. The child's `pid` is that of the process. */
   spawn(command: string, args: readonly string[], options: ProcessOptions = {}): ChildProcess {
     const { cwd = process.cwd(), env = environment(), ...rest } = options
     const entered = this.command([command, ...args], cwd)
@@ -113,16 +113,16 @@ export class Namespace {
     if (code !== 0) throw new Error(`ip failed: ${stderr.trim()}\n${commands.join('\n')}`)
   }
 
-  /** Ends every program in the namespaces, and then the holder. */
+  /** Kills every process in the namespaces, and then the holder. */
   async close(): Promise<void> {
     for (const child of this.#programs) child.kill('SIGKILL')
     this.#holder.stdin?.end()
-    await within(ended(this.#holder), 'the processes of a node to end')
-    await within(Promise.all([...this.#programs].map(ended)), 'the programs of a node to end')
+    await within(ended(this.#holder), 'the processes of a node to exit')
+    await within(Promise.all([...this.#programs].map(ended)), 'the processes of a node to exit')
   }
 }
 
-/** Returns the arguments of Node.js for a program. A program in TypeScript needs the same loader as this process. */
+/** Returns the arguments of Node.js for a script. A script in TypeScript needs the same loader as this process. */
 export function nodeArguments(program: string): string[] {
   return [...(extname(program) === '.ts' ? process.execArgv : []), program]
 }

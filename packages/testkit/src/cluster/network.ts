@@ -30,7 +30,7 @@ export class Network {
   /**
    * Creates a namespace for each node, and connects them to the switch.
    *
-   * @throws {Error} the kernel refuses something. No namespace is left
+   * @throws {Error} the kernel rejects a step. No namespace is left
    */
   static async create(ids: readonly number[]): Promise<Network> {
     const outcomes = await Promise.allSettled([
@@ -71,7 +71,7 @@ export class Network {
     return this.#blocked.has(`${from} ${to}`)
   }
 
-  /** Adds a device through which `from` sends to its peers. The present blocks apply to it as well. */
+  /** Adds a device through which `from` sends to its peers. The current blocks apply to it as well. */
   async addDevice(from: number, device: string): Promise<void> {
     this.#devices.get(from)?.push(device)
     await this.namespaceOf(from).ip(this.peersOf(from).map((to) => this.#neighbour(from, to, device)))

@@ -10,17 +10,17 @@ import { Daemon } from './daemon.ts'
 import type { Namespace, ProcessOptions } from './namespace.ts'
 import { hangLimitMs, type Output, output, waitFor } from './wait.ts'
 
-/** Time limit in ms for asking a daemon, which may hang. */
+/** Timeout in ms for asking a daemon, which may hang. */
 const statusTimeoutMs = 10_000
 
 export interface ExecOptions extends Pick<ProcessOptions, 'cwd' | 'env'> {
   readonly input?: string | Uint8Array
-  /** Time in ms after which the program is killed; 300,000 by default. */
+  /** Time in ms after which the process is killed; 300,000 by default. */
   readonly timeoutMs?: number
 }
 
 export interface ExecOutput extends Output {
-  /** True if the program was killed after `timeoutMs`. The output is what it wrote until then. */
+  /** True if the process was killed after `timeoutMs`. The output is what it wrote until then. */
   readonly timedOut: boolean
 }
 
@@ -41,8 +41,8 @@ export class ClusterNode {
   }
 
   /**
-   * Starts a program in the node, as a normal child process: `pid` is the program's, and signals reach it. The
-   * cluster's `close` kills the program, and so does the end of this process. If the command does not exist, the exit
+   * Starts a process in the node, as a normal child process: `pid` is the process's, and signals reach it. The
+   * cluster's `close` kills the process, and so does the end of this process. If the command does not exist, the exit
    * code is 127.
    */
   spawn(
@@ -59,7 +59,7 @@ export class ClusterNode {
     return this.#namespace.spawn(command, args, options)
   }
 
-  /** Runs a program in the node, and waits for its end or its time limit. Never rejects because of an exit code. */
+  /** Runs a process in the node, and waits for its end or its timeout. Never rejects because of an exit code. */
   async exec(command: string, args: readonly string[] = [], options: ExecOptions = {}): Promise<ExecOutput> {
     const { input = '', timeoutMs = hangLimitMs, ...rest } = options
     const child = this.spawn(command, args, rest)
@@ -67,11 +67,11 @@ export class ClusterNode {
     const limit = setTimeout(() => {
       timedOut = true
       child.kill('SIGKILL')
-      // Children of the program may still run, and would keep these streams open.
+      // Children of the process may still run, and would keep these streams open.
       for (const stream of [child.stdout, child.stderr]) stream.destroy()
     }, timeoutMs)
     const result = output(child).finally(() => clearTimeout(limit))
-    // A program may end without reading its input.
+    // A process may exit without reading its input.
     child.stdin.on('error', () => undefined)
     child.stdin.end(input)
     return { ...(await result), timedOut }
@@ -127,7 +127,7 @@ export class ClusterNode {
   /**
    * Reloads the configuration. Corosync reloads it on **all** nodes of the ring.
    *
-   * @throws {Error} a daemon refuses; the message contains the output of corosync-cfgtool
+   * @throws {Error} a daemon rejects it; the message contains the output of corosync-cfgtool
    */
   async reload(): Promise<void> {
     const { code, stdout, stderr } = await this.exec('corosync-cfgtool', ['-R'])
@@ -135,10 +135,10 @@ export class ClusterNode {
       throw new Error(`Reload through node${this.id} failed: ${stdout}${stderr}\n${this.logTail()}`)
   }
 
-  /** Returns the daemon's view of ring and quorum, or `undefined` if it does not answer within 10 s. */
+  /** Returns the daemon's view of ring and quorum, or `undefined` if it does not respond within 10 s. */
   async status(): Promise<RingStatus | undefined> {
     if (!this.daemon.running) return undefined
-    // `-i` prints addresses instead of names, because no name server answers in a node.
+    // `-i` prints addresses instead of names, because no name server responds in a node.
     const { stdout } = await this.exec('corosync-quorumtool', ['-s', '-i'], { timeoutMs: statusTimeoutMs })
     return parseRingStatus(stdout)
   }
@@ -152,7 +152,7 @@ export interface RingStatus {
   readonly quorate: boolean
 }
 
-/** Parses the output of corosync-quorumtool. Returns `undefined` if it contains no answer. */
+/** Parses the output of corosync-quorumtool. Returns `undefined` if it contains no response. */
 export function parseRingStatus(stdout: string): RingStatus | undefined {
   const ringId = /^Ring ID:\s+(\S+)$/m.exec(stdout)?.[1]
   const quorate = /^Quorate:\s+(Yes|No)$/m.exec(stdout)?.[1]

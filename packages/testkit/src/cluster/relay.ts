@@ -1,4 +1,4 @@
-// The relay program. It runs in the namespace of the switch that connects the nodes (network.ts). It receives the
+// The relay process. It runs in the namespace of the switch that connects the nodes (network.ts). It receives the
 // packets of impaired nodes through VXLAN tunnels, drops some, and forwards the others to their targets after a delay.
 // It ends with its parent process.
 

@@ -1,4 +1,4 @@
-// Waits for other processes. `ended` and `output` have no time limit, but `within` can add one.
+// Waits for other processes. `ended` and `output` have no timeout, but `within` can add one.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -6,7 +6,7 @@ import { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 /**
- * Time limit in ms of waits that should succeed. It is this long because Corosync on a busy host can take a minute for
+ * Timeout in ms of waits that should succeed. It is this long because Corosync on a busy host can take a minute for
  * something that normally takes a second.
  */
 export const hangLimitMs = 300_000
@@ -52,12 +52,12 @@ export async function within<T>(
 export interface Output {
   readonly stdout: string
   readonly stderr: string
-  /** The exit code, or `null` if a signal ended the program. */
+  /** The exit code, or `null` if a signal killed the process. */
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
 }
 
-/** Returns true until the process has ended, even while it is paused (SIGSTOP). */
+/** Returns true until the process has exited, even while it is paused (SIGSTOP). */
 export function isAlive(child: ChildProcess): boolean {
   return child.pid !== undefined && child.exitCode === null && child.signalCode === null
 }
@@ -66,16 +66,16 @@ export async function ended(child: ChildProcess): Promise<void> {
   if (isAlive(child)) await once(child, 'exit')
 }
 
-/** Lets this process end while the child still runs. The child must then end by itself. */
+/** Lets this process exit while the child still runs. The child must then exit on its own. */
 export function detach(child: ChildProcess): void {
   child.unref()
   for (const stream of child.stdio) if (stream instanceof Socket) stream.unref()
 }
 
 /**
- * Waits for the end of a program, and returns everything that it wrote.
+ * Waits for the end of a process, and returns everything that it wrote.
  *
- * @throws {Error} the program could not be started
+ * @throws {Error} the process could not be started
  */
 export async function output(child: ChildProcess): Promise<Output> {
   const stdout: Buffer[] = []

@@ -32,7 +32,7 @@ export type StagedPrevious<M> = M extends AnyMachine
   : undefined
 
 export interface MachineStageOptions {
-  /** Initial cluster time, in ms since 1970. Default: the beginning of 2026. */
+  /** Initial cluster time, in ms since 1970. Default: the start of 2026. */
   readonly startMs?: number
   /** Nodeids of the initial members. Default: `[1]`. */
   readonly nodeids?: readonly number[]
@@ -163,7 +163,7 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   /**
-   * Ends an effect with this outcome, as its performer does after the last attempt.
+   * Ends an effect with this outcome, as its worker does after the last attempt.
    *
    * ```ts
    * stage.endEffect('backup', { status: 'done', result: { exitCode: 0 } })
@@ -240,7 +240,7 @@ export class MachineStage<M extends AnyMachine> {
   /**
    * Advances the time. Each timer fires at its own instant.
    *
-   * @throws {Error} a timer endlessly schedules itself for the present time
+   * @throws {Error} a timer endlessly schedules itself for the current time
    */
   advance(ms: number): void {
     const untilMs = this.#nowMs + ms

@@ -3,7 +3,7 @@
 import { describeFault, type Fault } from './faults.ts'
 import type { Journal } from './journal.ts'
 
-/** Long work of a service on all nodes, such as commands that hold locks. Its leases have the default lifetime. */
+/** Long work of a service on all nodes, such as commands that hold locks. Its leases have the default TTL. */
 export interface Bystanders {
   /** Starts the work. Resolves when all of it runs. */
   begin(): Promise<void>
@@ -26,7 +26,7 @@ export interface SingleFault {
   /** The only node that the fault has touched. */
   readonly node: number
   readonly work: readonly Bystander[]
-  /** True if a process waited so long for a processor that the other hosts were disturbed, too. */
+  /** True if a process waited so long for a CPU that the other hosts were disturbed, too. */
   readonly wasBusy: boolean
 }
 

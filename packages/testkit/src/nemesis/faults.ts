@@ -1,4 +1,4 @@
-// The faults of the nemesis, their random schedule, and what several faults at once mean for each node.
+// The faults of the nemesis, their random schedule, and what several concurrent faults mean for each node.
 
 import { Random } from '../simulate/world/random.ts'
 
@@ -11,7 +11,7 @@ export interface ProcessFault {
   readonly node: number
 }
 
-/** Kills the daemons and replicas of all nodes together, as a power failure does. Only for replicas with a storage. */
+/** Kills the daemons and replicas of all nodes together, as a power failure does. Only for replicas with storage. */
 interface PowerFault {
   readonly kind: 'kill-all'
 }
@@ -60,7 +60,7 @@ export interface NodeCondition {
   readonly direct: LinkFault | null
 }
 
-/** Returns the condition that all present faults together cause. `faults` is in the order in which they began. */
+/** Returns the condition that all current faults together cause. `faults` is in the order in which they started. */
 export function nodeCondition(node: number, faults: readonly Fault[]): NodeCondition {
   const links = faults.filter(isLinkFault).filter(({ nodes }) => nodes.includes(node))
   return {
@@ -108,13 +108,13 @@ export interface Episode {
 
 /** From `beginMs` on, only the clients of these nodes work. */
 export interface Shift {
-  /** Time in ms since the beginning of the episode. */
+  /** Time in ms since the start of the episode. */
   readonly beginMs: number
   readonly working: readonly number[]
 }
 
 export interface Scheduled {
-  /** Time in ms since the beginning of the episode. */
+  /** Time in ms since the start of the episode. */
   readonly beginMs: number
   readonly lastsMs: number
   readonly fault: Fault
@@ -180,7 +180,7 @@ export class Schedule {
     this.#random = new Random(seed)
     this.#longMs = longMs
     this.#bag = Object.entries(kinds)
-      // Without storages, a group would not survive `kill-all`.
+      // Without storage, a group would not survive `kill-all`.
       .filter(([kind]) => durable || kind !== 'kill-all')
       .flatMap(([kind, { weight }]) => Array<FaultKind>(weight).fill(kind as FaultKind))
     this.#nodes = Array.from({ length: nodes }, (_, place) => place + 1)
@@ -285,7 +285,7 @@ function shuffle(random: Random, items: readonly number[]): number[] {
 }
 
 /**
- * Prevents that a majority of the replicas is blank at the same time. A replica without a storage is blank after it was
+ * Prevents that a majority of the replicas is blank at the same time. A replica without storage is blank after it was
  * killed: it has forgotten what it has acked, and its vote counts only after it has caught up (docs/protocol.md, R2.2).
  * If a majority forgets, the group may lose confirmed commands.
  */
@@ -293,7 +293,7 @@ export class KillBudget {
   readonly #blankMax: number
   readonly #blank = new Set<number>()
 
-  /** @param voters number of voters, each on a node of its own */
+  /** @param voters number of voters, each on its own node */
   constructor(voters: number) {
     this.#blankMax = voters - (Math.floor(voters / 2) + 1)
   }

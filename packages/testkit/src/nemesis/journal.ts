@@ -38,7 +38,7 @@ export class Journal {
     return this.notJudged.length > 0 ? 'undecided' : 'ok'
   }
 
-  /** Adds a violation. The program prints its text at the end of the run. */
+  /** Adds a violation. The CLI prints its message at the end of the run. */
   addViolation(violation: string): void {
     this.violations.push(violation)
     this.note(`VIOLATION: ${violation}`)

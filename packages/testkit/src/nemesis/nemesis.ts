@@ -32,9 +32,9 @@ export interface NemesisPlan<Service extends ControlledProcess> extends Schedule
   readonly rest?: (nodes: readonly number[]) => void
 }
 
-/** Time in ms to wait after all clients were told to be idle. Meanwhile, their last answers arrive. */
+/** Time in ms to wait after all clients were told to be idle. Meanwhile, their last responses arrive. */
 const hushMs = 300
-/** Time limit in ms of `untilFaultless`. Every fault ends by itself sooner. */
+/** Timeout in ms of `untilFaultless`. Every fault is over before that. */
 const endTimeoutMs = 30_000
 /** Time in ms in which services without faults must do what they are asked. */
 const serviceTimeoutMs = 60_000
@@ -50,7 +50,7 @@ export class Nemesis<Service extends ControlledProcess> {
   readonly counts: Partial<Record<FaultKind, number>> = {}
   /** Number of faults that were left out because of an objection. */
   leftOut = 0
-  /** Present faults, in the order in which they began. */
+  /** Current faults, in the order in which they started. */
   faults: readonly Fault[] = []
   readonly #cluster: CorosyncCluster
   readonly #nodes: readonly number[]
@@ -115,7 +115,7 @@ export class Nemesis<Service extends ControlledProcess> {
   /**
    * Plays episodes of faults until `durationMs` has passed. The last episode is played to its end.
    *
-   * @param between called before each episode with its number, from 1; returns whether to begin the episode
+   * @param between called before each episode with its number, from 1; returns whether to start the episode
    */
   async play(durationMs: number, between: (episode: number) => Promise<boolean>): Promise<void> {
     const endMs = instantMs() + durationMs
@@ -131,7 +131,7 @@ export class Nemesis<Service extends ControlledProcess> {
    * Starts work on all nodes of a healthy group, causes one fault on one node, and lets the group recover. Work that
    * has ended on another node is a violation. Call this before `play`, or between two episodes.
    *
-   * @param longMs duration of a fault that outlasts the leases of the work
+   * @param longMs duration of a fault that lasts longer than the leases of the work
    * @param isReady returns whether a service is up to date, and part of a majority
    * @throws as `untilDone`
    */
@@ -203,7 +203,7 @@ export class Nemesis<Service extends ControlledProcess> {
     return this.untilDone({ what, timeoutMs: serviceTimeoutMs, intervalMs: 500, look, seen: () => failure })
   }
 
-  /** Ends all faults, and starts everything that has ended by itself. Resolves when everything runs. */
+  /** Ends all faults, and starts everything that has exited on its own. Resolves when everything runs. */
   async calm(): Promise<void> {
     this.faults = []
     for (const part of this.#parts) part.renew()
@@ -270,7 +270,7 @@ export class Nemesis<Service extends ControlledProcess> {
     for (const part of this.#parts) part.want(faults)
   }
 
-  /** Returns the ring, and how long daemons, services and this process have waited for a processor. */
+  /** Returns the ring, and how long daemons, services and this process have waited for a CPU. */
   async #conditions(): Promise<Conditions> {
     const { nodes } = this.#cluster
     const statuses = await Promise.all(nodes.map((node) => node.status()))

@@ -1,7 +1,7 @@
 import type { Fault, ProcessCondition } from './faults.ts'
 
 /**
- * Moves one part of the cluster, such as a daemon, into the condition that the present faults cause. If the faults
+ * Moves one part of the cluster, such as a daemon, into the condition that the current faults cause. If the faults
  * change during a move, the next move leads directly to the latest condition.
  */
 export class Reconciler<Condition> {
@@ -15,7 +15,7 @@ export class Reconciler<Condition> {
 
   /**
    * @param conditionUnder returns the condition that these faults cause together
-   * @param move brings the part into a condition, whatever its present one is
+   * @param move brings the part into a condition, whatever its current one is
    * @param failed called when a move fails; the next call of `want` tries again
    */
   constructor(
@@ -35,7 +35,7 @@ export class Reconciler<Condition> {
     if (this.#moving === undefined && !this.#isThere()) this.#moving = this.#run()
   }
 
-  /** Ends all faults. Moves even a part without faults: a daemon, for example, may have crashed by itself. */
+  /** Ends all faults. Moves even a part without faults: a daemon, for example, may have crashed on its own. */
   renew(): void {
     this.#reached = undefined
     this.want([])
@@ -71,7 +71,7 @@ export interface ControlledProcess {
   /** Process id, or `undefined` if there is no process. */
   readonly pid: number | undefined
   start(): Promise<void>
-  /** Sends a signal. After SIGKILL, waits until the process has ended. */
+  /** Sends a signal. After SIGKILL, waits until the process has exited. */
   kill(signal: NodeJS.Signals): Promise<void>
 }
 

@@ -108,7 +108,7 @@ export interface ReplicaSettings {
   readonly group: string
   readonly voters: readonly number[]
   readonly limits?: Partial<ReplicaLimits>
-  /** Option of the CPG transport. With 0, each message is sent by itself. */
+  /** Option of the CPG transport. With 0, each message is sent separately. */
   readonly packBytesMax?: number
   /** Folder of the replica's storage. Without it the replica has none. */
   readonly storagePath?: string

@@ -27,7 +27,7 @@ test('an order fails if the process hangs', async () => {
   const replica = new ReplicaProcess(node, { program, settings, responseTimeoutMs: 50 })
   await replica.kill('SIGSTOP')
   const error = await replica.order('status', null).catch(String)
-  match(String(error), /Waited 50 ms for the process on node 2 to answer 'status'/)
+  match(String(error), /Waited 50 ms for the process on node 2 to respond to 'status'/)
   await replica.kill()
 })
 

@@ -1,4 +1,4 @@
-// Controls a replica that runs in a process of its own, on a node of a cluster.
+// Controls a replica that runs in its own process, on a node of a cluster.
 
 import type { ChildProcess } from 'node:child_process'
 import { nodeArguments } from '../cluster/namespace.ts'
@@ -24,20 +24,20 @@ interface Waiting {
 }
 
 export interface ReplicaProcessOptions {
-  /** A program that calls `serveReplica`. */
+  /** A script that calls `serveReplica`. */
   readonly program: string
   readonly settings: ReplicaSettings
   readonly onReport?: (report: Report) => void
   /** Called if the process ends before the order `close` or a `kill` with SIGKILL. */
   readonly onCrash?: (lastWords: string) => void
-  /** Time in ms after which an order without an answer fails. Must exceed the deadlines of all orders. */
+  /** Time in ms after which an order without a response fails. Must exceed the deadlines of all orders. */
   readonly responseTimeoutMs?: number
 }
 
 export class ReplicaProcess {
   readonly nodeid: number
   readonly reports: Report[] = []
-  /** The last part of the program's stderr. */
+  /** The last part of the process's stderr. */
   stderr = ''
   readonly #child: ChildProcess
   readonly #onReport: (report: Report) => void
@@ -47,7 +47,7 @@ export class ReplicaProcess {
   #mayEnd = false
   #hasClosed = false
 
-  /** Starts the program in `node`. The program then opens its replica. */
+  /** Starts the script in `node`. The script then opens its replica. */
   constructor(node: ClusterNode, options: ReplicaProcessOptions) {
     const { program, settings, onReport = () => {}, onCrash = () => {} } = options
     this.nodeid = node.id
@@ -71,15 +71,15 @@ export class ReplicaProcess {
     return this.#child.pid ?? 0
   }
 
-  /** True until the process has ended, even while it is paused. */
+  /** True until the process has exited, even while it is paused. */
   get alive(): boolean {
     return isAlive(this.#child)
   }
 
   /**
-   * Sends an order, and returns the answer.
+   * Sends an order, and returns the response.
    *
-   * @throws {Error} the order failed, or the process has ended or does not answer in time
+   * @throws {Error} the order failed, or the process has ended or does not respond in time
    */
   order<Kind extends keyof Orders>(
     kind: Kind,
@@ -93,7 +93,11 @@ export class ReplicaProcess {
       if (this.#child.connected) this.#child.send({ number, kind, asked }, () => {})
       else if (this.#hasClosed) this.#failAll()
     })
-    return within(response, `the process on node ${this.nodeid} to answer '${kind}'`, this.#responseTimeoutMs)
+    return within(
+      response,
+      `the process on node ${this.nodeid} to respond to '${kind}'`,
+      this.#responseTimeoutMs,
+    )
   }
 
   /** Performs an operation of a client. If the process ends first, the outcome of a command is unknown. */
@@ -135,7 +139,7 @@ export class ReplicaProcess {
     })
   }
 
-  /** Sends a signal. After SIGKILL, waits until the process has ended. */
+  /** Sends a signal. After SIGKILL, waits until the process has exited. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     if (signal === 'SIGKILL') this.#mayEnd = true
     this.#child.kill(signal)
@@ -156,7 +160,7 @@ export class ReplicaProcess {
   }
 
   #failAll(): void {
-    const error = new Error(`The process on node ${this.nodeid} has ended. ${this.#lastWords()}`)
+    const error = new Error(`The process on node ${this.nodeid} has exited. ${this.#lastWords()}`)
     for (const { reject } of this.#waiting.values()) reject(error)
     this.#waiting.clear()
   }

@@ -44,7 +44,7 @@ export interface RunOptions<Stats> {
   /** Duration of the random faults. They come in episodes, and the last episode is played to its end. */
   readonly durationMs: number
   readonly createWorkload: (cluster: CorosyncCluster, journal: Journal) => Workload<Stats>
-  /** Receives a line for each fault, and one about the progress every 10 s. Each line begins with its time. */
+  /** Receives a line for each fault, and one about the progress every 10 s. Each line starts with its time. */
   readonly log: (line: string) => void
 }
 
@@ -149,7 +149,7 @@ function summarize(result: RunResult, lines: Findings<unknown>['summary']): stri
   )
 }
 
-/** Returns a text such as `2 isolate, 1 split`. */
+/** Returns a string such as `2 isolate, 1 split`. */
 export const listCounts = (counts: Readonly<Record<string, number>>): string =>
   Object.entries(counts)
     .map(([kind, count]) => `${count} ${kind}`)

@@ -1,4 +1,4 @@
-// The program of a replica process. It opens a replica of `registers`, and executes the orders of its parent process.
+// The script of a replica process. It opens a replica of `registers`, and executes the orders of its parent process.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
@@ -46,7 +46,7 @@ export function report(event: string, text = ''): void {
 
 /**
  * Opens the replica, and serves until the parent process orders `close` or ends. The settings are the first argument of
- * the program.
+ * the process.
  *
  * @param openWith the `openReplica` to use, for example that of a copy of core with a seeded fault
  */
@@ -138,7 +138,7 @@ async function perform(
     return { ...response, invokedAt, returnedAt: instantMs(), became: 'ok' }
   } catch (error) {
     if (!isQuorateError(error)) throw error
-    // A read without an answer has no effect in any case.
+    // A read without a response has no effect in any case.
     const became = error.outcome ?? (input.type === 'read' ? 'unapplied' : 'unknown')
     return { invokedAt, returnedAt: instantMs(), became, code: error.code }
   }

@@ -1,5 +1,5 @@
-// Waits for a cluster on a host that may be busy. The time limit counts only time in which the cluster can work:
-// Corosync has one ring of all nodes, and no process waits for a processor.
+// Waits for a cluster on a host that may be busy. The timeout counts only time in which the cluster can work:
+// Corosync has one ring of all nodes, and no process waits for a CPU.
 
 import { readFileSync } from 'node:fs'
 import { type Wait, waitFor } from '../cluster/wait.ts'
@@ -8,7 +8,7 @@ export interface Conditions {
   readonly atMs: number
   /** Id of the ring of all nodes, or `undefined` if there is none. */
   readonly ringId: string | undefined
-  /** Time in ms that each process has waited for a processor since its start, by process id. */
+  /** Time in ms that each process has waited for a CPU since its start, by process id. */
   readonly waitedMs: ReadonlyMap<number, number>
 }
 
@@ -42,7 +42,7 @@ export class WaitBudget {
    * Adds the time since the last call.
    *
    * @throws {NotJudged} the overall limit is reached, and the host was busy
-   * @throws {Error} the time limit is reached, or Corosync has found no ring although the host was not busy
+   * @throws {Error} the timeout is reached, or Corosync has found no ring although the host was not busy
    */
   spend(now: Conditions): void {
     if (this.#last !== undefined) this.#add(this.#last, now)
@@ -74,13 +74,13 @@ export class WaitBudget {
   }
 }
 
-/** Returns the longest time that one process has waited for a processor. */
+/** Returns the longest time that one process has waited for a CPU. */
 function busyMsBetween(last: Conditions, now: Conditions): number {
   const waits = [...now.waitedMs].map(([pid, waitedMs]) => waitedMs - (last.waitedMs.get(pid) ?? waitedMs))
   return Math.min(now.atMs - last.atMs, Math.max(0, ...waits))
 }
 
-/** On two processors, the load of the nemesis itself lets processes wait for more than `busyShare` of the time. */
+/** On two cores, the load of the nemesis itself lets processes wait for more than `busyShare` of the time. */
 const starvedShare = 0.5
 
 /** Returns whether the host was too busy between two looks to blame the group for a lost lease. */
@@ -103,7 +103,7 @@ export function waitWithBudget<T>(wait: Wait<T>, observe: () => Promise<Conditio
   })
 }
 
-/** Returns how long each process has waited for a processor, in ms. Processes that have ended are left out. */
+/** Returns how long each process has waited for a CPU, in ms. Processes that have ended are left out. */
 export function cpuWaits(pids: readonly (number | undefined)[]): Map<number, number> {
   const waits = new Map<number, number>()
   for (const pid of pids)

@@ -102,7 +102,7 @@ export interface Shrunk {
 export function shrink(plan: Plan, failing: (plan: Plan) => boolean, runsMax = 2000): Shrunk {
   let shortest = plan
   let runs = 0
-  /** Tries to leave out each piece of `size` steps, beginning with the last. */
+  /** Tries to leave out each piece of `size` steps, starting with the last. */
   const leaveOut = (size: number): void => {
     for (let end = shortest.steps.length; end > 0 && runs < runsMax; end -= size) {
       const { seed, steps } = shortest

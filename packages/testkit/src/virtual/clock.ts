@@ -25,7 +25,7 @@ export class VirtualClock implements Clock {
   #wallAheadMs: number
   #isUsed = false
 
-  /** @param wallMs the time of day at the beginning, in milliseconds since 1970. Default: the beginning of 2026 */
+  /** @param wallMs the time of day at the start, in milliseconds since 1970. Default: the start of 2026 */
   constructor(wallMs: number = Date.UTC(2026, 0, 1)) {
     this.#wallAheadMs = wallMs
   }

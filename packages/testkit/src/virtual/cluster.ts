@@ -17,7 +17,7 @@ export interface VirtualPorts {
 
 export interface VirtualClusterOptions<Service> {
   readonly nodes: readonly number[]
-  /** Starts the service in a process, as its program does. */
+  /** Starts the service in a process, as its binary does. */
   readonly start: (ports: VirtualPorts, process: VirtualProcess) => Promise<Service>
   /** Determines the faults of `disturb`. Default: 1 */
   readonly seed?: number
@@ -80,7 +80,7 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
     this.#random = new Random(this.#options.seed)
   }
 
-  /** The services that can answer now, by node. Leaves out services that are starting, closing or paused. */
+  /** The services that can respond now, by node. Leaves out services that are starting, closing or paused. */
   get services(): ReadonlyMap<number, Service> {
     const services = new Map<number, Service>()
     for (const { nodeid, running } of this.#nodes)
@@ -89,14 +89,14 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
     return services
   }
 
-  /** @throws {Error} no service on this node can answer now */
+  /** @throws {Error} no service on this node can respond now */
   service(nodeid: number): Service {
     const service = this.services.get(nodeid)
     if (service === undefined) throw new Error(`No service runs on node ${nodeid} now.`)
     return service
   }
 
-  /** Closes the service on a node, and then ends its process. This takes virtual time. */
+  /** Closes the service on a node, and then stops its process. This takes virtual time. */
   async closeService(nodeid: number): Promise<void> {
     const service = this.service(nodeid)
     const node = this.#node(nodeid)
@@ -106,7 +106,7 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
     if (node.running === running) this.kill(nodeid)
   }
 
-  /** Ends the process of a node, as SIGKILL does. Its disk loses writes that were not complete. */
+  /** Kills the process of a node, as SIGKILL does. Its disk loses writes that were not complete. */
   kill(nodeid: number): void {
     const node = this.#node(nodeid)
     node.running?.process.kill()
@@ -128,7 +128,7 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
     this.#node(nodeid).running?.process.leap(ms)
   }
 
-  /** Ends some of the present faults, and then usually causes a random new fault. */
+  /** Repairs some of the current faults, and then usually causes a random new fault. */
   disturb(): void {
     const random = this.#random
     if (random.oneIn(3)) this.network.heal()
@@ -167,7 +167,7 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
   }
 
   /**
-   * Closes all services that can answer, and kills the other processes.
+   * Closes all services that can respond, and kills the other processes.
    *
    * @throws {unknown} the error of a service that did not start, unless `repair` has already thrown it
    */
@@ -202,7 +202,7 @@ export class VirtualCluster<Service extends { close(): Promise<void> }> {
         // Ignore the error if the process was killed meanwhile.
         if (node.running !== running) return
         this.#errors.push(error)
-        // The service's program would end now. `repair` can then start it again.
+        // The service's process would exit now. `repair` can then start it again.
         this.kill(nodeid)
       },
     )

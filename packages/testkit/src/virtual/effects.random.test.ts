@@ -145,7 +145,7 @@ class Run {
       }
       return key
     } catch (error) {
-      if (/lease has ended/.test(String(error))) this.lost += 1
+      if (/lease has expired/.test(String(error))) this.lost += 1
       throw error
     } finally {
       this.#begun.delete(begun)

@@ -71,7 +71,7 @@ export class VirtualProcess implements Clock {
       for (const act of waiting.splice(random.below(Math.min(3, waiting.length)), 1)) this.#deliver(act)
   }
 
-  /** Ends the process, and releases its votes and memberships, as the operating system does. */
+  /** Stops the process, and releases its votes and memberships, as the operating system does. */
   kill(): void {
     this.#isDead = true
     this.#waiting = null

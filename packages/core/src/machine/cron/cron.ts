@@ -1,6 +1,6 @@
 // Timers that follow a cron expression.
 //
-// Nodes may have different versions of the time zone rules, so a replica must not compute the next time by itself. One
+// Nodes may have different versions of the time zone rules, so a replica must not compute the next time on its own. One
 // replica searches for the next few times (replica/cron/search.ts) and submits them as the command `$cron`. All
 // replicas use these times.
 
@@ -29,17 +29,17 @@ export interface CronSchedule {
 export interface CronTimes {
   readonly key: string
   readonly sequence: number
-  /** `CronSchedule.searchedMs` when the search began. All times found are later. */
+  /** `CronSchedule.searchedMs` when the search started. All times found are later. */
   readonly searchedMs: number
   /** Empty if there is no later time. */
   readonly times: readonly number[]
 }
 
-/** A run that would be late by more than this is missed. So is a run that would begin after the next time. */
+/** A run that would be late by more than this is missed. So is a run that would start after the next time. */
 const lateMsMax = 60_000
 /** If the clock is set back by up to this much, no run repeats. If it is set back further, runs may repeat. */
 const repeatMsMin = 3 * 3_600_000
-/** Highest number of times that one search returns. */
+/** Maximum number of times that one search returns. */
 export const timesPerSearch = 5
 
 /** Whether to search for further times now, so that the next one is always known. */

@@ -1,5 +1,6 @@
-// Recognizes the schedules of other programs: AWS, Quartz, Spring, Jenkins and systemd. Some of them are valid here too,
-// but name other times. So an expression is refused if it has two plausible meanings, and the refusal translates it.
+// Recognizes the schedules of other schedulers: AWS, Quartz, Spring, Jenkins and systemd. Some of them are valid here
+// too, but name other times. So an expression is rejected if it has two plausible meanings, and the rejection
+// translates it.
 
 /** The fields of a cron expression. */
 interface Fields {
@@ -25,7 +26,9 @@ const ranges: Readonly<Record<keyof Fields, readonly [number, number]>> = {
   year: [1, 9999],
 }
 
-/** Returns why an expression seems to be of another dialect, as the end of a sentence that begins with the expression. */
+/**
+ * Returns why an expression seems to be of another dialect, as the end of a sentence that starts with the expression.
+ */
 export function dialectProblem(expression: string, timeZone: string): Problem {
   const text = expression.trim()
   const [, inner] = /^cron\((.*)\)$/.exec(text) ?? []
@@ -40,7 +43,7 @@ export function dialectProblem(expression: string, timeZone: string): Problem {
   return (parts.length === 6 ? yearProblem(parts) : undefined) ?? fieldProblem(parts, timeZone)
 }
 
-/** Reads five fields, or six that begin with the seconds, or all seven. */
+/** Reads five fields, or six that start with the seconds, or all seven. */
 function readFields(parts: readonly string[]): Fields {
   const [second, minute, hour, day, month, weekday, year = '*'] = parts.length === 5 ? ['0', ...parts] : parts
   return { second, minute, hour, day, month, weekday, year } as Fields
@@ -80,7 +83,7 @@ const mayEndWithYear = ([first, second, third, , , last]: readonly string[]): bo
   third === '*' &&
   last === '*'
 
-/** Six fields begin with the seconds here. On AWS and in some libraries, they end with the year. */
+/** Six fields start with the seconds here. On AWS and in some libraries, they end with the year. */
 function yearProblem(parts: readonly string[]): Problem {
   const withYear = readFields(['0', ...parts])
   if (withYear.day === '?' || withYear.weekday === '?')
@@ -90,7 +93,7 @@ function yearProblem(parts: readonly string[]): Problem {
   // With seconds in front, the name of a weekday would stand in the place of the month.
   if (/SUN|MON|TUE|WED|THU|FRI|SAT/i.test(withYear.weekday))
     return `seems to end with the year. Write ${quoted(withYear)}`
-  return `is ambiguous. Write ${quoted(withYear)} if it ends with the year, or ${quoted(readFields(parts))} if it begins with the seconds`
+  return `is ambiguous. Write ${quoted(withYear)} if it ends with the year, or ${quoted(readFields(parts))} if it starts with the seconds`
 }
 
 function fieldProblem(parts: readonly string[], timeZone: string): Problem {
@@ -119,7 +122,7 @@ const withoutHash = (text: string, [lowest]: readonly [number, number]): string 
 
 /**
  * If an expression has a day and a weekday, one of them must match. But both must match in Spring, whose expressions
- * have seconds, and in Vixie cron if one of them begins with `*`.
+ * have seconds, and in Vixie cron if one of them starts with `*`.
  */
 function dayProblem(fields: Fields, hasSeconds: boolean): Problem {
   const { day, weekday } = fields
@@ -136,7 +139,7 @@ function dayProblem(fields: Fields, hasSeconds: boolean): Problem {
 const calendarEvent =
   /^(?:([a-z][a-z,.-]*) +)?(?:(?:([\d*,./]+)-)?([\d*,./]+)-([\d*,./]+) +)?([\d*,./]+):([\d*,./]+)(?::([\d*,./]+))?$/i
 
-/** Croner would read a text with a colon as a single date. */
+/** Croner would read a string with a colon as a single date. */
 function calendarProblem(text: string): string {
   const found = calendarEvent.exec(text.replace(/\b0(?=\d)/g, ''))
   if (found === null) return "has a time of day with colons. Use five fields, such as '30 2 * * *' for 02:30"

@@ -9,7 +9,7 @@ export interface CronTimesOptions {
   readonly timeZone?: string
   /** The times are later than this. Default: now. */
   readonly after?: Date | number
-  /** Highest number of times. Default: 1. */
+  /** Maximum number of times. Default: 1. */
   readonly max?: number
 }
 
@@ -78,7 +78,7 @@ function mistakeIn(expression: string, timeZone: string, { message }: Error): st
  * seconds. This function tries only three years. The first is the next year in which the expression has a time in UTC.
  */
 function isAlwaysLeftOut(expression: string, timeZone: string): boolean {
-  // Croner answers fast if the expression names a single minute or is a nickname, such as `@daily`.
+  // Croner is fast if the expression names a single minute or is a nickname, such as `@daily`.
   if (/^\s*(\d+\s|@)/.test(expression)) return false
   const first = new Cron(expression, { utcOffset: 0 }).nextRun()?.getUTCFullYear()
   if (first === undefined) return false

@@ -64,7 +64,7 @@ export class ChunkDecoder {
     }
   }
 
-  /** Reads a scalar, a packed value, or the beginning of a container. Changes nothing if bytes are missing. */
+  /** Reads a scalar, a packed value, or the start of a container. Changes nothing if bytes are missing. */
   #readNext(reader: Reader): void {
     const takes = this.#open[this.#open.length - 1]?.takes ?? 'frozen'
     const start = reader.position
@@ -160,5 +160,5 @@ function* buildTable(): Builder {
 }
 
 function asInteger(item: unknown): number {
-  return Number.isSafeInteger(item) ? (item as number) : malformed('a table begins without three integers')
+  return Number.isSafeInteger(item) ? (item as number) : malformed('a table starts without three integers')
 }

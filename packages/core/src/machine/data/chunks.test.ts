@@ -160,7 +160,7 @@ test('ChunkDecoder and decode return the same value or error for damaged bytes',
     const longest = 1 + choose(40)
     const expected = outcomeOf(() => decode(damaged))
     // `decode` refuses tables, which occur only in snapshots. `ChunkDecoder` reads them.
-    if (expected.endsWith(`no value begins with ${tag.table}`)) continue
+    if (expected.endsWith(`no value starts with ${tag.table}`)) continue
     const outcome = outcomeOf(() => decodeInChunks(damaged, () => longest))
     // Until the bytes end, a chunk decoder cannot know that a count is too high.
     if (expected.endsWith('a count is too high')) assert.match(outcome, /^These bytes are not/)

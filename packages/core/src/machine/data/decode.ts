@@ -59,7 +59,7 @@ function readObject(object: Record<string, unknown>, reader: Reader, depth: numb
   return object
 }
 
-/** Refuses a count that the remaining bytes cannot satisfy. Otherwise a damaged count could fill the memory. */
+/** Rejects a count that the remaining bytes cannot satisfy. Otherwise a damaged count could fill the memory. */
 function readCount(reader: Reader, bytesPerItem: number, depth: number): number {
   checkDepth(depth)
   const count = reader.length()
@@ -84,10 +84,10 @@ export function malformed(why: string): never {
 }
 
 export function unknownKind(kind: number): never {
-  return malformed(`no value begins with ${kind}`)
+  return malformed(`no value starts with ${kind}`)
 }
 
-/** @param depth number of open containers, including the one that begins */
+/** @param depth number of open containers, including the one that starts */
 export function checkDepth(depth: number, most: number = depthMax): void {
   if (depth > most) malformed('they nest too deeply')
 }
@@ -193,7 +193,7 @@ export class Reader {
     }
   }
 
-  /** Moves on by `length` bytes, and returns where they begin. */
+  /** Moves on by `length` bytes, and returns where they start. */
   #take(length: number): number {
     const start = this.#position
     if (start + length > this.#end) {

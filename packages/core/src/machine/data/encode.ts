@@ -1,4 +1,4 @@
-// Encodes values in the format of format.ts. Refuses values that this format cannot contain.
+// Encodes values in the format of format.ts. Rejects values that this format cannot contain.
 //
 // `encode` uses recursion, which is the fastest way for the small values of commands. `ChunkEncoder` uses the same
 // `Writer`, but can pause within a value.
@@ -111,7 +111,7 @@ export class Writer {
     return keys
   }
 
-  /** Returns an item of an array, and refuses a hole. */
+  /** Returns an item of an array, and rejects a hole. */
   item(array: readonly unknown[], at: number): unknown {
     const item = array[at]
     if (item === undefined && !(at in array)) this.fail(`an array with a hole at ${at}`)

@@ -4,7 +4,7 @@
 // follow.
 //
 // Equal states must have equal bytes on every replica. So Quorate has its own format, which does not depend on the
-// version of a library. It preserves what JSON loses: Map and Set, -0, undefined, lone surrogates and the order of
+// version of a library. It preserves what JSON loses: Map and Set, -0, undefined, unpaired surrogates and the order of
 // keys.
 
 /** The lowest kind in `tag`. A lower byte is not a kind, but the value itself: an integer from 0 to 127. */
@@ -24,7 +24,7 @@ export const tag = {
   float64: 0x85,
   /** Length in bytes, then UTF-8. */
   string: 0x86,
-  /** Length in bytes, then UTF-16, little-endian. For strings with lone surrogates. */
+  /** Length in bytes, then UTF-16, little-endian. For strings with unpaired surrogates. */
   utf16: 0x87,
   /** An encoded string: hexadecimal digits, after a `-` if the number is negative. */
   bigint: 0x88,
@@ -49,7 +49,7 @@ export const tag = {
   table: 0x90,
 } as const
 
-/** Highest number of nested levels in a value. A value that exceeds it probably contains itself. */
+/** Maximum number of nested levels in a value. A value that exceeds it probably contains itself. */
 export const depthMax = 500
 
 /** The limit for snapshots, which have further levels around the application's state and the commands' results. */

@@ -23,7 +23,7 @@ function copyFlat(value: object | symbol): object | null {
     const item = copy[key]
     if (typeof item === 'object' ? item !== null : typeof item === 'function' || typeof item === 'symbol')
       return null
-    // A slice of a string would keep all of it in memory. Decoding makes a string of its own.
+    // A slice of a string would keep all of it in memory. Decoding makes a separate string.
     if (typeof item === 'string' && item.length >= slicedLengthMin) return null
   }
   return Object.freeze(copy)

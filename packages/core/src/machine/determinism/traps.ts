@@ -19,7 +19,7 @@ const advice = {
   timeZone:
     "it depends on the node's time zone. Use getTime, toISOString and the functions with UTC in their names",
   missingTimeZone:
-    "it depends on the node's time zone, because the text names none. End the text with Z, or use Date.UTC",
+    "it depends on the node's time zone, because the string names none. End the string with Z, or use Date.UTC",
   locale: "it depends on the node's locale. Compare with < and >, and format values outside of reducers",
 }
 
@@ -98,7 +98,7 @@ function functionTraps(
     const original = holder && Object.getOwnPropertyDescriptor(holder, property)
     if (!holder || !original?.writable || typeof original.value !== 'function') return []
     const violated = () => violate(name === '' ? property : `${name}.${property}`, instead)
-    // A proxy keeps the properties of the function, such as process.hrtime.bigint, which has a trap of its own.
+    // A proxy keeps the properties of the function, such as process.hrtime.bigint, which has its own trap.
     return [
       replacement(holder, property, new Proxy(original.value, { apply: violated, construct: violated })),
     ]
@@ -129,7 +129,7 @@ const parseDate = Date.parse
 const dayOnly = /^([+-]\d\d)?\d{4}(-\d\d){0,2}$/
 const withTimeZone = /(Z|UTC?|GMT|[ECMP][SD]T|:\d\d(\.\d+)?\s*(UTC|GMT)?[+-]\d\d:?(\d\d)?)\s*(\(.*\)\s*)?$/i
 
-/** Returns whether a text is a date in local time. `2020-02-03` is in UTC, unless a space precedes or follows it. */
+/** Returns whether a string is a date in local time. `2020-02-03` is in UTC, unless a space precedes or follows it. */
 function lacksTimeZone(text: unknown): boolean {
   return (
     typeof text === 'string' &&

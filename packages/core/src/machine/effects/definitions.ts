@@ -8,7 +8,7 @@ import { checkLabels } from './labels.ts'
 
 /**
  * One effect of a machine. Declare the types of the parameters `input` and `outcome` of `done`. The type of `outcome`
- * is `EffectOutcome<Result>`, where `Result` is what performers return.
+ * is `EffectOutcome<Result>`, where `Result` is what workers return.
  *
  * ```ts
  * effects: {
@@ -29,19 +29,20 @@ export interface EffectDefinition<State, Context> {
   readonly timeoutMs?: number
   /** Rules for repeating an attempt that threw an error, timed out or was lost. */
   readonly retry?: {
-    /** Highest number of attempts. Default: 3. */
+    /** Maximum number of attempts. Default: 3. */
     readonly attempts?: number
     /** Time before the second attempt. It doubles for each further attempt, up to an hour. Default: 1000. */
     readonly backoffMs?: number
   }
   /**
-   * Policy if the replica that performs the effect is closed or lost. `'retry'` (the default) begins the next attempt
-   * at once, if possible on another replica. `'fail'` ends the effect, because the lost attempt may have done its work.
+   * Policy if the replica that performs the effect is closed or lost. `'retry'` (the default) starts the next attempt
+   * immediately, if possible on another replica. `'fail'` ends the effect, because the lost attempt may have done its
+   * work.
    */
   readonly whenLost?: 'retry' | 'fail'
   /**
-   * Policy if the node that performs the effect begins to drain. `'finish'` (the default) lets the attempt run to its
-   * end. `'move'` aborts it, and another replica begins it again. The aborted attempt does not count. Use `'move'` for
+   * Policy if the node that performs the effect starts to drain. `'finish'` (the default) lets the attempt run to its
+   * end. `'move'` aborts it, and another replica starts it again. The aborted attempt does not count. Use `'move'` for
    * effects that only wait, or that never end.
    */
   readonly whenDraining?: 'finish' | 'move'
@@ -113,7 +114,7 @@ export function effectFunctions(definitions: object): {
   const placements = new Map<string, unknown>()
   for (const [name, definition] of Object.entries<AnyDefinition>({ ...definitions })) {
     if (isReserved(name))
-      badOption(`the effect '${name}' needs another name: names that begin with $ belong to Quorate`)
+      badOption(`the effect '${name}' needs another name: names that start with $ belong to Quorate`)
     const { done } = definition ?? {}
     if (typeof done !== 'function' || done.constructor.name !== 'Function')
       badOption(

@@ -352,7 +352,7 @@ test('an attempt does not count if its performer gives the effect back', () => {
   }
 })
 
-test('a performer that leaves keeps its effects until its lease ends, and gets no new ones', () => {
+test('a performer that leaves keeps its effects until its lease expires, and gets no new ones', () => {
   const group = new Group()
   group.offer(2, 2)
   group.offer(3, 2)

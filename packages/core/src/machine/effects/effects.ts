@@ -15,10 +15,10 @@ import { Nodes, noNodes, type SavedNodes } from '../nodes.ts'
 import type { GroupMember } from '../sessions.ts'
 import { type SortedEffects, sortedEffects, WaitingEffects } from './waiting.ts'
 
-/** Highest `concurrency` of an offer. Each assignment takes processor time on every replica. */
+/** Maximum `concurrency` of an offer. Each assignment takes CPU time on every replica. */
 export const concurrencyMax = 1000
 
-/** The outcome of an effect. `Result` is what its performer returned. */
+/** The outcome of an effect. `Result` is what its worker returned. */
 export type EffectOutcome<Result = unknown> =
   | { readonly status: 'done'; readonly result: Result }
   /** The last attempt threw an error with this message. An attempt that throws a `Rejection` is the last. */
@@ -32,7 +32,7 @@ export type EffectOutcome<Result = unknown> =
 
 /** Where an effect can and should be performed. */
 export interface Placement {
-  /** Sorted labels. The performer needs all of them. */
+  /** Sorted labels. The worker needs all of them. */
   readonly labels: readonly string[]
   /** Nodes that get the effect only if no other has room, in this order. Each attempt moves its node to the end. */
   readonly avoid: readonly number[]
@@ -53,9 +53,9 @@ export interface Effect extends Placement {
   readonly worker: Incarnation | null
   /** Fencing token of the last attempt; 0 before the first. */
   readonly token: number
-  /** If the performer is lost, another attempt follows only if `attempt` is below this number. */
+  /** If the worker is lost, another attempt follows only if `attempt` is below this number. */
   readonly attemptsIfLost: number
-  /** Whether a reducer has stopped the effect. Its performer may not know that yet. */
+  /** Whether a reducer has stopped the effect. Its worker may not know that yet. */
   readonly isStopped: boolean
   /** Why the last unsuccessful attempt has ended, in at most 1,000 characters; `null` if there was none. */
   readonly lastError: string | null
@@ -63,16 +63,16 @@ export interface Effect extends Placement {
 
 /**
  * An offer to perform one kind of effect. It contains `attemptsIfLost`, so that all replicas use the same number even
- * if their programs define different ones.
+ * if their builds define different ones.
  */
 export interface OfferedEffect extends Pick<Effect, 'attemptsIfLost'> {
-  /** Highest number of these effects that the process performs at the same time. */
+  /** Maximum number of these effects that the process performs at the same time. */
   readonly concurrency: number
 }
 
 /** The input of `$offer`. An offer replaces the last one of the same process, and renews the process's lease. */
 export interface Offer {
-  /** Lifetime of the lease. It does not shorten a lease that lasts longer. */
+  /** TTL of the lease. It does not shorten a lease that lasts longer. */
   readonly leaseMs: number
   readonly effects: Readonly<Record<string, OfferedEffect>>
   readonly labels: ReadonlySet<string>
@@ -80,7 +80,9 @@ export interface Offer {
 
 /** The input of `$settle`: how an attempt has ended. */
 export interface Settlement extends Pick<Effect, 'key' | 'token'> {
-  /** `null` if the process gives the effect back. The attempt then does not count, and another one follows at once. */
+  /**
+   * `null` if the process gives the effect back. The attempt then does not count, and another one follows immediately.
+   */
   readonly outcome: EffectOutcome | null
   /**
    * Time until the next attempt; `null` if none follows. After the outcome `lost`, `attemptsIfLost` decides instead.
@@ -117,7 +119,7 @@ export interface SavedEffects {
 
 const noEffects: SavedEffects = { started: 0, effects: [], workers: [], nodes: noNodes }
 
-/** Names that begin with `$` belong to Quorate. Effects with such names never end: they wait for the next performer. */
+/** Names that start with `$` belong to Quorate. Effects with such names never end: they wait for the next worker. */
 export const isReserved = (name: string): boolean => name.startsWith('$')
 
 /** The only effect with a reserved name: leadership (replica/effects/leadership.ts). */
@@ -133,12 +135,12 @@ function withError(effect: Effect, outcome: EffectOutcome): Effect {
   if (outcome.status === 'failed' && typeof outcome.error === 'string')
     return { ...effect, lastError: outcome.error.slice(0, errorLengthMax) }
   const isLost = outcome.status === 'lost'
-  return { ...effect, lastError: isLost ? 'Its node was lost or restarted' : 'It did not end in time' }
+  return { ...effect, lastError: isLost ? 'Its node was lost or restarted' : 'It did not finish in time' }
 }
 
 export class Effects {
   readonly journal: Journal = new Journal()
-  /** The default lifetime of leases, and the nodes that get no effects. */
+  /** The default TTL of leases, and the nodes that get no effects. */
   readonly nodes: Nodes
   readonly #byKey = new HashedMap<Effect>()
   readonly #workers = new Map<Incarnation, RegisteredWorker>()
@@ -159,7 +161,7 @@ export class Effects {
     return this.#byKey.size
   }
 
-  /** Next cluster time at which a lease ends or an effect can be assigned; infinite if there is none. */
+  /** Next cluster time at which a lease expires or an effect can be assigned; infinite if there is none. */
   get nextMs(): number {
     let nextMs = this.#assignable().minKey()?.waitsUntilMs ?? Number.POSITIVE_INFINITY
     for (const { keys, leaseEndMs } of this.#workers.values())
@@ -241,7 +243,7 @@ export class Effects {
     return true
   }
 
-  /** Stops an effect: at once if it waits, and otherwise when its performer reports or loses its lease. */
+  /** Stops an effect: immediately if it waits, and otherwise when its worker reports or loses its lease. */
   stop(key: string): void {
     const effect = this.#byKey.get(key)
     if (effect === undefined || effect.isStopped || isReserved(effect.name)) return
@@ -279,7 +281,7 @@ export class Effects {
     else this.#retry(withError(effect, outcome), outcome, nowMs + retryAfterMs)
   }
 
-  /** Records the members of the group. A performer that has left keeps its effects until its lease ends. */
+  /** Records the members of the group. A worker that has left keeps its effects until its lease expires. */
   setMembers(members: readonly GroupMember[]): void {
     this.nodes.setMembers(members)
     for (const worker of [...this.#workers.values()]) {
@@ -289,7 +291,7 @@ export class Effects {
     }
   }
 
-  /** Takes the effects from performers whose lease has ended, and forgets their offers. */
+  /** Takes the effects from workers whose lease has expired, and forgets their offers. */
   endLeases(nowMs: number): void {
     const late = [...this.#workers.values()].filter(
       ({ keys, leaseEndMs }) => keys.length > 0 && leaseEndMs <= nowMs,
@@ -320,7 +322,7 @@ export class Effects {
     if (this.#byKey.get(effect.key) === effect) this.#set(effect.key, undefined)
   }
 
-  /** Removes an effect without calling its `done`. Its performer aborts the attempt. */
+  /** Removes an effect without calling its `done`. Its worker aborts the attempt. */
   drop(effect: Effect): void {
     if (effect.worker !== null) this.#release(effect)
     this.#set(effect.key, undefined)
@@ -331,7 +333,7 @@ export class Effects {
     this.#ended = ended.filter((each) => each.effect !== effect)
   }
 
-  /** Assigns waiting effects in order, as long as performers have room. */
+  /** Assigns waiting effects in order, as long as workers have room. */
   assign(nowMs: number, nextToken: () => number): void {
     const assignable = this.#assignable()
     for (;;) {
@@ -361,7 +363,7 @@ export class Effects {
     this.#setWorker(incarnation, { ...worker, ...lease, keys: [...keys, effect.key], lastToken: token })
   }
 
-  /** Takes an effect from its performer, which may still be at work. */
+  /** Takes an effect from its worker, which may still be at work. */
   #lose(effect: Effect, nowMs: number): void {
     this.#release(effect)
     const outcome = { status: 'lost' } as const
@@ -381,7 +383,7 @@ export class Effects {
     else this.#set(effect.key, { ...effect, worker: null, waitsUntilMs })
   }
 
-  /** Ends an effect. Its key stays in use until `done` begins. An effect of Quorate itself waits again instead. */
+  /** Ends an effect. Its key stays in use until `done` starts. An effect of Quorate itself waits again instead. */
   #end(effect: Effect, outcome: EffectOutcome, nowMs: number): void {
     if (isReserved(effect.name)) {
       this.#retry(effect, outcome, nowMs)
@@ -394,7 +396,7 @@ export class Effects {
     this.#ended.push({ effect: ended, outcome: encode(isStopped ? { status: 'stopped' } : outcome) })
   }
 
-  /** Returns the first waiting effect for each name and set of labels, if a performer has room for it. */
+  /** Returns the first waiting effect for each name and set of labels, if a worker has room for it. */
   #assignable(): SortedEffects {
     const workers = [...this.#workers.values()]
     const firsts = this.#waiting.firsts((effect) =>
@@ -403,7 +405,7 @@ export class Effects {
     return sortedEffects(firsts.filter((effect) => this.#chooseWorker(effect) !== undefined))
   }
 
-  /** Prefers nodes that the effect does not avoid, then the least busy performers. Equal ones take turns (R14.11). */
+  /** Prefers nodes that the effect does not avoid, then the least busy workers. Equal ones take turns (R14.11). */
   #chooseWorker(effect: Effect): RegisteredWorker | undefined {
     const free = [...this.#workers.values()].filter(
       (worker) => this.#canPerform(worker, effect) && this.#hasRoom(worker, effect),
@@ -508,7 +510,7 @@ const argumentsOfDone = ({ effect, outcome }: Ended): readonly unknown[] => [
 
 const performedId = (worker: Incarnation, { name }: Effect): string => `${worker} ${name}`
 
-/** Returns a lease that begins now. The performer relies on the time that it was granted, so it keeps it (R14.7). */
+/** Returns a lease that starts now. The worker relies on the time that it was granted, so it keeps it (R14.7). */
 function renewedLease(
   before: RegisteredWorker | undefined,
   leaseMs: number,

@@ -16,7 +16,7 @@ export const sortedEffects = (effects: readonly Effect[] = []): SortedEffects =>
 
 export class WaitingEffects {
   readonly #queues = new Map<string, SortedEffects>()
-  /** The queues that may have a performer; `null` if all queues must be checked again. */
+  /** The queues that may have a worker; `null` if all queues must be checked again. */
   #open: Set<SortedEffects> | null = null
 
   add(effect: Effect): void {
@@ -36,7 +36,7 @@ export class WaitingEffects {
     this.#open?.delete(queue)
   }
 
-  /** Returns the first effect of each queue that has a performer. */
+  /** Returns the first effect of each queue that has a worker. */
   firsts(hasWorker: (effect: Effect) => boolean): readonly Effect[] {
     this.#open ??= new Set(this.#queues.values())
     const firsts: Effect[] = []

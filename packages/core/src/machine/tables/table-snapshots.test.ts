@@ -66,7 +66,7 @@ test('encode and decode refuse tables, which only snapshots can contain', () => 
   for (const chunk of [bytes, bytes.subarray(0, 1)]) {
     const { code, message } = errorOf(() => decode(chunk))
     assert.is(code, 'Malformed')
-    assert.match(message, /no value begins with 144/)
+    assert.match(message, /no value starts with 144/)
   }
   assert.is(errorOf(() => encode(treeOf('a'))).code, 'Unserializable')
 })
@@ -78,8 +78,8 @@ test('damaged tables are refused', () => {
     [head(2, 0, 0, 'a', 1, 'a', 1), /the keys of a table are out of order/],
     [head(1, 0, 0, 5, 1), /a key is not a string/],
     [head(-1, 0, 0), /a count is below 0/],
-    [head(1, 'x', 0), /a table begins without three integers/],
-    [head(0.5, 0, 0), /a table begins without three integers/],
+    [head(1, 'x', 0), /a table starts without three integers/],
+    [head(0.5, 0, 0), /a table starts without three integers/],
     [head(2, 0, 0, 'a', 1), /they end too early/],
     [head(0, 0, 0, 'a'), /left over/],
   ]
@@ -109,7 +109,7 @@ test('the encoded form of a snapshot without tables has not changed', () => {
     const other = encode(['quorate-state', format])
     const { code, message } = errorOf(() => replicated.restore(other))
     assert.is(code, expected)
-    assert.match(message, `has format ${format}, but this program reads only format 12`)
+    assert.match(message, `has format ${format}, but this build reads only format 12`)
   }
 })
 

@@ -1,4 +1,4 @@
-// The class `Table`, a sorted map for large collections in a machine's state. The owner of a table accepts or refuses
+// The class `Table`, a sorted map for large collections in a machine's state. The owner of a table accepts or rejects
 // writes:
 // - A table that is not part of a state accepts all writes.
 // - A table of the current state accepts writes only from reducers, and can undo them.
@@ -30,11 +30,11 @@ const keyLengthMax = 1024
 export interface TablePart {
   /** Whether to iterate from the last key to the first. Default: false. */
   readonly reverse?: boolean | undefined
-  /** Highest number of entries to return. Default: all. */
+  /** Maximum number of entries to return. Default: all. */
   readonly limit?: number | undefined
 }
 
-/** Options of `Table.range`. `{ from: 'a', below: 'b' }` selects all keys that begin with `a`. */
+/** Options of `Table.range`. `{ from: 'a', below: 'b' }` selects all keys that start with `a`. */
 export interface TableRange<Key = string> extends TablePart {
   /** Lowest key, included. Default: the first. */
   readonly from?: Key | undefined
@@ -236,7 +236,7 @@ export class Table<Value, Keys extends TableIndexKeys<Keys> = Record<never, neve
     return this.#tree.count(range)
   }
 
-  /** Iterates over the entries whose keys begin with `prefix`. Otherwise works like `range`. */
+  /** Iterates over the entries whose keys start with `prefix`. Otherwise works like `range`. */
   prefix(prefix: string, part: TablePart = {}): TableEntries<Value> {
     checkOptions(part, partNames)
     // A call of `range` with `{ ...part, … }` would take several times as long.
@@ -442,14 +442,14 @@ function boundsAt(by: IndexKey): Omit<IndexBounds, 'reverse'> {
 
 const aboveAllKeys = '\uffff'.repeat(keyLengthMax + 1)
 
-/** Returns the position in an index at which the entries with this index key begin. */
+/** Returns the position in an index at which the entries with this index key start. */
 function lowestItem(name: string, by: IndexKey | undefined): IndexItem | undefined {
   if (by === undefined) return undefined
   checkIndexKey(name, by)
   return { by, key: '' }
 }
 
-/** Refuses unknown options. Without this check, a misspelt option would select all entries. */
+/** Rejects unknown options. Without this check, a misspelt option would select all entries. */
 function checkOptions(range: TableRange<unknown>, names = rangeNames): void {
   if (typeof range !== 'object' || range === null)
     badOption(

@@ -12,19 +12,19 @@ export function onChange(state: State, { change }: InputOf<'change'>): void {
   state.change = change && { ...change, isInstalled: false }
 }
 
-/** Whether an order can begin from these voters (R5.39). */
+/** Whether an order can start from these voters (R5.39). */
 function appliesTo({ nodeids, next, policy }: VoterSet, { from }: VoterChange): boolean {
   return policy === 'majority' && next === undefined && sameNodes(nodeids, from)
 }
 
-/** Returns the nodes that must catch up before a change can begin (R5.39). */
+/** Returns the nodes that must catch up before a change can start (R5.39). */
 export function laggards({ from, to }: VoterChange, upToDate: readonly number[]): number[] {
   const lagging = to.filter((nodeid) => !upToDate.includes(nodeid))
   return isMajority(to, upToDate) ? lagging.filter((nodeid) => !from.includes(nodeid)) : lagging
 }
 
 /**
- * Whether this replica must start a round now. It begins a change once the epoch's ACKs show that the round can carry
+ * Whether this replica must start a round now. It starts a change once the epoch's ACKs show that the round can carry
  * out its order (R5.39). It ends a change if it has installed the joint epoch, and that epoch is committed (R5.40).
  */
 export function isChangeDue(state: State): boolean {

@@ -5,7 +5,7 @@ import type { Chain, Index, Participant, Position } from '../../model/entry.ts'
 import { allVoters, electorates, majorityOf, type VoterSet } from '../../model/group.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
-import { mayNeverHaveBegun } from './strangers.ts'
+import { mayNeverHaveStarted } from './strangers.ts'
 
 export interface Promised {
   readonly nodeid: number
@@ -54,7 +54,7 @@ export function highestEpoch(members: readonly Pick<Promised, 'promise'>[]): Epo
 /** Returns the voters and standbys that show the highest epoch. Their logs are the candidates (R6.1). */
 export function candidatesOf<T extends Pick<Promised, 'promise'>>(all: readonly T[]): T[] {
   const showing = all.filter(
-    ({ promise }) => promise.role !== 'learner' && !promise.blank && !mayNeverHaveBegun(promise),
+    ({ promise }) => promise.role !== 'learner' && !promise.blank && !mayNeverHaveStarted(promise),
   )
   const { ballot } = highestEpoch(showing) ?? {}
   return showing.filter(({ promise }) => ballot !== undefined && sameBallot(promise.epoch.ballot, ballot))

@@ -1,4 +1,4 @@
-// The coordinator's side of a round (docs/protocol.md, section 5): PREPARE, the decision about the answers, and
+// The coordinator's side of a round (docs/protocol.md, section 5): PREPARE, the decision about the responses, and
 // INSTALL.
 
 import { noBallot, sameBallot } from '../../model/ballot.ts'
@@ -16,7 +16,7 @@ import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
 import { forcedBase } from './force.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
-import { claimantsOf, countable, groupOf, isStranger, mayNeverHaveBegun } from './strangers.ts'
+import { claimantsOf, countable, groupOf, isStranger, mayNeverHaveStarted } from './strangers.ts'
 import { raiseCollectionTimeout } from './takeover.ts'
 import { nextVersions } from './upgrade.ts'
 import { agreedAt, canRun, commonNames, commonVersion, unableFor } from './versions.ts'
@@ -53,8 +53,8 @@ export function doubleCollectionTimeout(state: State): void {
 }
 
 /**
- * Starts a round because of a late PROMISE or a REFUSE. The first such round in a view begins at once. Later ones are
- * postponed (R5.7).
+ * Starts a round because of a late PROMISE or a REFUSE. The first such round in a view starts immediately. Later ones
+ * are postponed (R5.7).
  */
 function startCausedRound(state: State): void {
   doubleCollectionTimeout(state)
@@ -149,7 +149,7 @@ function haveAllResponded({ promises, refusals, force }: RoundState, { members }
 /**
  * Chooses the log and sends INSTALL, if the view is primary.
  *
- * @param leftOut the obstacle to report if the view is not primary because members were left out of `answers`
+ * @param leftOut the obstacle to report if the view is not primary because members were left out of `responses`
  */
 function install(
   deciding: Deciding,
@@ -172,7 +172,7 @@ function install(
     return
   }
   if (!verdict.isComplete) notify(state, { notice: 'intact-minority', intact: verdict.intact })
-  // A change begins only if the old voters are known to have all committed entries (R5.39).
+  // A change starts only if the old voters are known to have all committed entries (R5.39).
   const change = verdict.isComplete ? state.change : null
   const next = verdict.bootstrap ? firstVoters(voters, state.votersMax) : nextVoters(attendance, change)
   installAt(deciding, responses, base, next)
@@ -195,7 +195,7 @@ function explainMissing({ state, round: { refusals }, voters }: Deciding, obstac
 
 /** Whether this replica belongs to a group in which its node does not vote. */
 function isBystander(state: State, voters: VoterSet): boolean {
-  return state.group !== null && !mayNeverHaveBegun(state) && !allVoters(voters).includes(state.self.nodeid)
+  return state.group !== null && !mayNeverHaveStarted(state) && !allVoters(voters).includes(state.self.nodeid)
 }
 
 /** Sends the INSTALL that an operator has ordered (R5.30). */
@@ -296,7 +296,7 @@ function sendInstall(
   send(state, message)
 }
 
-/** Returns the group id of the new epoch. A forced round begins a new generation (R5.30). */
+/** Returns the group id of the new epoch. A forced round starts a new generation (R5.30). */
 function groupAfter(state: State, { ballot, force }: RoundState, group: GroupId | null): GroupId {
   const random = group?.random ?? state.random.token()
   const generation = group?.generation ?? noBallot

@@ -1,4 +1,4 @@
-// Forced rounds, which begin a new generation of the group, and members that join this generation later
+// Forced rounds, which start a new generation of the group, and members that join this generation later
 // (docs/protocol.md, "Forced rounds").
 
 import { compareBallots } from '../../model/ballot.ts'
@@ -25,7 +25,7 @@ export function forcedBase(attendance: Attendance, force: Force): Position | Obs
 }
 
 function logOf(all: readonly Promised[], nodeid: number): Position | Obstacle {
-  // Several processes of the node may have answered: a voter and learners.
+  // Several processes of the node may have responded: a voter and learners.
   const ofNode = all.filter((promised) => promised.nodeid === nodeid)
   return ofNode.length === 0 ? { reason: 'no-such-log', nodeid } : newestOf(ofNode)
 }
@@ -53,13 +53,13 @@ export function isOfLaterGeneration(state: State, install: Install): boolean {
 }
 
 /**
- * Archives the state of a member whose group may never have begun. Called when the member's voters have begun another
- * group (R5.27).
+ * Archives the state of a member whose group may never have started. Called when the member's voters have started
+ * another group (R5.27).
  */
 export function archiveState(state: State, claim: Claim): void {
   leaveEpoch(state, 'delivered-here')
   dropInstall(state)
-  // The pending PROMISE, and the answers of this replica's own round, describe the archived state.
+  // The pending PROMISE, and the responses of this replica's own round, describe the archived state.
   if (state.promise !== null) state.promise.pending = null
   if (state.round?.install === null) state.round = null
   startOver(state, claim)

@@ -1,4 +1,4 @@
-// Accepts or refuses an INSTALL (docs/protocol.md, "Installing").
+// Accepts or rejects an INSTALL (docs/protocol.md, "Installing").
 
 import { type Ballot, compareBallots, describeBallot, sameBallot } from '../../model/ballot.ts'
 import type { Participant } from '../../model/entry.ts'
@@ -13,7 +13,7 @@ import { memberKey, type State } from '../state.ts'
 import { beginTime } from '../time.ts'
 import { archiveState, isOfLaterGeneration } from './force.ts'
 import { checkVersions, refuse } from './refuse.ts'
-import { isStranger, mayNeverHaveBegun } from './strangers.ts'
+import { isStranger, mayNeverHaveStarted } from './strangers.ts'
 import { resetTakeover } from './takeover.ts'
 
 export function onInstall(state: State, _: Process, install: Install): void {
@@ -41,9 +41,11 @@ function isFirstGroup(state: State, install: Install): boolean {
   return state.group === null && isListed(state, install) && promisedHere(state, install)
 }
 
-/** True if this replica's voters have begun another group, and its own group may never have begun (R5.26, R5.27). */
+/**
+ * True if this replica's voters have started another group, and its own group may never have started (R5.26, R5.27).
+ */
 function isNewGroupOfOurVoters(state: State, install: Install): boolean {
-  if (state.group === null || !isStranger(state, install) || !mayNeverHaveBegun(state)) return false
+  if (state.group === null || !isStranger(state, install) || !mayNeverHaveStarted(state)) return false
   return sameVoters(state.voters, install.voters) || hasOurQuorum(state, install.participants)
 }
 
@@ -56,7 +58,7 @@ function hasOurQuorum({ voters }: State, participants: readonly Participant[]): 
 const hasBase = ({ log, commit }: State, { base, chain }: Install): boolean =>
   log.chainAt(base) === chain && commit <= base
 
-/** Stops this replica if a majority of its voters has begun another group (R5.27). */
+/** Stops this replica if a majority of its voters has started another group (R5.27). */
 function meetStranger(state: State, { group, participants }: Install): void {
   if (state.group === null) return
   const isPresent = (participant: Participant): boolean =>
@@ -68,11 +70,11 @@ function meetStranger(state: State, { group, participants }: Install): void {
     (each) => !state.epoch.participants.some((own) => sameProcess(own, each)),
   )
   if (!hasOurQuorum(state, others)) return
-  const text = `A majority of the voters has begun another group of the same name (group id ${group.random}). This replica belongs to group id ${state.group.random}. Its state is kept. If the other group is the right one, archive this state and restart this replica`
+  const text = `A majority of the voters has started another group of the same name (group id ${group.random}). This replica belongs to group id ${state.group.random}. Its state is kept. If the other group is the right one, archive this state and restart this replica`
   stop(state, 'other-group', text)
 }
 
-/** Whether this replica accepts the INSTALL (R5.12). If not, refuses it as R5.13 and R5.14 say. */
+/** Whether this replica accepts the INSTALL (R5.12). If not, rejects it as R5.13 and R5.14 say. */
 function mayAccept(state: State, install: Install): boolean {
   const { ballot, participants } = install
   if (!promisedHere(state, install)) {
@@ -94,7 +96,7 @@ function mayAccept(state: State, install: Install): boolean {
   return false
 }
 
-/** Refuses an INSTALL, and gives its coordinator the full time for another round (R5.5). */
+/** Rejects an INSTALL, and gives its coordinator the full time for another round (R5.5). */
 function refuseInstall(state: State, ballot: Ballot, reason: RefuseReason): void {
   resetTakeover(state)
   refuse(state, ballot, reason)

@@ -1,4 +1,4 @@
-// Decides whether the answers of a round make the view primary (docs/protocol.md, "When a view is primary").
+// Decides whether the responses of a round make the view primary (docs/protocol.md, "When a view is primary").
 
 import { sameBallot } from '../../model/ballot.ts'
 import {
@@ -17,7 +17,7 @@ import type { PromiseMessage } from '../../wire/messages.ts'
 import type { Obstacle } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
 import { absentVoters, candidatesOf, highestEpoch, isHere, isIntact, type Promised } from './choose-log.ts'
-import { mayNeverHaveBegun, namesGroup } from './strangers.ts'
+import { mayNeverHaveStarted, namesGroup } from './strangers.ts'
 
 /** Facts about the members, as the coordinator knows them when it decides. */
 export interface Attendance {
@@ -27,9 +27,9 @@ export interface Attendance {
   readonly voters: readonly Promised[]
   /** PROMISEs of all members that count, whatever their role. */
   readonly all: readonly Promised[]
-  /** Node ids of the members that have not answered. */
+  /** Node ids of the members that have not responded. */
   readonly silent: readonly number[]
-  /** True if any answer, even a stranger's, shows that a group exists (R5.23). */
+  /** True if any response, even a stranger's, shows that a group exists (R5.23). */
   readonly groupKnown: boolean
   readonly ring: RingId
   readonly nodeids: readonly number[]
@@ -37,7 +37,7 @@ export interface Attendance {
 
 /**
  * Returns the voter set that a round uses: that of the highest epoch shown, never the coordinator's own (R5.37). If no
- * epoch is shown, the round can only begin a group, or be forced.
+ * epoch is shown, the round can only start a group, or be forced.
  */
 export function votersOf(
   state: State,
@@ -48,7 +48,7 @@ export function votersOf(
   return (candidatesOf(ours)[0] ?? ours.find(namesGroup))?.promise.voters ?? state.voters
 }
 
-/** @param answers answers of the members that count */
+/** @param responses responses of the members that count */
 export function attendanceOf(
   round: RoundState,
   view: ViewState,
@@ -75,12 +75,14 @@ export function attendanceOf(
 }
 
 /**
- * Whether a PROMISE forbids these voters to begin a new group (R5.23). A group that may never have begun does not, if
- * all of its voters must answer anyway (R5.26).
+ * Whether a PROMISE forbids these voters to start a new group (R5.23). A group that may never have started does not, if
+ * all of its voters must respond anyway (R5.26).
  */
 function showsGroup(promise: PromiseMessage, { nodeids }: VoterSet): boolean {
   if (promise.group === null) return promise.commit > 0
-  return !mayNeverHaveBegun(promise) || !allVoters(promise.voters).every((nodeid) => nodeids.includes(nodeid))
+  return (
+    !mayNeverHaveStarted(promise) || !allVoters(promise.voters).every((nodeid) => nodeids.includes(nodeid))
+  )
 }
 
 type Primary =
@@ -124,14 +126,14 @@ function absentListed(all: readonly Promised[]): number[] {
 
 const no = (obstacle: Obstacle): Primary => ({ primary: 'no', obstacle })
 
-/** Decides whether a new group may begin (R5.23). */
+/** Decides whether a new group may start (R5.23). */
 function bootstrap({ set, voters, silent, groupKnown }: Attendance, missing: readonly number[]): Primary {
   if (missing.length > 0) return no({ reason: 'bootstrap', missing })
   if (silent.length > 0) return no({ reason: 'bootstrap', missing: silent })
   if (groupKnown) return no({ reason: 'bootstrap', missing: [] })
   // The standby of an ignored group names that group's voters, and not its configuration (R5.26).
   const dissenting = voters.filter(
-    ({ promise }) => !mayNeverHaveBegun(promise) && !sameVoters(promise.voters, set),
+    ({ promise }) => !mayNeverHaveStarted(promise) && !sameVoters(promise.voters, set),
   )
   if (dissenting.length > 0)
     return no({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid) })

@@ -1,4 +1,4 @@
-// A member's answer to PREPARE (docs/protocol.md, "Promising").
+// A member's response to PREPARE (docs/protocol.md, "Promising").
 
 import { type Ballot, compareBallots, sameBallot } from '../../model/ballot.ts'
 import type { Chain } from '../../model/entry.ts'
@@ -13,7 +13,7 @@ import { isStranger } from './strangers.ts'
 import { raiseCollectionTimeout, resetTakeover } from './takeover.ts'
 import { dropInstall, leaveEpoch } from './view.ts'
 
-/** Promises the ballot of a PREPARE, refuses it, or ignores it (R5.8, R5.9). */
+/** Promises the ballot of a PREPARE, rejects it, or ignores it (R5.8, R5.9). */
 export function onPrepare(state: State, from: Process, prepare: Prepare): void {
   const { ballot, ring, collectionTimeoutMs } = prepare
   if (isStranger(state, prepare)) {
@@ -36,7 +36,7 @@ function promise(state: State, from: Process, ballot: Ballot): void {
   leaveEpoch(state, othersMayMissPrepare(state, from) ? 'sent' : 'delivered-here')
   noteCoordinator(state, from)
   dropInstall(state)
-  // A round has begun, so this replica need not ask for one (R9.6). If its disk is too slow to store the PROMISE in
+  // A round has started, so this replica need not ask for one (R9.6). If its disk is too slow to store the PROMISE in
   // time, the coordinator starts another round (R5.7).
   state.lagging = false
   if (state.round !== null && compareBallots(state.round.ballot, ballot) < 0) {

@@ -1,4 +1,4 @@
-// Compares the groups and voter sets of members, and decides whose answers count in a round (docs/protocol.md,
+// Compares the groups and voter sets of members, and decides whose responses count in a round (docs/protocol.md,
 // "Strangers" and "Forced rounds").
 
 import { compareBallots, noBallot } from '../../model/ballot.ts'
@@ -47,8 +47,8 @@ export function isLater(claim: Claim, than: Claim): boolean {
 
 type StoredLog = Pick<PromiseMessage, 'role' | 'storeId' | 'blank' | 'certain' | 'epoch'>
 
-/** True if a member's group may never have begun: perhaps no voter has stored the first epoch (R5.26). */
-export function mayNeverHaveBegun({ role, storeId, blank, certain, epoch }: StoredLog): boolean {
+/** True if a member's group may never have started: perhaps no voter has stored the first epoch (R5.26). */
+export function mayNeverHaveStarted({ role, storeId, blank, certain, epoch }: StoredLog): boolean {
   const counted = epoch.participants.some((each) => each.role === 'voter' && each.storeId === storeId)
   return role !== 'voter' && !blank && certain === 0 && !counted
 }
@@ -60,10 +60,10 @@ export function claimantsOf({ promises }: RoundState, nodeid: number): number {
   ).length
 }
 
-/** Returns the answers that count. The members' versions are checked later, once the log is chosen (R5.33). */
+/** Returns the responses that count. The members' versions are checked later, once the log is chosen (R5.33). */
 export function countable(state: State, round: RoundState, { members }: ViewState): PrepareResponse[] {
   const responses = members.flatMap((member) => round.promises.get(memberKey(member)) ?? [])
-  const ours = ofBegun(responses.filter(({ promise }) => !isStranger(state, promise)))
+  const ours = ofStarted(responses.filter(({ promise }) => !isStranger(state, promise)))
   const isDoubled = ({ from, promise }: PrepareResponse): boolean =>
     promise.role !== 'learner' && claimantsOf(round, from.nodeid) > 1
   const nodeids = [...new Set(ours.filter(isDoubled).map(({ from }) => from.nodeid))]
@@ -72,8 +72,8 @@ export function countable(state: State, round: RoundState, { members }: ViewStat
   return inLatestGeneration(state, round, counted)
 }
 
-/** Leaves out the members of a group that may never have begun, if another group has begun (R5.26). */
-function ofBegun(responses: readonly PrepareResponse[]): readonly PrepareResponse[] {
+/** Leaves out the members of a group that may never have started, if another group has started (R5.26). */
+function ofStarted(responses: readonly PrepareResponse[]): readonly PrepareResponse[] {
   const begun = responses.flatMap((response) =>
     namesGroup(response) ? [response.promise.group?.random] : [],
   )
@@ -138,6 +138,6 @@ export function groupOf(
   return 'two'
 }
 
-/** Whether a PROMISE names a group. A group that may never have begun does not count (R5.26). */
+/** Whether a PROMISE names a group. A group that may never have started does not count (R5.26). */
 export const namesGroup = ({ promise }: PrepareResponse): boolean =>
-  promise.group !== null && !mayNeverHaveBegun(promise)
+  promise.group !== null && !mayNeverHaveStarted(promise)

@@ -13,9 +13,9 @@ import { votingIn } from './primary.ts'
 import { agreedAt, commonNames, commonVersion, unableFor } from './versions.ts'
 
 /**
- * Returns the versions of the next epoch of a group that has begun, and the upgrade that this epoch prepares.
+ * Returns the versions of the next epoch of a group that has started, and the upgrade that this epoch prepares.
  *
- * @param answers those of the participants, which can all run the versions agreed at `base`
+ * @param responses those of the participants, which can all run the versions agreed at `base`
  * @param voters the voter set of the new epoch
  */
 export function nextVersions(

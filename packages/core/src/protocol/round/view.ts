@@ -8,7 +8,7 @@ import { endEpoch } from '../transitions.ts'
 import { refuse } from './refuse.ts'
 import { rankOf, resetTakeover } from './takeover.ts'
 
-/** Begins a view, which ends the epoch and every round of the previous view (R5.1). */
+/** Starts a view, which ends the epoch and every round of the previous view (R5.1). */
 export function onView(state: State, { members, left, ring, nodeids }: InputOf<'view'>): void {
   leaveEpoch(state, 'delivered-here')
   endView(state)

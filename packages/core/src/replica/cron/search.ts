@@ -20,7 +20,7 @@ interface CronSearchOptions {
 
 /** How long a member waits for each member that searches before it. Also the pause after a failed search. */
 const turnMs = 3000
-/** Highest number of timers in one command. The search for one timer blocks the replica for up to 3 ms. */
+/** Maximum number of timers in one command. The search for one timer blocks the replica for up to 3 ms. */
 const timersMax = 50
 
 export class CronSearch {

@@ -53,7 +53,7 @@ test('a handler that continues after a pause of the process sees at once that it
     () => leftMs,
   )
   assert.equal(await attempt.outcome, { status: 'lost' })
-  assert.throws(() => seen.signal.throwIfAborted(), /The lease has ended/)
+  assert.throws(() => seen.signal.throwIfAborted(), /The lease has expired/)
   assert.is(seen.lease.expiresAtNs(), 0n)
 })
 

@@ -12,19 +12,19 @@ import { leaseEnded } from '../call-errors.ts'
 /** The right to perform an effect. It is renewed while the replica can reach its group. */
 export interface EffectLease extends HeldLease {
   /**
-   * Fires when this process must end its work: the lease ended, the attempt took too long, the effect was stopped, or
-   * the replica is being closed. If the lease ended while the process was paused, `aborted` is true even before the
-   * event.
+   * Fires when this process must stop its work: the lease expired, the attempt took too long, the effect was stopped,
+   * or the replica is being closed. If the lease expired while the process was paused, `aborted` is true even before
+   * the event.
    */
   readonly signal: AbortSignal
   /**
-   * Returns the time by which all work for the effect must end, on the clock of `process.hrtime.bigint()`. 0 if that
+   * Returns the time by which all work for the effect must stop, on the clock of `process.hrtime.bigint()`. 0 if that
    * time has passed. Each renewal postpones this time. After `signal` has fired, at most five seconds remain.
    */
   expiresAtNs(): bigint
   /**
-   * Delays the end of the attempt until the promise is settled, so that no other process begins the effect earlier. If
-   * the handler ends first, `signal` fires to stop the remaining work. The attempt then ends after at most five
+   * Delays the end of the attempt until the promise is settled, so that no other process starts the effect earlier. If
+   * the handler returns first, `signal` fires to stop the remaining work. The attempt then ends after at most five
    * seconds, even if the promise is still pending. `spawnLeased` calls this method for its child process.
    */
   waitUntil(ended: Promise<unknown>): void
@@ -34,7 +34,7 @@ export interface EffectLease extends HeldLease {
 export interface EffectAttempt extends Pick<EffectLease, 'signal'> {
   /**
    * Fencing token: a safe integer that is higher for each later attempt. A service that remembers the highest one can
-   * refuse requests of earlier attempts.
+   * reject requests of earlier attempts.
    */
   readonly token: number
   /** Number of this attempt, from 1 on. */
@@ -50,7 +50,7 @@ interface AttemptOptions {
   readonly rules: EffectRules
   readonly handler: EffectHandler
   readonly clock: Clock
-  /** Returns for how long this process holds the lease; 0 or less if it has ended. */
+  /** Returns for how long this process holds the lease; 0 or less if it has expired. */
   leaseLeftMs(): number
 }
 
@@ -103,7 +103,7 @@ export class Attempt {
     this.#lease.end(reason)
   }
 
-  /** Gives an aborted handler some time to end. Only the first call counts. */
+  /** Gives an aborted handler some time to return. Only the first call counts. */
   #awaitHandler(outcome: EffectOutcome): void {
     if (this.#abortedAs !== null || this.#hasEnded) return
     this.#abortedAs = outcome
@@ -113,7 +113,7 @@ export class Attempt {
 
   async #run(): Promise<void> {
     const outcome: EffectOutcome = this.#lease.signal.aborted ? { status: 'lost' } : await this.#callHandler()
-    if (this.#awaited.size > 0) this.abort(outcome, new QuorateError('Aborted', 'The handler has ended'))
+    if (this.#awaited.size > 0) this.abort(outcome, new QuorateError('Aborted', 'The handler has returned'))
     while (this.#awaited.size > 0) await Promise.allSettled(this.#awaited)
     this.#end(outcome)
   }

@@ -23,7 +23,7 @@ interface LeadershipOptions {
   failed(warning: LeadingFailed): void
 }
 
-/** The next leader can be chosen when the lease of a lost leader ends, or one second after a function has failed. */
+/** The next leader can be chosen when the lease of a lost leader expires, or one second after a function has failed. */
 const rules: EffectRules = {
   timeoutMs: null,
   attempts: Number.MAX_SAFE_INTEGER,
@@ -97,7 +97,7 @@ export class Leadership {
   #begin(duty: Duty): void {
     if (this.#attempt === null) return
     const { attempt, fail } = this.#attempt
-    // The lease of one function ends five seconds after its signal has fired, even if the replica still leads.
+    // The lease of one function expires five seconds after its signal has fired, even if the replica still leads.
     const own = new Lease({ within: [attempt.lease], stopMsMax: graceMs, clock: this.#options.clock })
     const { signal } = own
     const { token } = attempt

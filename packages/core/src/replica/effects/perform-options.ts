@@ -16,7 +16,7 @@ export type EffectHandlers<M> = {
 
 /** Options of `replica.perform`. */
 export interface PerformOptions {
-  /** Highest number of effects with the same name that this replica performs in parallel, 1 to 1000. Default: 1. */
+  /** Maximum number of effects with the same name that this replica performs in parallel, 1 to 1000. Default: 1. */
   readonly concurrency?: number
 }
 

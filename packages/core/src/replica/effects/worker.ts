@@ -1,7 +1,7 @@
 // Performs effects (docs/protocol.md, section 14). The replicated state assigns effects to processes
-// (machine/effects/effects.ts). After each change, the performer begins or aborts attempts accordingly.
+// (machine/effects/effects.ts). After each change, the worker starts or aborts attempts accordingly.
 //
-// If the performer cannot renew its lease, it must stop before the group assigns its effects to another process:
+// If the worker cannot renew its lease, it must stop before the group assigns its effects to another process:
 //
 //   lease renewed      abort signal fires      child processes are dead      the group assigns the effects again
 //   |--- work ---------|--- endingMs ----------|--- margin for clocks -------|
@@ -65,7 +65,7 @@ export class EffectWorker {
   readonly #work = new Map<string, Registration>()
   #labels: ReadonlySet<string> = new Set()
   readonly #assignments = new Map<number, Assignment>()
-  /** The offer that was submitted last, until it is answered. */
+  /** The offer that was submitted last, until it completes. */
   #offered: Offer | null = null
   #offerSettled: Promise<void> = Promise.resolve()
   /** Functions that let `#remove` stop waiting for the group. They are called if this replica is cut off or ends. */
@@ -108,14 +108,14 @@ export class EffectWorker {
     if (isNew && this.isActive) this.#reconcile()
   }
 
-  /** To be called when this process begins or ceases to drain. */
+  /** To be called when this process starts or ceases to drain. */
   drainChanged(): void {
     if (this.isActive) this.#reconcile()
   }
 
   /**
-   * Resolves when the attempts that run now have ended, and the group has their outcomes. If the group does not answer,
-   * waits at most until the lease ends. The end of a leadership is not worth that wait.
+   * Resolves when the attempts that run now have ended, and the group has their outcomes. If the group does not
+   * respond, waits at most until the lease expires. The end of a leadership is not worth that wait.
    */
   async finished(): Promise<void> {
     const assignments = [...this.#assignments.values()]
@@ -143,7 +143,7 @@ export class EffectWorker {
     return this.#remove([...this.#work.keys(), ...assigned])
   }
 
-  /** Aborts all attempts. The group assigns their effects again when the lease has ended. */
+  /** Aborts all attempts. The group assigns their effects again when the lease has expired. */
   end(reason: QuorateError): void {
     this.#ended = true
     this.#cancelTimer()
@@ -152,7 +152,7 @@ export class EffectWorker {
   }
 
   /**
-   * Stops performing these effects. Waits until the group has taken them back and their handlers have ended, but at
+   * Stops performing these effects. Waits until the group has taken them back and their handlers have returned, but at
    * most six seconds.
    */
   async #remove(names: readonly string[]): Promise<void> {
@@ -164,7 +164,7 @@ export class EffectWorker {
       cancel = this.#options.clock.setTimer(graceMs + pauseMs, resolve)
     })
     if (this.#options.isPrimary()) {
-      // Once the group has answered the new offer, it assigns no more of these effects to this process.
+      // Once the group has responded to the new offer, it assigns no more of these effects to this process.
       const givenBack = this.#offerSettled.then(() => Promise.all(assigned().map(({ over }) => over)))
       await Promise.race([limit, this.#orCutOff(givenBack)])
     }
@@ -183,7 +183,7 @@ export class EffectWorker {
     })
   }
 
-  /** Begins and aborts attempts, so that this process performs the effects that the state assigns to it. */
+  /** Starts and aborts attempts, so that this process performs the effects that the state assigns to it. */
   #reconcile(): void {
     if (this.#ended) return
     const effects = this.#options.effects()
@@ -192,7 +192,7 @@ export class EffectWorker {
     const assigned = (worker?.keys ?? []).map((key) => effects.get(key) as Effect)
     if (this.#workLeftMs() <= 0) this.#abortAll(leaseEnded())
     else for (const effect of assigned) if (!this.#assignments.has(effect.token)) this.#begin(effect)
-    // An effect may be stopped before its attempt begins. This call then aborts the attempt before the handler runs.
+    // An effect may be stopped before its attempt starts. This call then aborts the attempt before the handler runs.
     this.#abortObsolete(assigned)
     this.#offer(worker)
     this.#setTimer(worker)
@@ -260,7 +260,7 @@ export class EffectWorker {
   }
 
   /**
-   * Returns true if this process gives the effect back without an outcome. Either no attempt began (`rules` is
+   * Returns true if this process gives the effect back without an outcome. Either no attempt started (`rules` is
    * undefined), or the attempt was lost and may be repeated, but this process no longer performs such effects. Or a
    * drain has moved the effect.
    */
@@ -305,7 +305,7 @@ export class EffectWorker {
     this.#cancelTimer = () => {}
     const waitMs = this.#offered === null ? this.#untilRenewalMs(worker) : Number.POSITIVE_INFINITY
     if (waitMs === Number.POSITIVE_INFINITY) return
-    // The time may have passed since `#reconcile` compared it. The timer then fires at once.
+    // The time may have passed since `#reconcile` compared it. The timer then fires immediately.
     this.#cancelTimer = this.#options.clock.setTimer(Math.max(0, waitMs), () => this.#reconcile())
   }
 

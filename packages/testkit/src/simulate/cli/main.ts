@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The program `quorate-simulate`: run.ts in a process of its own.
+// The CLI `quorate-simulate`: run.ts in its own process.
 
 import { run } from './run.ts'
 

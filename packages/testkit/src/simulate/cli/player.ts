@@ -12,7 +12,7 @@ export interface SeedJob {
 }
 
 export interface SeedResult {
-  /** Counts of the run; missing if it failed, or did not begin. */
+  /** Counts of the run; missing if it failed, or did not start. */
   readonly played?: Pick<SimulationResult, 'steps' | 'events'>
   /** Describes the run that failed, or another error while the file was loaded or played. */
   readonly failure?: string

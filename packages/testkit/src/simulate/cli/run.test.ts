@@ -26,7 +26,7 @@ test('quorate-simulate plays seeds until one fails, and prints the option that p
 test('--seed plays one seed', () => {
   const { status, stdout } = call(file('late-failure.test-support.ts'), '--seed', '3')
   is(status, 0)
-  match(stdout, /^Commands +\d+ answered, 0 of them rejected, .*\n(\w+ .*\n){3}1 of 1 seeds, .* all well\n$/)
+  match(stdout, /^Commands +\d+ completed, 0 of them rejected, .*\n(\w+ .*\n){3}1 of 1 seeds, .* all well\n$/)
 })
 
 test('--verbose prints how often each kind of event occurred', () => {

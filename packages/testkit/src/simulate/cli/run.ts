@@ -1,4 +1,4 @@
-// The program `quorate-simulate`.
+// The CLI `quorate-simulate`.
 
 import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
@@ -10,7 +10,7 @@ import { runJobs } from '../workers.ts'
 import type { WorldEventKind } from '../world/statistics.ts'
 import type { SeedJob, SeedResult } from './player.ts'
 
-/** Path of the workers' program. Its extension is that of this file: `.ts`, or `.js` after a build. */
+/** Path of the workers' script. Its extension is that of this file: `.ts`, or `.js` after a build. */
 const player = fileURLToPath(new URL(`./player${extname(import.meta.url)}`, import.meta.url))
 const progressMs = 5000
 
@@ -95,11 +95,11 @@ const subjects: Readonly<
   Record<string, Readonly<Partial<Record<ReplicaEventKind | WorldEventKind, string>>>>
 > = {
   Commands: {
-    'write confirmed': 'answered',
+    'write confirmed': 'completed',
     'command rejected': 'of them rejected',
     'outcome unknown': 'without a known outcome',
   },
-  Reads: { 'read confirmed': 'answered' },
+  Reads: { 'read confirmed': 'completed' },
   Timers: { 'timer fired inside the machine': 'log entries at which timers fired' },
   Faults: {
     'process crashed': 'processes crashed',

@@ -80,9 +80,9 @@ export class Census {
     else if (input.type === 'compact') this.count('own snapshot stored')
     else if (input.type === 'applied') {
       if (input.firstPassedOver > 0) this.count('command passed over')
-      // The first report after a snapshot names the commands whose answers came with the snapshot.
+      // The first report after a snapshot names the commands whose responses came with the snapshot.
       if (transfer.isRestoring && input.completed.length > 0)
-        this.count('answered by the session table of a snapshot')
+        this.count('completed by the session table of a snapshot')
       transfer.isRestoring = false
     }
     for (const output of outputs) if (output.type === 'send') this.#sent(step, output.message)
@@ -127,8 +127,8 @@ export class Census {
 
   #sent({ input, state }: Step, message: Message): void {
     if (message.type === 'prepare') {
-      this.count('round begun')
-      if (input.type === 'time') this.count('round begun by a timer')
+      this.count('round started')
+      if (input.type === 'time') this.count('round started by a timer')
     } else if (message.type === 'refuse') this.#countIfListed(`REFUSE: ${message.reason}`)
     else if (message.type === 'probe' && state.reads.length === 0)
       this.count('PROBE sent only to ask for the time')
@@ -249,7 +249,7 @@ class Transfer {
   views = 0
   /** The last of these views. */
   view: State['view'] = null
-  /** View in which the current snapshot began to arrive; `null` if none is arriving. */
+  /** View in which the current snapshot started to arrive; `null` if none is arriving. */
   snapshotView: State['view'] = null
   bySnapshot = false
   overflowed = false
@@ -261,8 +261,8 @@ class Transfer {
 export const replicaEventKinds = [
   'epoch adopted',
   'epoch left',
-  'round begun',
-  'round begun by a timer',
+  'round started',
+  'round started by a timer',
   'obstacle: no-quorum',
   'obstacle: cut-off',
   'obstacle: bootstrap',
@@ -306,7 +306,7 @@ export const replicaEventKinds = [
   'wrong clock reported',
   'command passed over',
   'command withdrawn',
-  'answered by the session table of a snapshot',
+  'completed by the session table of a snapshot',
   'outcome unknown',
   'timer fired inside the machine',
   'restarted from a disk',
@@ -322,9 +322,9 @@ export const replicaEventKinds = [
   'replica tuned with commands open',
   'replica tuned with writes in flight',
   'epoch left until the disk has caught up',
-  'program replaced',
-  'program downgraded',
-  'program too old for its storage',
+  'build replaced',
+  'build downgraded',
+  'build too old for its storage',
   'trial of a migration failed',
   'version raised by an entry',
   'node left out: cannot run the agreed versions',
@@ -366,4 +366,4 @@ export const replicaEventKinds = [
 export type ReplicaEventKind =
   | (typeof replicaEventKinds)[number]
   | 'command rejected'
-  | 'refused for its version'
+  | 'rejected for its version'

@@ -1,5 +1,5 @@
 // The clients of a user's machine. The user's function `client` decides what they submit and read. Their requests and
-// answers are recorded and checked.
+// responses are recorded and checked.
 
 import { QuorateError, type Rejection } from '@quorate/core'
 import {
@@ -44,8 +44,8 @@ type Input<Command> = Command extends (...input: infer Inputs) => unknown ? Inpu
 type Result<Command> = Command extends (...input: never) => infer Returned ? Returned : never
 
 /**
- * The answer to a command or read. It never arrives if the replica crashes first, or loses its session, or if the group
- * runs a version that refuses the request.
+ * The response to a command or read. It never arrives if the replica crashes first, or loses its session, or if the
+ * group runs a version that rejects the request.
  */
 export interface SimulatedResponse<Value, State, Commands> {
   /**
@@ -66,9 +66,9 @@ export interface SimulatedClient<State, Commands> {
   readonly nodeid: number
   /** Source of random numbers. Use no other, so that a seed always gives the same run. */
   readonly random: Pick<Random, 'below' | 'oneIn' | 'pick'>
-  /** Number of commands and reads at this replica that have no answer yet. */
+  /** Number of commands and reads at this replica that have no response yet. */
   readonly waiting: number
-  /** Submits a command, as `replica.submit` does. Its answer becomes part of the history. */
+  /** Submits a command, as `replica.submit` does. Its response becomes part of the history. */
   submit<Name extends keyof Commands & string>(
     name: Name,
     ...input: Input<Commands[Name]>
@@ -160,14 +160,14 @@ interface Placed {
 
 const afterCommands = Number.MAX_SAFE_INTEGER
 const lastCommandsMax = 20
-/** In the faulty phase, an upgrade begins after this many commands. So `migrate` gets more than the initial state. */
+/** In the faulty phase, an upgrade starts after this many commands. So `migrate` gets more than the initial state. */
 const commandsBeforeUpgrade = 10
 /** In the calm phase, the clients of each replica act this often after the switch. */
 const turnsAfterUpgrade = 20
 
 /**
- * Lets the user's clients act, and records their requests, answers, and places in the log. Each request must see
- * everything that was confirmed before it began (I6). Finally, the model must allow the history in the log's order.
+ * Lets the user's clients act, and records their requests, responses, and places in the log. Each request must see
+ * everything that was confirmed before it started (I6). Finally, the model must allow the history in the log's order.
  */
 export class ClientsWorkload implements Workload {
   readonly guard = true
@@ -176,19 +176,19 @@ export class ClientsWorkload implements Workload {
   readonly #group: Group
   readonly #lastCommands: string[] | undefined
   readonly #commands: Command[] = []
-  /** Answered reads, in the order of their answers. */
+  /** Completed reads, in the order of their responses. */
   readonly #reads: Placed[] = []
-  /** For each node, the functions given to `andThen` whose answers have arrived. */
+  /** For each node, the functions given to `andThen` whose responses have arrived. */
   readonly #continuations = new Map<number, ((replica: Replica, random: Random) => void)[]>()
   /** Sum of the replicas' indexes when the invariant was called last. */
   #applied = 0
   /** The highest index that any replica has applied. */
   #last: Index = 0
-  /** Number of programs that had been replaced when the clients last acted in the calm phase. */
+  /** Number of builds that had been replaced when the clients last acted in the calm phase. */
   #replaced = 0
   #turnsAfterUpgrade = 0
 
-  /** @param lastCommands if given, receives the last commands with their answers, as text */
+  /** @param lastCommands if given, receives the last commands with their responses, as text */
   constructor(group: Group, options: AnyClientOptions, lastCommands?: string[]) {
     this.#model = options.model
     this.#versions = listClients(new MachineView(group.programs.newest), options)
@@ -223,7 +223,7 @@ export class ClientsWorkload implements Workload {
     const { setting, census, programs, replicas, world, instant } = this.#group
     if (!setting.upgrade) return false
     const running = [...replicas.values()].filter(({ nodeid }) => world.isRunning(nodeid))
-    const replaced = census.statistics.of('program replaced')
+    const replaced = census.statistics.of('build replaced')
     const isAfter = running.some(({ loop }) => loop.replicated.versions.machine === programs.newest.version)
     if (isAfter ? this.#turnsAfterUpgrade++ >= turnsAfterUpgrade : replaced === this.#replaced) return false
     this.#replaced = replaced
@@ -259,7 +259,7 @@ export class ClientsWorkload implements Workload {
     }
   }
 
-  /** An answer arrives while a replica is in the middle of a step. So the client continues at its next turn. */
+  /** A response arrives while a replica is in the middle of a step. So the client continues at its next turn. */
   #await<Value>(
     view: MachineView,
     nodeid: number,
@@ -307,7 +307,7 @@ export class ClientsWorkload implements Workload {
       .map(({ nodeid, loop: { replicated } }) => ({
         nodeid,
         index: replicated.index,
-        // Before its first entry, a replica has the initial state of its own program, which may be another version.
+        // Before its first entry, a replica has the initial state of its own build, which may be another version.
         state:
           replicated.index === 0 ? view.initial : view.select(replicated.state, replicated.versions.machine),
         nowMs: replicated.timeMs,
@@ -326,7 +326,7 @@ export class ClientsWorkload implements Workload {
       const index = this.#generation.commands.indexOf({ origin, place: number })
       return index === undefined ? [] : [{ index, number, operation }]
     })
-    // The sort is stable, so reads of one state stay in the order of their answers.
+    // The sort is stable, so reads of one state stay in the order of their responses.
     const placed = [...commands, ...this.#reads].sort((a, b) => a.index - b.index || a.number - b.number)
     const order = placed.map(({ operation }) => operation)
     const violation = violationInOrder(order, model)
@@ -360,7 +360,7 @@ export class ClientsWorkload implements Workload {
     this.#commands.push(command)
   }
 
-  /** Returns `undefined` if the group has already switched to a version that refuses the command. */
+  /** Returns `undefined` if the group has already switched to a version that rejects the command. */
   #parse(
     view: MachineView,
     { loop }: Replica,
@@ -371,7 +371,7 @@ export class ClientsWorkload implements Workload {
       return view.parse(name, input, loop.replicated.versions.machine, false).variants
     } catch (error) {
       if (!(error instanceof QuorateError && error.code === 'VersionTooNew')) throw error
-      this.#group.census.count('refused for its version')
+      this.#group.census.count('rejected for its version')
       return undefined
     }
   }
@@ -387,7 +387,7 @@ export class ClientsWorkload implements Workload {
     replica.read(() => {
       const { index, state, versions } = replica.loop.replicated
       if (view.readRejection(versions.machine) !== null) {
-        this.#group.census.count('refused for its version')
+        this.#group.census.count('rejected for its version')
         return
       }
       const returnedAt = this.#group.confirm(replica, 'read', index, invoked.invokedAt)
@@ -406,7 +406,7 @@ export class ClientsWorkload implements Workload {
   #respond(replica: Replica, command: Command, outcome: Outcome): void {
     if (!isStored(outcome)) {
       this.#group.census.count(
-        outcome.type === 'other-version' ? 'refused for its version' : 'outcome unknown',
+        outcome.type === 'other-version' ? 'rejected for its version' : 'outcome unknown',
       )
       return
     }
@@ -414,7 +414,7 @@ export class ClientsWorkload implements Workload {
     const { number } = outcome
     const index = this.#generation.commands.indexOf({ origin, place: number })
     if (index === undefined)
-      throw new Violation('I5', `command ${origin}.${number} was answered, but no replica has applied it`)
+      throw new Violation('I5', `command ${origin}.${number} has a response, but no replica has applied it`)
     const returnedAt = this.#group.confirm(replica, 'write', index, operation.invokedAt)
     if (outcome.type === 'rejected') this.#group.census.count('command rejected')
     const output =
@@ -458,7 +458,7 @@ export interface AppliedEntry {
   /** The version of the machine after the entry. */
   readonly version: number
   readonly body: EntryBody
-  /** Answers to the commands of this entry, except repeated ones that an earlier entry has already applied. */
+  /** Responses to the commands of this entry, except repeated ones that an earlier entry has already applied. */
   readonly responses: readonly StoredOutcome[]
   readonly hasFiredTimers: boolean
 }

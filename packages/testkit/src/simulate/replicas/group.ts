@@ -39,7 +39,7 @@ export class Group {
   hasForced = false
   /** True once the configuration of all strangers was corrected. */
   areStrangersRepaired = false
-  /** Logical clock that grows with the requests and answers of clients. */
+  /** Logical clock that grows with the requests and responses of clients. */
   instant = 0
   /** Set before the first step. */
   world!: World
@@ -61,8 +61,8 @@ export class Group {
   }
 
   /**
-   * Records that a request was answered, and returns the instant of the answer. Checks that the request saw everything
-   * that was confirmed before it began (I6).
+   * Records that a request has completed, and returns the instant of the response. Checks that the request saw
+   * everything that was confirmed before it started (I6).
    */
   confirm({ nodeid, state }: Replica, what: 'read' | 'write', index: Index, invokedAt: number): number {
     const confirmation = { what, index, invokedAt, returnedAt: ++this.instant }
@@ -72,7 +72,7 @@ export class Group {
   }
 }
 
-/** Decides what the clients of a run do, and checks their answers. */
+/** Decides what the clients of a run do, and checks their responses. */
 export interface Workload {
   /** True if the group runs with the determinism guard. */
   readonly guard: boolean
@@ -81,17 +81,17 @@ export interface Workload {
   /** Creates the replicated state for the replica on this node. */
   makeState(machine: Machine, nodeid: number): ReplicatedState
   act(replica: Replica, random: Random): void
-  /** Returns false while no program may be replaced. Default: true. */
+  /** Returns false while no build may be replaced. Default: true. */
   mayUpgrade?(phase: 'faults' | 'calm'): boolean
   /** Called whenever the calm phase is at rest. Returns true if clients have acted, so that the phase must continue. */
   actAtRest?(): boolean
-  /** Called in the calm phase: submits something that must be answered. */
+  /** Called in the calm phase: submits something that must get a response. */
   ask(replica: Replica): void
   /** Called when a replica has applied an entry at which the machine emitted events. */
   emitted(replica: Replica, index: Index, events: readonly unknown[]): void
   /** Checks the replicas after each step. @throws {Violation} */
   look?(): void
-  /** Checks the answers at the end of the run. @throws {Violation} */
+  /** Checks the responses at the end of the run. @throws {Violation} */
   finish?(): void
 }
 

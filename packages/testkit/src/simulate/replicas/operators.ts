@@ -1,5 +1,5 @@
 // The work of operators, including their mistakes: they change the voters, force a round, fence nodes, tune limits, and
-// upgrade the program on a few nodes at a time.
+// install a newer build on a few nodes at a time.
 
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '@quorate/core'
 import { allVoters, type Machine, sameNodes, unite } from '@quorate/core/simulation'
@@ -19,7 +19,7 @@ const withdrawnOneIn = 8
 export function changeVoters(group: Group, { isStarted, state, loop }: Replica, random: Random): void {
   const { setting, census, configured, invariants } = group
   if (!setting.changes || !isStarted || !random.oneIn(changeOneIn)) return
-  // The list in the configuration must not change before the group has begun, because a bootstrap needs equal lists.
+  // The list in the configuration must not change before the group has started, because a bootstrap needs equal lists.
   if (!invariants.generations.hasCommits) return
   if (state.change !== null && random.oneIn(withdrawnOneIn)) {
     census.count('change of the voters withdrawn')
@@ -48,7 +48,7 @@ export function strikeDuringChange({ world, faultModel, setting }: Group): void 
 }
 
 /**
- * Restarts a process that has never met its group, and lists none of the present voters. It is a stranger to the group
+ * Restarts a process that has never met its group, and lists none of the current voters. It is a stranger to the group
  * until it has read the new configuration (R5.28).
  */
 export function restartOutdated({ replicas, world, census }: Group): void {
@@ -77,7 +77,7 @@ const namesLogOneIn = 3
  */
 export function forceInHaste(group: Group, random: Random): void {
   if (group.setting.operator !== 'hasty') return
-  // Forcing at a replica without a group would begin a second group, and lose the first.
+  // Forcing at a replica without a group would start a second group, and lose the first.
   const replicas = [...group.replicas.values()].filter(
     ({ nodeid, isStarted, state }) =>
       isStarted && group.world.isResponsive(nodeid) && state.view !== null && state.group !== null,
@@ -216,11 +216,11 @@ function draw<T>(choices: Choices<T>, random: Random, oneIn: number): Partial<T>
 }
 
 const downgradedOneIn = 3
-/** Maximum number of nodes that an operator upgrades at once. */
+/** Maximum number of nodes that an operator upgrades at the same time. */
 const atOnceMax = 3
 
 /**
- * Decides which version of the program each node runs. The group is upgraded under load, a few nodes at a time.
+ * Decides which build each node runs. The group is upgraded under load, a few nodes at a time.
  * Sometimes a node is downgraded. It may then be unable to run what the group has agreed on (docs/protocol.md, R5.33
  * and R5.34).
  */
@@ -253,7 +253,7 @@ export class Programs {
     if (this.#last === 0) return
     const downgraded = random.oneIn(downgradedOneIn) ? random.pick(nodeids) : undefined
     if (downgraded !== undefined && this.#placeOf(downgraded) > 0) {
-      this.#group.census.count('program downgraded')
+      this.#group.census.count('build downgraded')
       this.#replace(downgraded, this.#placeOf(downgraded) - 1)
       return
     }
@@ -268,9 +268,9 @@ export class Programs {
       if (this.#placeOf(nodeid) !== this.#last && this.#replace(nodeid, this.#last)) return
   }
 
-  /** Installs the newest version on a node whose program is too old for its storage. */
+  /** Installs the newest version on a node whose build is too old for its storage. */
   installNewest(nodeid: number): void {
-    this.#group.census.count('program too old for its storage')
+    this.#group.census.count('build too old for its storage')
     this.#places.set(nodeid, this.#last)
   }
 
@@ -288,7 +288,7 @@ export class Programs {
     this.#group.world.cause('crash', nodeid)
     if (this.#group.world.isRunning(nodeid)) return false
     this.#places.set(nodeid, place)
-    this.#group.census.count('program replaced')
+    this.#group.census.count('build replaced')
     return true
   }
 }

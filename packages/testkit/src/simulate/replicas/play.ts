@@ -25,7 +25,7 @@ export interface SeedOptions {
 }
 
 interface PlayOptions extends SeedOptions {
-  /** The newest version. In a run with an upgrade, nodes begin with the oldest of its `previous` versions. */
+  /** The newest version. In a run with an upgrade, nodes start with the oldest of its `previous` versions. */
   readonly machine: Machine
   readonly setting: Setting
   readonly workload: (group: Group) => Workload
@@ -75,7 +75,7 @@ export function play(options: PlayOptions): Played {
       forceInHaste(group, random)
       tune(group, replicas.get(nodeid), random)
       // Half of the time, only voters are upgraded. The group can then raise its version while a learner is away. When
-      // the learner returns, its program is too old.
+      // the learner returns, its build is too old.
       if (group.workload.mayUpgrade?.('faults') ?? true)
         group.programs.replaceSome(random.oneIn(2) ? setting.voters.nodeids : [...replicas.keys()], random)
     },

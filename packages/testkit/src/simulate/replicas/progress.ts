@@ -1,5 +1,5 @@
 // I7: once faults have stopped, the group recovers within a bounded number of steps and rounds. All replicas are then
-// in one epoch, with one log and one time of day, all requests of clients are answered, and all orders to change the
+// in one epoch, with one log and one time of day, all requests of clients have a response, and all orders to change the
 // voters are carried out or outdated.
 
 import type { State } from '@quorate/core/simulation'
@@ -44,7 +44,7 @@ export class Progress {
     return isOver
   }
 
-  /** Returns whether the replicas agree. Each of them must also have answered a last request. */
+  /** Returns whether the replicas agree. Each of them must also have responded to a last request. */
   #hasRecovered(): boolean {
     if (!this.#isConverged()) return false
     if (this.#hasAsked) return this.#hasTimeOfDay()
@@ -53,7 +53,7 @@ export class Progress {
   }
 
   #countRounds(): void {
-    const rounds = this.#group.census.statistics.of('round begun')
+    const rounds = this.#group.census.statistics.of('round started')
     if (this.#roundsBefore < 0) this.#roundsBefore = rounds
     if (rounds - this.#roundsBefore <= calmRoundsMax) return
     throw new Violation(
@@ -66,7 +66,7 @@ export class Progress {
   #upgrade(): void {
     const { programs, census, workload } = this.#group
     if (programs.areNewest(this.#group.replicas.keys()) || workload.mayUpgrade?.('calm') === false) return
-    this.#roundsBefore = census.statistics.of('round begun')
+    this.#roundsBefore = census.statistics.of('round started')
     programs.finishOne(this.#group.replicas.keys())
   }
 

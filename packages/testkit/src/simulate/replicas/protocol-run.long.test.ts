@@ -24,7 +24,7 @@ const rare: readonly ReplicaEventKind[] = [
   'log ambiguous although all voters are present: waits for the operator',
   'all voters blank, but another replica knows the group: waits for the operator',
   'operator removes an obstacle',
-  'program too old for its storage',
+  'build too old for its storage',
   'committed entries given up by force',
   'installed with fewer than a majority of intact logs',
   'installed without fenced voters',

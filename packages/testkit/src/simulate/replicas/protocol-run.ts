@@ -40,7 +40,7 @@ export function shrinkProtocol(options: ProtocolRunOptions, runsMax?: number): S
   return shrink(plan, isAlike, runsMax)
 }
 
-/** Maximum number of commands and reads that a replica's clients begin at once. */
+/** Maximum number of commands and reads that a replica's clients start concurrently. */
 const atOnceMax = 3
 const readOneIn = 3
 const withdrawOneIn = 24

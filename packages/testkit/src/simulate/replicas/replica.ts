@@ -30,9 +30,9 @@ export class Replica implements Subject, LoopListener {
   isStarted = false
   #isBeginning = false
   #version = 0
-  /** Commands without an answer, by request. */
+  /** Commands without a response, by request. */
   readonly #commands = new Map<number, Command>()
-  /** Linearizable reads without an answer. */
+  /** Linearizable reads without a response. */
   readonly #reads = new Map<number, () => void>()
   #lastRequest = 0
 
@@ -46,7 +46,7 @@ export class Replica implements Subject, LoopListener {
     watch(this.loop, this.nodeid, (step) => this.#look(step))
   }
 
-  /** Starts a replica. If the node's program is too old for its storage, the newest program is installed first. */
+  /** Starts a replica. If the node's build is too old for its storage, the newest build is installed first. */
   static start(place: Place, group: Group): Replica {
     try {
       return new Replica(place, group)
@@ -91,7 +91,7 @@ export class Replica implements Subject, LoopListener {
     if (this.isStarted) this.loop.flush()
   }
 
-  /** Number of commands and reads of the clients that have no answer yet. */
+  /** Number of commands and reads of the clients that have no response yet. */
   get waiting(): number {
     return this.#commands.size + this.#reads.size
   }
@@ -172,7 +172,7 @@ export class Replica implements Subject, LoopListener {
     if (notice.notice === 'archived') this.#archived()
   }
 
-  /** A replica may stop only if its disk fails, or if its program is too old when it starts. */
+  /** A replica may stop only if its disk fails, or if its build is too old when it starts. */
   stopped(reason: string, cause: Error): void {
     if (cause instanceof Violation) throw cause
     if (this.#isBeginning && isTooOld(cause)) {
@@ -185,7 +185,7 @@ export class Replica implements Subject, LoopListener {
     this.#place.exit()
   }
 
-  /** Answers can be repeated. Only the first one counts. */
+  /** Responses can be repeated. Only the first one counts. */
   #respond(number: number, outcome: Outcome): void {
     for (const [request, command] of this.#commands) {
       if (command.number !== number) continue
@@ -244,7 +244,7 @@ export class Replica implements Subject, LoopListener {
   }
 }
 
-/** Returns whether `cause` says that the program is too old for the state in its storage. */
+/** Returns whether `cause` says that the build is too old for the state in its storage. */
 function isTooOld(cause: unknown): boolean {
   // Compares the code, because a copy of core with a seeded fault can have its own class `QuorateError`.
   return (cause as Partial<QuorateError>).code === 'VersionTooNew'

@@ -27,7 +27,7 @@ export interface Setting extends ReplicaBounds {
   readonly operator: 'never' | 'asked' | 'hasty'
   /** Number of nodes that do not belong to the group. They have the highest ids. */
   readonly strangers: number
-  /** True if nodes begin with the first version of the machine, and are upgraded during the run. */
+  /** True if nodes start with the first version of the machine, and are upgraded during the run. */
   readonly upgrade: boolean
   /** Number of requests that the clients of one replica can have open. */
   readonly waitingMax: number
@@ -57,7 +57,7 @@ const strangerCounts = [0, 0, 0, 0, 1, 2]
 const standbyCounts = [0, 0, 0, 1]
 const changesOneIn = 2
 const listsStandbysOneIn = 4
-/** A run with changes begins with few voters, so that it has room to grow. */
+/** A run with changes starts with few voters, so that it has room to grow. */
 const changingNodeCounts = [1, 2, 3, 3, 3, 5]
 const changingStandbyCounts = [1, 2, 2, 3]
 

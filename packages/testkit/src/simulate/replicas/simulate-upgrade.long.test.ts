@@ -80,7 +80,7 @@ function assertFails(run: () => unknown, violation: RegExp): void {
 test('a correct upgrade passes, although requests are in flight at the switch', () => {
   const { events } = play(sound, { seeds: 20 })
   assert.ok((events['version raised by an entry'] ?? 0) >= 10)
-  assert.ok((events['refused for its version'] ?? 0) > 0)
+  assert.ok((events['rejected for its version'] ?? 0) > 0)
 })
 
 test('without migrate, one client serves both versions', () => {
@@ -99,7 +99,7 @@ test('without migrate, one client serves both versions', () => {
     },
   })
   assert.ok((events['version raised by an entry'] ?? 0) >= 2)
-  assert.ok((events['refused for its version'] ?? 0) > 0)
+  assert.ok((events['rejected for its version'] ?? 0) > 0)
 })
 
 const throwing = defineV2(() => {
@@ -114,8 +114,8 @@ test('a migrate that throws fails the first seed', () => {
 })
 
 test('runs without an upgrade begin with the newest version', () => {
-  assert.is(play(throwing, { steps: 200, upgrade: false }).events['program replaced'], 0)
-  assert.is(play(throwing, { steps: 200, seed: 2 }).events['program replaced'], 0)
+  assert.is(play(throwing, { steps: 200, upgrade: false }).events['build replaced'], 0)
+  assert.is(play(throwing, { steps: 200, seed: 2 }).events['build replaced'], 0)
 })
 
 test('a migrate that loses data violates the model, with the first seed', () => {
@@ -145,7 +145,7 @@ test('an upgrade that never happens fails', () => {
     () => play(sound, { ...alone, disks: false }),
     /^upgrade: the group never switched to version 2, and still runs version 1/,
   )
-  assert.ok(play(sound, alone).events['program replaced'])
+  assert.ok(play(sound, alone).events['build replaced'])
 })
 
 test('wrong options of an upgrade are refused', () => {

@@ -25,7 +25,7 @@ interface RunsOptions {
   /** Whether nodes have disks. By default each seed decides. */
   readonly disks?: boolean
   /**
-   * Whether the group begins with the oldest of the machine's `previous` versions, and is upgraded node by node. By
+   * Whether the group starts with the oldest of the machine's `previous` versions, and is upgraded node by node. By
    * default, the runs with odd seeds do that, if the machine has `previous`.
    */
   readonly upgrade?: boolean
@@ -128,7 +128,7 @@ function playOnce(
 ): Played {
   const { nodes, learners, steps, faults } = options
   const upgrade = isUpgrade(machine, options, seed)
-  // Without disks, one or two voters would lose the state when one of them restarts with the new program.
+  // Without disks, one or two voters would lose the state when one of them restarts with the new build.
   const { disks = upgrade && nodes !== undefined && nodes < 3 ? true : undefined } = options
   // No operator forces a round, so confirmed commands are never lost.
   const fixed = {
@@ -163,7 +163,7 @@ function untestedUpgrade(machine: Machine, played: Played): SimulationFailure {
 function explainMissingSwitch(machine: Machine, played: Played): Played {
   if (played.invariant !== 'I7' || played.version === machine.version) return played
   const violation =
-    `${neverSwitched(machine, played)}. All voters must restart with the new program. Without disks, that takes a ` +
+    `${neverSwitched(machine, played)}. All voters must restart with the new build. Without disks, that takes a ` +
     `group of at least three. ${played.violation}`
   return { ...played, invariant: 'upgrade', violation }
 }
@@ -194,7 +194,7 @@ export interface FailureDetails {
   readonly violation: string
   /** End of the trace of `plan`. */
   readonly trace: readonly string[]
-  /** The last commands that were applied in the run of `plan`, each with its index and answer. */
+  /** The last commands that were applied in the run of `plan`, each with its index and response. */
   readonly commands: readonly string[]
   readonly cause: unknown
 }

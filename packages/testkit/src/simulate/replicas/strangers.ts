@@ -1,5 +1,5 @@
 // Strangers: nodes that use the group's name although they do not belong to it, because their configuration is wrong
-// (docs/protocol.md, R5.25 to R5.28). Strangers can keep the group from beginning an epoch. An operator then corrects
+// (docs/protocol.md, R5.25 to R5.28). Strangers can keep the group from starting an epoch. An operator then corrects
 // their configuration.
 
 import type { StorageRecord } from '@quorate/core/ports'
@@ -20,7 +20,7 @@ import { Violation } from './violation.ts'
  * The mistake in a stranger's configuration:
  *
  * - `other-voters`: its voter set contains the group's voters, and also itself.
- * - `own-group`: it is the only voter of a group of its own.
+ * - `own-group`: it is the only voter of a separate group.
  * - `other-group`: it has the right voters, but the storage of another group.
  */
 const mistakes = ['other-voters', 'own-group', 'other-group'] as const
@@ -32,8 +32,8 @@ export const isStranger = ({ setting }: Group, nodeid: number): boolean => nodei
  * Starts the process of a stranger. It runs the same code as a replica of the group, and has no clients.
  *
  * A stranger can become a member once an operator has corrected its configuration. With `other-voters`, it also joins
- * a group that has begun (R5.28). With `other-group`, it can archive the other group's state by itself, and then join
- * (R5.27). As a member, it can be the first to commit an
+ * a group that has started (R5.28). With `other-group`, it can archive the other group's state on its own, and then
+ * join (R5.27). As a member, it can be the first to commit an
  * entry, and pass it on as a donor. So the invariants watch it, too.
  */
 export function startStranger(group: Group, place: Place): Subject {

@@ -6,7 +6,7 @@ import { type GroupChange, type TransportEvent, ViewMerger } from '@quorate/core
 import type { Client, Daemon, Packet, Ring } from '@quorate/core/simulation'
 import { type Environment, hashBytes } from './environment.ts'
 
-/** An item that the process has not read yet. Quorum notifications come through a connection of their own. */
+/** An item that the process has not read yet. Quorum notifications come through their own connection. */
 type Waiting =
   | Packet
   | { readonly kind: 'group'; readonly change: GroupChange }
@@ -34,7 +34,7 @@ export class Channel implements Client {
   /** Number of deaths of the daemon that the process has not noticed yet. */
   #deaths = 0
   #hasEverBegun = false
-  /** True if a `send` was refused and no `drain` has followed. */
+  /** True if a `send` was rejected and no `drain` has followed. */
   #drainOwed = false
 
   constructor(
@@ -149,7 +149,7 @@ export class Channel implements Client {
     if (isDelivered) this.#deliver({ type: 'down', error })
   }
 
-  /** True if `drain` is due: a `send` was refused, and the daemon's queue is now at most half full. */
+  /** True if `drain` is due: a `send` was rejected, and the daemon's queue is now at most half full. */
   get #drains(): boolean {
     if (!this.#drainOwed || !this.isUp || this.isOrphaned) return false
     return 2 * this.#daemon.outgoing.length <= this.#environment.traits.queueMessagesMax
@@ -166,7 +166,7 @@ export class Channel implements Client {
 
   #reject(): false {
     this.#drainOwed = true
-    this.#environment.count('send refused')
+    this.#environment.count('send rejected')
     return false
   }
 

@@ -13,7 +13,7 @@ const weights = {
   partition: 14,
   /** Connects all nodes again. */
   heal: 4,
-  /** A node forms a ring of its own although it reaches others. */
+  /** A node forms a separate ring although it reaches others. */
   ringAlone: 3,
   /**
    * Some nodes no longer receive from this node, which still receives from them. Other nodes can pass its messages on.

@@ -6,7 +6,7 @@ import type { Environment } from './environment.ts'
 
 /** While faults occur, a healthy ring loses its token and forms again with probability 1 / this number per check. */
 const tokenLossOneIn = 100
-/** Size of a node's receive window, in packets. The window begins with the next packet to deliver. */
+/** Size of a node's receive window, in packets. The window starts with the next packet to deliver. */
 const receiveAhead = 10
 
 export class Network {
@@ -63,11 +63,11 @@ export class Network {
     this.refresh()
   }
 
-  /** Moves a node into a ring of its own, as totem does with a node that has received nothing for long. */
+  /** Moves a node into a separate ring, as totem does with a node that has received nothing for long. */
   ringAlone(place: number): void {
     const daemon = this.#daemons[place] as Daemon
     if (!daemon.alive || daemon.ring.nodes.size === 1) return
-    this.#environment.count('node moved into a ring of its own')
+    this.#environment.count('node moved into a separate ring')
     this.#formRing([daemon])
   }
 

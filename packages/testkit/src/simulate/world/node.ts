@@ -95,7 +95,7 @@ export class Node {
 
   exited(process: Process): void {
     if (process !== this.process) return
-    this.#environment.count('process exited by itself', this.nodeid)
+    this.#environment.count('process exited on its own', this.nodeid)
     this.#end()
   }
 

@@ -2,7 +2,7 @@
 // Corosync. Each step is an action of one node or a fault, chosen at random, and takes a little virtual time. If
 // nothing can happen, the time jumps ahead.
 //
-// Each step draws its random numbers from a seed of its own. So steps can be left out of a run without changing the
+// Each step draws its random numbers from its own seed. So steps can be left out of a run without changing the
 // others (`shrink` in run.ts). Design: docs/simulation.md.
 
 import type { ModelDriver } from '@quorate/core/simulation'
@@ -30,9 +30,9 @@ export interface WorldOptions {
   readonly diskLives?: DiskLife[][] | undefined
   /** Returns whether a ring of these nodes is quorate. By default it needs more than half of all nodes. */
   readonly quorate?: (nodeids: readonly number[]) => boolean
-  /** Lets a node's client submit something. Called only in the faulty phase, while the node's process can answer. */
+  /** Lets a node's client submit something. Called only in the faulty phase, while the node's process can respond. */
   readonly client?: (nodeid: number, random: Random) => void
-  /** Lets the caller cause faults of its own. Called under the same conditions as `client`. */
+  /** Lets the caller cause its own faults. Called under the same conditions as `client`. */
   readonly disturb?: (nodeid: number, random: Random) => void
   /** Returns whether a node may lose what it has stored. By default it always may. */
   readonly mayLose?: (nodeid: number) => boolean
@@ -136,7 +136,7 @@ export class World {
   }
 
   /**
-   * Starts all nodes, each in a ring of its own, without faults. Some wall clocks are wrong.
+   * Starts all nodes, each in a separate ring, without faults. Some wall clocks are wrong.
    *
    * @throws {RangeError} the number of nodes is not 1 to 30
    */

@@ -1,4 +1,4 @@
-// The generations of a group. There is only one until an operator forces a round. The forced INSTALL then begins
+// The generations of a group. There is only one until an operator forces a round. The forced INSTALL then starts
 // another one, which shares its first entries with the earlier one. The invariants I1 to I6 hold in each generation
 // (docs/protocol.md, section 13 and R5.31).
 
@@ -12,7 +12,7 @@ import { VoterSets } from './voters.ts'
 
 /** Finds the generation that a replica is in. */
 export class Generations {
-  /** The generation with which the group began. */
+  /** The generation with which the group started. */
   readonly first: Generation = new Generation()
   readonly #byBallot = new Map<string, Generation>([[keyOf(noBallot), this.first]])
   /** By node: the last known generation of its process. It is used while the process's state has no group id. */
@@ -48,7 +48,7 @@ export class Generations {
 
   /**
    * Returns the generation of the epoch that a node has just adopted. The first node that adopts the epoch of a forced
-   * INSTALL begins a new generation.
+   * INSTALL starts a new generation.
    */
   adopted(nodeid: number, { group, log }: State, base: Index): Generation {
     const { random, generation } = group as NonNullable<State['group']>
@@ -65,7 +65,7 @@ export class Generations {
     this.#last.delete(nodeid)
   }
 
-  /** A second group may begin only if nothing was committed in the first one. A forced round keeps the group. */
+  /** A second group may start only if nothing was committed in the first one. A forced round keeps the group. */
   #onlyGroup(nodeid: number, random: number): void {
     if (this.#group === random) return
     if (this.#group !== 0 && this.hasCommits)
@@ -74,11 +74,11 @@ export class Generations {
         `node ${nodeid} has joined group ${random}, although group ${this.#group} has committed entries`,
       )
     this.#group = random
-    // If the voters have lost their disks, the new group can have lower ballots than the one that never began.
+    // If the voters have lost their disks, the new group can have lower ballots than the one that never started.
     this.first.epochLogs = new EpochLogs(this.first.entries)
   }
 
-  /** Begins a new generation from the one that has most in common with this log. */
+  /** Starts a new generation from the one that has most in common with this log. */
   #branch(log: Log, base: Index): Generation {
     let best = this.first
     let shared = 0
@@ -107,7 +107,7 @@ function sharedWith({ entries }: Generation, log: Log, base: Index): Index {
   return 0
 }
 
-/** Everything that was committed, applied and answered in one generation. */
+/** Everything that was committed, applied and confirmed in one generation. */
 export class Generation {
   readonly entries: CommittedEntries
   epochLogs: EpochLogs

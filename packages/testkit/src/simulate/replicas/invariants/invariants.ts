@@ -1,5 +1,5 @@
 // Checks the invariants of docs/protocol.md, section 13, after each step of a replica. A broken invariant throws a
-// `Violation`. I7 is checked at the end of a run (progress.ts), and I5 and I6 when clients receive answers.
+// `Violation`. I7 is checked at the end of a run (progress.ts), and I5 and I6 when clients receive responses.
 
 import type { Chain, EntryBody, Index, Notice, Output, State } from '@quorate/core/simulation'
 import type { Group } from '../group.ts'
@@ -51,7 +51,7 @@ export class Invariants {
       this.#ackBounds.counted(nodeid, state, from.nodeid)
   }
 
-  /** Checks a notice of a replica. Pass an `adopted` notice at once, because later steps change `state.log`. */
+  /** Checks a notice of a replica. Pass an `adopted` notice immediately, because later steps change `state.log`. */
   noticed(nodeid: number, notice: Notice, state: State): void {
     if (notice.notice === 'obstacle' && this.#impossible.has(notice.obstacle.reason))
       throw new Violation('stopped', `node ${nodeid} reports the obstacle ${JSON.stringify(notice.obstacle)}`)

@@ -88,7 +88,7 @@ export class EpochLogs {
    * Called when a node adopts an epoch. Checks nothing if `log` does not know the chain at `base`, for example because
    * the node has joined with a newer snapshot.
    *
-   * @param base index of the last entry of the log that the epoch began with
+   * @param base index of the last entry of the log that the epoch started with
    */
   adopted(nodeid: number, ballot: Ballot, base: Index, log: Log): void {
     if (log.chainAt(base) === undefined) return

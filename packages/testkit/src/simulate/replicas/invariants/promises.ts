@@ -30,7 +30,7 @@ export class Ballots {
   readonly #bases = new Map<string, { readonly index: Index; readonly chain: Chain | undefined }>()
   readonly #announced = new Map<StoreId, Announced>()
 
-  /** @param chain chain of the adopted log at the base `index`; `undefined` if the log begins after the base */
+  /** @param chain chain of the adopted log at the base `index`; `undefined` if the log starts after the base */
   adopted(nodeid: number, ballot: Ballot, index: Index, chain: Chain | undefined): void {
     const key = keyOf(ballot)
     const known = this.#bases.get(key)

@@ -13,7 +13,7 @@ export interface CommandName {
 export class AppliedCommands {
   readonly #commands = new Map<string, { readonly name: CommandName; readonly index: Index }>()
   readonly #lastPlace = new Map<Incarnation, number>()
-  /** For each answered command: the index at which it was applied, according to the answer. */
+  /** For each confirmed command: the index at which it was applied, according to the response. */
   readonly #responses = new Map<string, Index>()
 
   constructor(parent?: AppliedCommands, index: Index = 0) {
@@ -67,7 +67,7 @@ export class AppliedCommands {
 
 const keyOf = ({ origin, place }: CommandName): string => `${origin}.${place}`
 
-/** An operation that was answered. Instants are numbers that grow during the run. */
+/** An operation that has a response. Instants are numbers that grow during the run. */
 interface Confirmation {
   readonly what: 'read' | 'write'
   /** Index at which a write was applied, or index of the state that a read returned. */
@@ -77,8 +77,8 @@ interface Confirmation {
 }
 
 /**
- * I6: histories are linearizable. A write must have a higher index than everything that was confirmed before it began.
- * A read may have the same index.
+ * I6: histories are linearizable. A write must have a higher index than everything that was confirmed before it
+ * started. A read may have the same index.
  */
 export class RealTime {
   /** Instants at which the highest confirmed index has grown, each with the new index. */
@@ -94,7 +94,7 @@ export class RealTime {
     if (what === 'write' ? index <= after : index < after)
       throw new Violation(
         'I6',
-        `a ${what} at node ${nodeid} was ordered at index ${index}, although index ${after} was confirmed before it began`,
+        `a ${what} at node ${nodeid} was ordered at index ${index}, although index ${after} was confirmed before it started`,
       )
     this.#rise(returnedAt, index)
   }
