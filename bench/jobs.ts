@@ -92,7 +92,7 @@ export const bench: Bench = {
     await client.call(`spread ${due} ${minuteMs} ${spreadS}`)
     // These jobs must be rescheduled before the minute begins. A job that misses its time is next due an hour later.
     if (Date.now() >= minuteMs)
-      throw new Error('Scheduling the jobs took too long: the first are already due. Repeat the bench')
+      throw new Error('Scheduling the jobs took too long: the first are already due. Repeat the benchmark')
     const minutePageMs = await measurePage(minuteMs, 1000 * spreadS)
     const secondsMs = Array.from({ length: spreadS }, (_, second) => minuteMs + 1000 * second)
     const minuteStartsS = await untilStarted(due, secondsMs)

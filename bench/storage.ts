@@ -57,7 +57,7 @@ const leastSeatBytes = 180
 const run = promisify(execFile)
 
 export const bench: Bench = {
-  description: 'replicas with storages: durable commits, restart with a long log, a large table on disk',
+  description: 'replicas with storage: durable commits, restart with a long log, a large table on disk',
   needsCluster: true,
   async run(context) {
     const effort = efforts[context.effort]

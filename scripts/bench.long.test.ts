@@ -19,7 +19,7 @@ function benchWith(env: NodeJS.ProcessEnv, ...arguments_: string[]) {
 test('an unknown bench is refused with a list of all benches', () => {
   const { status, stderr, stdout } = bench('no-such-bench')
   is(status, 2)
-  match(stderr, 'Name one bench: ')
+  match(stderr, 'Name one benchmark: ')
   is(stdout, '')
 })
 
@@ -46,7 +46,7 @@ if (clusterUnavailable() === null)
   test('a bench that cannot run on this host says why, without a stack trace', () => {
     const { status, stderr } = benchWith({ TMPDIR: '/dev/shm', TSX_DISABLE_CACHE: '1' }, 'storage')
     is(status, 1)
-    match(stderr, /^\S+ is in memory \(tmpfs\), but this bench measures syncs\. Set TMPDIR .+\n$/)
+    match(stderr, /^\S+ is in memory \(tmpfs\), but this benchmark measures syncs\. Set TMPDIR .+\n$/)
   })
 
 test('--list describes every bench', () => {

@@ -6,12 +6,12 @@ import { benchNames, type JudgedRow, loadBench, missedGoals, readGoals, withGoal
 import { formatTable, formatVersions, hostVersions } from './bench/table.ts'
 import { installCorosync } from './install-packages.ts'
 
-const cli = createCli('npm run bench --', 'Measures Quorate. docs/performance.md has the figures.')
-  .argument('[name]', 'the bench to run; --list shows all')
-  .option('--list', 'lists the benches, and what they measure')
-  .option('--quick', 'measures briefly, with rougher figures')
+const cli = createCli('npm run bench --', 'Measures Quorate. docs/performance.md has the results.')
+  .argument('[name]', 'the benchmark to run; --list shows all')
+  .option('--list', 'lists the benchmarks, and what they measure')
+  .option('--quick', 'measures briefly, with rougher results')
   .addOption(
-    new Option('--smoke', 'only shows that the bench runs; its figures mean nothing').conflicts([
+    new Option('--smoke', 'only shows that the benchmark runs; its results mean nothing').conflicts([
       'quick',
       'check',
       'report',
@@ -23,13 +23,13 @@ const cli = createCli('npm run bench --', 'Measures Quorate. docs/performance.md
       'measures only the parts whose names start like this; --list shows them',
     ).conflicts(['check', 'report']),
   )
-  .option('--minutes <m>', 'how long to measure; only for the bench "memory"', positiveNumber)
-  .option('--check', 'exits with 1 if a figure misses its goal in bench/goals.json')
+  .option('--minutes <m>', 'how long to measure; only for the benchmark "memory"', positiveNumber)
+  .option('--check', 'exits with 1 if a result misses its goal in bench/goals.json')
   .option('--report', 'writes the results into the documentation; only for "compare"')
   .option('--json', 'prints one JSON object and nothing else (use npm run --silent)')
   .action(async (name = '', options) => {
     if (options.list) return listBenches()
-    if (!benchNames().includes(name)) throw new UsageError(`Name one bench: ${benchNames().join(', ')}.`)
+    if (!benchNames().includes(name)) throw new UsageError(`Name one benchmark: ${benchNames().join(', ')}.`)
     await measure(name, options)
   })
 
@@ -54,8 +54,9 @@ async function measure(name: string, options: Options): Promise<void> {
   const { quick, smoke, only, minutes, check, report, json } = options
   const bench = await loadBench(name)
   if (minutes !== undefined && !bench.takesMinutes)
-    throw new UsageError(`The bench "${name}" measures as long as it needs: omit --minutes.`)
-  if (report && !bench.report) throw new UsageError(`The bench "${name}" writes no report: omit --report.`)
+    throw new UsageError(`The benchmark "${name}" measures as long as it needs: omit --minutes.`)
+  if (report && !bench.report)
+    throw new UsageError(`The benchmark "${name}" writes no report: omit --report.`)
   const unknown = only?.find((start) => !bench.parts?.some((part) => part.startsWith(start)))
   if (unknown !== undefined)
     throw new UsageError(`"${name}" has no part "${unknown}". --list shows the parts.`)
@@ -75,7 +76,7 @@ async function measure(name: string, options: Options): Promise<void> {
 function requireCluster(name: string): void {
   installCorosync()
   const reason = clusterUnavailable()
-  if (reason !== null) throw new Error(`The bench "${name}" runs on a cluster of real daemons. ${reason}`)
+  if (reason !== null) throw new Error(`The benchmark "${name}" runs on a cluster of real daemons. ${reason}`)
 }
 
 function reportMissed(rows: readonly JudgedRow[], goals: Readonly<Record<string, number>>): void {

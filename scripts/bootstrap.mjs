@@ -85,7 +85,7 @@ function exclusively(command) {
 
 function explainFailure(command, { stdout, stderr, status, error, signal }) {
   console.error(`${stdout ?? ''}${stderr ?? ''}`)
-  console.error(`The installation failed: ${command.join(' ')} ended with ${status ?? error ?? signal}.`)
+  console.error(`The installation failed: ${command.join(' ')} exited with ${status ?? error ?? signal}.`)
   console.error('If npm could not reach its registry, check the network and the proxy, and try again.')
   console.error('If you have changed a package.json, bring the lockfile up to date first:')
   console.error(`  ${pnpmCommand('install', '--no-frozen-lockfile').join(' ')}`)

@@ -38,10 +38,10 @@ const notes = `
 Exit code 0 means:
   registers  The history is linearizable. No confirmed command is missing, and none was applied twice.
              The replicas are equal.
-  locks      No two clients held the same lock at once, and no lock is stuck.
+  locks      No two clients held the same lock at the same time, and no lock is stuck.
   jobs       Every job ran as its policy says, and the commands of one run never overlapped.
   store      The history is linearizable, and each watch has reported exactly the changes of its keys.
-  all        All of this for locks, jobs and store at once, and each backup is true. In a run of at least
+  all        All of this for locks, jobs and store concurrently, and each backup is true. In a run of at least
              40 minutes, the heap of node 1 grows by less than 0.1 MB a minute after the first 30.
 For locks and jobs, it also means that no single fault has ended work on another host.
 Otherwise the exit code is 1, and history and logs are kept. Needs root and Corosync.`
@@ -53,7 +53,7 @@ const cli = createCli(
   .option('--minutes <m>', 'how long faults occur', positiveNumber, 1)
   .option('--seed <s>', 'determines the faults; default: random', wholeNumber({ max: 2 ** 32 - 1 }))
   .option('--nodes <n>', 'number of nodes', wholeNumber({ min: 3, max: 9 }), 3)
-  .option('--storage', 'replicas have disks, so all processes may be killed at once')
+  .option('--storage', 'replicas have disks, so all processes may be killed together')
   .addOption(
     new Option(
       '--change-voters',
@@ -94,13 +94,13 @@ function requireCluster(): void {
   installCorosync()
   const reason = clusterUnavailable()
   if (reason !== null) throw new Error(`The nemesis runs on a cluster of real daemons. ${reason}`)
-  // The signal handlers need not stop the cluster. When this process ends, the kernel ends the cluster's processes.
+  // The signal handlers need not stop the cluster. When this process exits, the kernel kills the cluster's processes.
   for (const [signal, code] of [
     ['SIGINT', 130],
     ['SIGTERM', 143],
   ] as const)
     process.on(signal, () => {
-      console.error(`${signal}: ending the cluster.`)
+      console.error(`${signal}: stopping the cluster.`)
       process.exit(code)
     })
 }

@@ -7,7 +7,7 @@ import { installBuildTools } from './install-packages.ts'
 
 const cli = createCli(
   'npm run package:deb --',
-  'Builds the Debian package of the program quorate, with its own Node.js. Install it with: apt install ./FILE',
+  'Builds the Debian package of quorate, with its own Node.js. Install it with: apt install ./FILE',
 )
   .argument('[folder]', 'where to write the package', 'dist')
   .action(async (folder) => {

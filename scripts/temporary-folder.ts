@@ -8,7 +8,7 @@ import { join } from 'node:path'
 
 /** Runs a shell script with these arguments after this process has ended, even by SIGKILL. */
 export function afterDeath(script: string, ...args: readonly string[]): void {
-  // `read` returns when its stdin closes, and that happens when this process ends.
+  // `read` returns when its stdin closes, and that happens when this process exits.
   const keeper = spawn('sh', ['-c', `read -r _; ${script}`, 'sh', ...args], {
     detached: true, // Otherwise a signal to this process's group would end the keeper as well.
     stdio: ['pipe', 'ignore', 'ignore'],
@@ -20,7 +20,7 @@ export function afterDeath(script: string, ...args: readonly string[]): void {
   stdin.unref()
 }
 
-/** Creates an empty folder that is removed when this process ends. */
+/** Creates an empty folder that is removed when this process exits. */
 export function temporaryFolder(name: string): string {
   const folder = mkdtempSync(join(tmpdir(), `quorate-${name}-`))
   afterDeath('rm -rf "$1"', folder)

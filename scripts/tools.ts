@@ -36,5 +36,5 @@ export async function run(program: string, arguments_: readonly string[], folder
   const { end, output, errors } = await outcomeOf(program, arguments_, folder)
   if (end === 0) return output
   const command = [program.replace(`${root}/`, ''), ...arguments_].join(' ')
-  throw new Error(`${command} ended with ${end}:\n${output}${errors}`)
+  throw new Error(`${command} exited with ${end}:\n${output}${errors}`)
 }

@@ -10,6 +10,6 @@ export function diskFolder(): string {
   const folder = temporaryFolder('bench')
   if (statfsSync(folder).type !== tmpfs) return folder
   throw new Error(
-    `${folder} is in memory (tmpfs), but this bench measures syncs. Set TMPDIR to a folder on a disk.`,
+    `${folder} is in memory (tmpfs), but this benchmark measures syncs. Set TMPDIR to a folder on a disk.`,
   )
 }

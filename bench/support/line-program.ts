@@ -84,7 +84,7 @@ export class LineProgram {
     if (done !== true) return value
     const [code, signal] = await this.#ended
     throw new Error(
-      `A program has ended (${signal ?? `exit code ${code}`}): ${this.#stderr || 'no error output'}`,
+      `A process has exited (${signal ?? `exit code ${code}`}): ${this.#stderr || 'no error output'}`,
     )
   }
 

@@ -64,7 +64,7 @@ function extend(leases: Leases, lease: Omit<Lease, 'until'>, forMs: number, ctx:
 
 function findLease(leases: Leases, { address, token }: z.infer<typeof held>, ctx: Context): Lease {
   const lease = leases.get(address)
-  if (lease?.token !== token) throw ctx.rejection('not-held', `The lease of ${address} has ended`)
+  if (lease?.token !== token) throw ctx.rejection('not-held', `The lease of ${address} has expired`)
   return lease
 }
 
@@ -128,7 +128,7 @@ export async function notify(
     body: JSON.stringify({ expired }),
     signal,
   })
-  if (!response.ok) throw new Error(`${webhook} answered ${response.status}`)
+  if (!response.ok) throw new Error(`${webhook} responded with ${response.status}`)
 }
 
 export const service = defineService({

@@ -21,7 +21,7 @@ async function openNode(nodeid: number, transport: Transport) {
       const env = { ...process.env, FENCING_TOKEN: `${token}` }
       const child = spawnLeased('sh', ['-c', command], { lease, env, stdio: 'inherit' })
       const [code] = await once(child, 'exit', { signal })
-      if (code !== 0) throw new Error(`'${command}' ended with ${code}`)
+      if (code !== 0) throw new Error(`'${command}' exited with ${code}`)
       return `done on node ${nodeid}`
     },
   })

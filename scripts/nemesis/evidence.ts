@@ -43,8 +43,8 @@ export function explainEvidence(folder: string): string {
   record.log        only for jobs: lines that the commands have written. Each line has the job, run, attempt, token, due
                     time, node, seconds since the host booted, and "begins", "works" or the exit code
   final-state.json  only for registers: each register's value, and the ids of its applied commands in order
-  watches.jsonl     only for the store: every watch, with the answers that it has received
+  watches.jsonl     only for the store: every watch, with the responses that it has received
   resources.csv     only for --service all: heap, resident memory, open files and disk use of each node.
-                    resources.svg draws them. The histories are those of the last round, and begin with their service
+                    resources.svg draws them. The histories are those of the last round, and start with their service
   corosync-N.log    the log of each node's daemon`
 }

@@ -38,7 +38,7 @@ export class Report {
 
   constructor(fileCount: number) {
     this.#progress = setInterval(() => {
-      console.log(`...            ${this.#ended} of ${fileCount} files have ended`)
+      console.log(`...            ${this.#ended} of ${fileCount} files have finished`)
     }, progressMs)
   }
 

@@ -10,7 +10,7 @@ import { limitMs, outputOf, startRun } from './run.test-support.ts'
 
 test('a file that hangs is ended at its time limit, even if it keeps the processor busy', async () => {
   const output = await outputOf(startRun(3000, 'hanging', 'busy', 'open-handle'))
-  is(output.match(/This file has reached its time limit and gets SIGTERM/g)?.length, 3)
+  is(output.match(/This file has reached its timeout and gets SIGTERM/g)?.length, 3)
   match(output, /, 3 failed\n$/)
 })
 

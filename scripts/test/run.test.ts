@@ -35,7 +35,7 @@ test('each of the faulty fixtures fails, and the output says why', async () => {
     match(output, reason)
     if (name !== 'leaves-daemon') match(output, `FAIL scripts/test/fixtures/${name}.ts: `)
   }
-  is(output.includes('time limit'), false)
+  is(output.includes('reached its timeout'), false)
   match(output, new RegExp(`, ${Object.keys(faulty).length} failed\\n$`))
   is(run.exitCode, 1)
 })

@@ -51,7 +51,7 @@ function limitTime(file: string, mark: string, { timeoutMs = 900_000 }: RunOptio
   const end = (signal: NodeJS.Signals): void => {
     for (const { pid, command } of markedProcesses(mark)) {
       if (!command.endsWith(file)) continue
-      report.addOutput(file, `\nThis file has reached its time limit and gets ${signal}.\n`)
+      report.addOutput(file, `\nThis file has reached its timeout and gets ${signal}.\n`)
       process.kill(pid, signal)
     }
   }

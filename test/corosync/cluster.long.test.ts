@@ -218,7 +218,7 @@ test('if a daemon cannot start, starting the cluster fails and leaves nothing be
   const start = CorosyncCluster.start({ nodes: 2, configure: (conf) => conf.set('totem.token', 'soon') })
   assert.match(
     await errorOf(start),
-    /daemon of node\d ended while starting \(exit code \d+\):[\s\S]*totem\.token/,
+    /daemon of node\d exited while starting \(exit code \d+\):[\s\S]*totem\.token/,
   )
   await waitUntil(() => networksBelow(process.pid).size === before.size)
   assert.equal(networksBelow(process.pid), before)

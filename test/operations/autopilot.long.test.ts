@@ -122,7 +122,7 @@ test('a voter that was off during two changes rejoins, and a sixth node stays a 
 test('a standby that is cut off says so, and does not recommend `force`', async () => {
   await cluster.partition([[1, 2, 3, 4, 5]])
   const { standing } = await untilStatus(6, ({ standing }) => standing.code === 'cut-off')
-  not.match(standing.message, /force|has not begun/)
+  not.match(standing.message, /force|has not started/)
   await cluster.heal()
   await untilRoles('1,2,3,4,5 + 6')
 })

@@ -43,5 +43,5 @@ export class HttpClient {
  */
 export function expect({ status, body }: HttpResponse, ...wanted: readonly number[]): string {
   if (wanted.includes(status)) return body
-  throw new Error(`The answer is ${status}: ${body}`)
+  throw new Error(`The response is ${status}: ${body}`)
 }

@@ -5,11 +5,11 @@ import { useId, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
 import {
   buildInput,
+  type FieldValues,
   type InputField,
   type JsonSchema,
   listFields,
   nameField,
-  type Texts,
 } from './command-input.ts'
 import { EditorForm, Problem } from './components.tsx'
 import { useDraft } from './drafts.tsx'
@@ -49,18 +49,18 @@ export function CommandForm({
 }: {
   readonly command: ExposedCommand
 }): JSX.Element {
-  const draft = useDraft<{ texts: Texts }>(linkTo('command', name), `command ${name}`)
+  const draft = useDraft<{ inputs: FieldValues }>(linkTo('command', name), `command ${name}`)
   /** The form continues to show what was submitted last. */
-  const [submitted, setSubmitted] = useState<Texts>(new Map())
-  const { texts = submitted } = draft.edits
+  const [submitted, setSubmitted] = useState<FieldValues>(new Map())
+  const { inputs = submitted } = draft.edits
   const [response, setResponse] = useState<{ readonly result?: unknown }>()
   const { run, error, isRunning } = useCommand()
   const fields = schema === undefined ? [] : listFields(schema)
-  const read = ({ path }: InputField): string => texts.get(nameField(path)) ?? ''
+  const read = ({ path }: InputField): string => inputs.get(nameField(path)) ?? ''
   const isValid = fields.every((field) => field.kind !== 'json' || findJsonProblem(read(field)) === null)
   const denial = denialOf(role)
   const submit = (): void => {
-    const input = schema && buildInput(schema, texts)
+    const input = schema && buildInput(schema, inputs)
     const body = input !== undefined && {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(input),
@@ -68,7 +68,7 @@ export function CommandForm({
     setResponse(undefined)
     void run(`commands/${name}`, { method: 'POST', ...body }, (given: object) => {
       setResponse(given)
-      setSubmitted(texts)
+      setSubmitted(inputs)
       draft.markSaved()
       return `Applied ${name}.`
     })
@@ -84,7 +84,7 @@ export function CommandForm({
           key={nameField(field.path)}
           field={field}
           text={read(field)}
-          onInput={(text) => draft.edit({ texts: new Map(texts).set(nameField(field.path), text) })}
+          onInput={(text) => draft.edit({ inputs: new Map(inputs).set(nameField(field.path), text) })}
         />
       ))}
       <Problem error={error} />

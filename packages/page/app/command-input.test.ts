@@ -13,8 +13,11 @@ const schema: JsonSchema = {
   },
 }
 
-const build = (texts: Record<string, string>): unknown =>
-  buildInput(schema, new Map(Object.entries(texts).map(([path, text]) => [nameField(path.split('.')), text])))
+const build = (inputs: Record<string, string>): unknown =>
+  buildInput(
+    schema,
+    new Map(Object.entries(inputs).map(([path, text]) => [nameField(path.split('.')), text])),
+  )
 
 test('each property gets a field of its kind', () => {
   equal(

@@ -25,7 +25,7 @@ export interface InputField {
 }
 
 /** Strings of the fields, by `nameField`. */
-export type Texts = ReadonlyMap<string, string>
+export type FieldValues = ReadonlyMap<string, string>
 
 export const nameField = (path: readonly string[]): string => JSON.stringify(path)
 
@@ -60,7 +60,7 @@ const kinds = new Map<unknown, InputField['kind']>([
  */
 export function buildInput(
   schema: JsonSchema,
-  texts: Texts,
+  inputs: FieldValues,
   path: readonly string[] = [],
   isRequired = true,
 ): unknown {
@@ -69,12 +69,12 @@ export function buildInput(
       Object.entries(schema.properties ?? {})
         .map(([name, inner]) => {
           const needsIt = isNeeded && schema.required?.includes(name) === true
-          return [name, buildInput(inner, texts, [...path, name], needsIt)] as const
+          return [name, buildInput(inner, inputs, [...path, name], needsIt)] as const
         })
         .filter(([, value]) => value !== undefined)
     return isRequired || build(false).length > 0 ? Object.fromEntries(build(true)) : undefined
   }
-  const text = texts.get(nameField(path)) ?? ''
+  const text = inputs.get(nameField(path)) ?? ''
   const [{ kind }] = listFields(schema) as [InputField]
   if (kind === 'text') return text !== '' || isRequired ? text : undefined
   if (text.trim() === '') return undefined

@@ -4,7 +4,7 @@
 import type { JobSpec } from '@quorate/client'
 
 /** Strings that the user has typed. Each key is the place of a value in the spec, such as `request.url`. */
-export type Texts = Readonly<Record<string, string>>
+export type FieldValues = Readonly<Record<string, string>>
 
 /** For each kind of schedule, the names of its values in the spec. */
 const schedules = {
@@ -105,14 +105,14 @@ export function textOf(spec: JobSpec, place: string): string {
  *
  * @throws {Error} the text of a field is not valid
  */
-export function edited(base: JobSpec, texts: Texts, schedule: Schedule, work: WorkKind): JobSpec {
+export function edited(base: JobSpec, inputs: FieldValues, schedule: Schedule, work: WorkKind): JobSpec {
   const others = [...Object.entries(schedules), ...Object.entries(works)]
     .filter(([name]) => name !== schedule && name !== work)
     .flatMap(([, names]): readonly string[] => names)
     .filter((name) => !works[work].some((own) => own === name))
   const isShown = ([place]: readonly [string, unknown]): boolean => !others.includes(parts(place)[0])
   const spec: Record<string, unknown> = Object.fromEntries(Object.entries(base).filter(isShown))
-  for (const [place, text] of Object.entries(texts).filter(isShown)) {
+  for (const [place, text] of Object.entries(inputs).filter(isShown)) {
     const [name, inner] = parts(place)
     const value = text.trim() === '' ? undefined : (codecs[place] ?? plain).valueOf(text)
     spec[name] = inner === undefined ? value : { ...(spec[name] as Values | undefined), [inner]: value }

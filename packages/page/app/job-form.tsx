@@ -17,7 +17,15 @@ import {
   useCommand,
   useResponse,
 } from './group.ts'
-import { edited, type Schedule, scheduleOf, type Texts, textOf, type WorkKind, workOf } from './job-draft.ts'
+import {
+  edited,
+  type FieldValues,
+  type Schedule,
+  scheduleOf,
+  textOf,
+  type WorkKind,
+  workOf,
+} from './job-draft.ts'
 import { shownTimes, Times } from './job-tools.tsx'
 import { events, nextTimes, whenOf } from './job-words.ts'
 import { applyEdit, withLineFeeds } from './line-ends.ts'
@@ -51,7 +59,7 @@ const examples: Readonly<Partial<Record<Schedule, Readonly<Record<string, string
 const { success, ...otherEvents } = events
 
 /** Initial values of the fields when the user selects another kind of schedule. */
-const starts: Readonly<Partial<Record<Schedule, Texts>>> = {
+const starts: Readonly<Partial<Record<Schedule, FieldValues>>> = {
   every: { every: '1h' },
   cron: { cron: '0 2 * * *', timeZone: ownTimeZone },
 }
@@ -61,7 +69,7 @@ interface Draft {
   readonly schedule: Schedule
   readonly work: WorkKind
   textOf(place: string): string
-  edit(texts: Texts): void
+  edit(inputs: FieldValues): void
 }
 
 interface FormProps {
@@ -156,7 +164,7 @@ export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDe
 interface Edits {
   /** Only a new job has this field. */
   readonly name: string
-  readonly texts: Texts
+  readonly inputs: FieldValues
   readonly schedule: Schedule
   readonly work: WorkKind
 }
@@ -165,19 +173,19 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
   const { edits, conflicts } = form
   // A user with prefixes can save only jobs with a handler.
   const {
-    texts = {},
+    inputs = {},
     schedule = scheduleOf(base),
     work = isRestricted.value ? 'handler' : workOf(base),
   } = edits
   const draft: Draft = {
     schedule,
     work,
-    textOf: (place) => texts[place] ?? textOf(base, place),
-    edit: (added) => form.edit({ texts: { ...texts, ...added } }),
+    textOf: (place) => inputs[place] ?? textOf(base, place),
+    edit: (added) => form.edit({ inputs: { ...inputs, ...added } }),
   }
   const denial = work !== 'handler' && isUserUnknown.value
   const { spec, mistake } = resultOf(() => {
-    const next = edited(base, texts, schedule, work)
+    const next = edited(base, inputs, schedule, work)
     nextTimes(next, Date.now(), 1) // throws if the schedule is not valid
     return next
   })
@@ -214,7 +222,7 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
           onChange={(next) =>
             form.edit({
               schedule: next,
-              texts: { ...(next !== scheduleOf(base) && starts[next]), ...texts },
+              inputs: { ...(next !== scheduleOf(base) && starts[next]), ...inputs },
             })
           }
         />

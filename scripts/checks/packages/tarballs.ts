@@ -22,7 +22,7 @@ export async function packPackages(workspace: string, folder: string): Promise<v
 
 /**
  * Packs the packages in a copy of the workspace, so that other runs and builds are not disturbed. The copy uses the
- * dependencies of the original, and is removed when this process ends.
+ * dependencies of the original, and is removed when this process exits.
  */
 export async function packCopy(): Promise<{ workspace: string; tarballs: readonly string[] }> {
   const workspace = temporaryFolder('packages')

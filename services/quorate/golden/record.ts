@@ -16,8 +16,8 @@ import { recordLearner } from './exchange.ts'
 import { openGroup, summarize, summarizeStorage, token, voters } from './group.ts'
 
 /** Uses all services, while a learner joins. Returns the learner's events, and the state that it reaches. */
-async function runGroup(storages: string, backup: string) {
-  await using group = await openGroup(storages)
+async function runGroup(dataDirectories: string, backup: string) {
+  await using group = await openGroup(dataDirectories)
   const { network, nodes, store } = group
   const stop = new AbortController()
   // The voters store snapshots early, and retain so few entries that the learner needs a snapshot, too.
@@ -41,8 +41,8 @@ async function runGroup(storages: string, backup: string) {
 }
 
 /** @throws {Error} a table or a command is not recorded, so that no test would notice a change of it */
-async function checkComplete(storages: string, backup: string): Promise<void> {
-  await using reader = await readStorage(join(storages, '1'))
+async function checkComplete(dataDirectories: string, backup: string): Promise<void> {
+  await using reader = await readStorage(join(dataDirectories, '1'))
   const { stored, close } = await openBackup(backup)
   const { state } = await stateAtEnd(service.machine, stored).finally(close)
   const unrecorded = findUnrecorded(state, (await reader.load()) as Stored)
@@ -52,19 +52,26 @@ async function checkComplete(storages: string, backup: string): Promise<void> {
 async function record(target: string): Promise<void> {
   if (existsSync(target))
     throw new UsageError(`${target} exists. If this version is not released yet, remove the folder first.`)
-  const storages = temporaryFolder('golden')
-  const backupFile = join(storages, 'backup')
-  const { lines, exchange } = await runGroup(storages, backupFile)
-  await checkComplete(storages, backupFile)
+  const dataDirectories = temporaryFolder('golden')
+  const backupFile = join(dataDirectories, 'backup')
+  const { lines, exchange } = await runGroup(dataDirectories, backupFile)
+  await checkComplete(dataDirectories, backupFile)
   cpSync(backupFile, join(target, 'backup'))
   writeFileSync(join(target, 'exchange.jsonl'), `${lines.join('\n')}\n`)
   // Segments are 4 MiB of mostly zeros, so the data directories are compressed.
   const folders = voters.map((nodeid) => `${nodeid}/storage`)
   const anonymous = ['--owner=0', '--group=0', '--numeric-owner']
-  execFileSync('tar', ['-czf', join(target, 'storages.tar.gz'), ...anonymous, '-C', storages, ...folders])
+  execFileSync('tar', [
+    '-czf',
+    join(target, 'storages.tar.gz'),
+    ...anonymous,
+    '-C',
+    dataDirectories,
+    ...folders,
+  ])
 
   const { stored, close } = await openBackup(backupFile)
-  const [storage, backup] = [await summarizeStorage(storages), await summarize(stored).finally(close)]
+  const [storage, backup] = [await summarizeStorage(dataDirectories), await summarize(stored).finally(close)]
   writeFileSync(join(target, 'states.json'), `${JSON.stringify({ storage, backup, exchange }, null, 2)}\n`)
   console.log(target)
 }

@@ -96,13 +96,13 @@ test('a command in the state that nobody submitted is a violation', () => {
 
 test('a read of a value that was overwritten before is a violation', () => {
   const writes = [operation(write(1), 0), operation(write(2), 10)]
-  match(violationsOf([...writes, readOf(1, 1, 20)], 1, 2)[0] ?? '', /had returned before the first began/)
+  match(violationsOf([...writes, readOf(1, 1, 20)], 1, 2)[0] ?? '', /had returned before the first started/)
   match(violationsOf([...writes, readOf(1, 2, 20)], 1, 2)[0] ?? '', /this result is impossible/)
 })
 
 test('a command that was applied too early is a violation, and the message names the command', () => {
   const [violation = ''] = violationsOf([operation(write(1), 0), operation(write(2), 10)], 2, 1)
-  match(violation, /had returned before the first began:\n.* write 2 .*\n.* write 1 /)
+  match(violation, /had returned before the first started:\n.* write 2 .*\n.* write 1 /)
 })
 
 test('answers that contradict the order of the applied commands are a violation, even if another order explains them', () => {

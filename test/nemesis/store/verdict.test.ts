@@ -82,8 +82,8 @@ test('an answer that is not linearizable is a violation', () => {
   const put = (revision: number): Recorded =>
     record(80, { type: 'put', id: 6, key: 'a/1' }, { revision, hasChanged: true, keys: [] })
   for (const [wrong, message] of [
-    [read(80, 2, [a1]), /had returned before the first began/],
-    [read(0, 2, [a1]), /had returned before the first began/],
+    [read(80, 2, [a1]), /had returned before the first started/],
+    [read(0, 2, [a1]), /had returned before the first started/],
     [read(80, 4, [b1]), /this result is impossible/],
     [read(80, 5, [b2]), /this result is impossible/],
     [put(4), /Revision 4 comes from .*, and from/],

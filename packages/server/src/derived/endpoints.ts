@@ -145,10 +145,10 @@ function createWatcher({ result, open }: AnyWatch): Endpoint['respond'] {
 
 /** Returns the format for each stream of an endpoint. Streams that send the same frozen object encode it only once. */
 function shareEvents(schema?: Schema): (exchange: Exchange) => Format {
-  const texts = new TurnCache<string>()
+  const events = new TurnCache<string>()
   return (exchange) => {
     const { encode } = checked(exchange, schema)
-    return (name, value) => texts.get(value, exchange.codec, () => eventText(name, encode(value) ?? null))
+    return (name, value) => events.get(value, exchange.codec, () => eventText(name, encode(value) ?? null))
   }
 }
 

@@ -184,7 +184,7 @@ logTest('each change is logged as one line that says what is missing and what to
   const first = await open(1)
   const lines: string[] = []
   const expected = [
-    /^Nothing can be committed here: the group has not begun, .* Start node 2, or restart it if it already runs$/,
+    /^Nothing can be committed here: the group has not started, .* Start node 2, or restart it if it already runs$/,
     /^This node is part of a majority$/,
     /^Nothing can be committed here: node 2 is missing, or this node is cut off from it\. Check the status there/,
     /^This node is part of a majority/,

@@ -44,7 +44,7 @@ export class GroupStatus {
   /** Functions that notify the event streams of a new status. */
   readonly #subscribers = new Set<() => void>()
   /** The current status as an event, which streams share. The key stands for the prefixes of an identity. */
-  readonly #texts = new Map<string, string>()
+  readonly #events = new Map<string, string>()
   readonly #timeline: Timeline
   readonly #blocked = new BlockedNodes()
   #drains = new Map<number, DrainEnd>()
@@ -173,8 +173,8 @@ export class GroupStatus {
         if (!isNew) return ''
         isNew = false
         const key = JSON.stringify(identity.prefixes)
-        const text = this.#texts.get(key) ?? eventText('status', this.showTo(identity))
-        this.#texts.set(key, text)
+        const text = this.#events.get(key) ?? eventText('status', this.showTo(identity))
+        this.#events.set(key, text)
         return text
       },
       close: () => void this.#subscribers.delete(notify),
@@ -191,7 +191,7 @@ export class GroupStatus {
     if (this.#listNodes().length > 0) void recordUrl(this.#replica, this.url, intervalMs)
     this.problems.check(this.#replica.status)
     this.#reports.send()
-    this.#texts.clear()
+    this.#events.clear()
     const status = this.show({ prefixes: null })
     this.problems.recordChanges(status)
     this.#blocked.check(this.#replica.status, status.nodes)

@@ -19,7 +19,7 @@ const lossesMax = 5
 /** Default of `retries` for an alert. With the default `retryAfter`, the last one comes after more than two hours. */
 const alertRetries = 10
 
-const texts = [
+const stringFields = [
   'description',
   'cron',
   'timeZone',
@@ -50,7 +50,7 @@ export function policyOf(spec: JobSpec): Policy {
 
 function readPolicy(spec: JobSpec) {
   const { every, at, expires, overdueAfter } = spec
-  for (const name of texts)
+  for (const name of stringFields)
     if (spec[name] !== undefined && typeof spec[name] !== 'string')
       reject('invalid', `${name} must be a string`)
   // A job with `after` must run for each event of the other job. So its runs may overlap by default.

@@ -16,8 +16,8 @@ import type { Draft } from './tables.ts'
 const entryBytes = 300
 
 /** V8 stores strings with characters outside Latin-1 in two bytes per character. */
-const textBytes = (...texts: readonly string[]): number =>
-  2 * texts.reduce((length, text) => length + text.length, 0)
+const textBytes = (...strings: readonly string[]): number =>
+  2 * strings.reduce((length, text) => length + text.length, 0)
 
 /** Returns the bytes of a named entry, such as a session, with its timer and the references to it. */
 export const bytesOfName = (...names: readonly string[]): number => 3 * (entryBytes + textBytes(...names))

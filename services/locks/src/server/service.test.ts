@@ -46,7 +46,11 @@ test('an unknown key is refused, and the answer lists the known ones', async ({ 
   const session = await nodes.openSession()
   const wants = [{ mode: 'exclusive', lock: 'x', count: 2 }]
   for (const [url, body, message] of [
-    ['/commands/locks/openSession', { ttl: 3000 }, /ttl; known parameters: id, program, ttlMs, lockDelayMs$/],
+    [
+      '/commands/locks/openSession',
+      { ttl: 3000 },
+      /ttl; known parameters: id, application, ttlMs, lockDelayMs$/,
+    ],
     [
       '/queries/locks/list',
       { prefx: 'a' },

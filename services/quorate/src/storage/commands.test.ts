@@ -155,7 +155,7 @@ test('a machine with another name or version is refused', async () => {
   const other = fileURLToPath(new URL('other-machines.test-support.ts', import.meta.url))
   const by = (name: string) => ['replay', full, '--machine', other, '--export', name]
   await fails(/belongs to the machine 'ledger', not to 'other'/, ...by('other'))
-  await fails(/has version 1, but this program has version 4 .*First upgrade/, ...by('newer'))
+  await fails(/has version 1, but this build has version 4 .*First upgrade/, ...by('newer'))
   await fails(/as its default export\. Use --export newer or other/, 'replay', full, '--machine', other)
 })
 

@@ -59,7 +59,7 @@ function fail(name: string, value: unknown): never {
  * @param objectsMax also counts nested objects. A megabyte of empty ones would stall the node for seconds
  */
 export function parseObjects(body: string, objectsMax: number): unknown[] {
-  const texts: string[] = []
+  const parts: string[] = []
   let [text, copied, depth, objects] = ['', 0, 0, 0]
   for (let at = 0; at < body.length; at++) {
     const character = body[at] as string
@@ -68,7 +68,7 @@ export function parseObjects(body: string, objectsMax: number): unknown[] {
       depth += 1
       if (++objects > objectsMax) throw etcdError('tooManyOperations')
     } else if (character === '}' && --depth === 0) {
-      texts.push(text + body.slice(copied, at + 1))
+      parts.push(text + body.slice(copied, at + 1))
       ;[text, copied] = ['', at + 1]
     } else if (character === '-' || (character >= '0' && character <= '9')) {
       const [number] = /^-?[\d.eE+]*/.exec(body.slice(at, at + 40)) as [string]
@@ -79,7 +79,7 @@ export function parseObjects(body: string, objectsMax: number): unknown[] {
   }
   const rest = (text + body.slice(copied)).trim()
   try {
-    return (rest === '' && texts.length > 0 ? texts : [...texts, rest || '{}']).map((each) =>
+    return (rest === '' && parts.length > 0 ? parts : [...parts, rest || '{}']).map((each) =>
       JSON.parse(each),
     )
   } catch (error) {

@@ -7,10 +7,10 @@ import { checkRevision } from '../machine/compaction.ts'
 import type { store } from '../machine/machine.ts'
 import type { Version } from '../machine/reads.ts'
 import { encodeKey, type Key, reject, type StoreState } from '../machine/state.ts'
+import { showName, showValue } from './encoding.ts'
 import { KeyScope } from './key-scope.ts'
 import type { KeyValueStore } from './key-value-store.ts'
 import { type KeySelection, scanKeys } from './pages.ts'
-import { showName, showValue } from './texts.ts'
 import type { Watches } from './watches.ts'
 
 /** A part of the current keys gets no further key after this many bytes, or after this many entries were scanned. */

@@ -5,8 +5,8 @@ import type { FolderItem } from '@quorate/client'
 import type { PageEntry } from '@quorate/server'
 import { type KeyValue, readVersion } from '../machine/reads.ts'
 import { type Key, keyBytes, type Position, type StoreState, withPrefix } from '../machine/state.ts'
+import { showName, showValue } from './encoding.ts'
 import type { KeyScope } from './key-scope.ts'
-import { showName, showValue } from './texts.ts'
 
 const previewBytes = 100
 

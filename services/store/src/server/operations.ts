@@ -8,6 +8,7 @@ import { keysPerRequestLimit, requestBytesLimit } from '../machine/config.ts'
 import type { store } from '../machine/machine.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
+import { readContent } from './encoding.ts'
 import { listFolder } from './folders.ts'
 import { callerOf, KeyScope } from './key-scope.ts'
 import { checkValue, type KeyValueStore, type StoreNode } from './key-value-store.ts'
@@ -38,7 +39,6 @@ import {
   revision,
   searchText,
 } from './schemas.ts'
-import { readContent } from './texts.ts'
 
 const define = operationsOf<typeof store, KeyValueStore>()
 

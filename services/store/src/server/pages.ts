@@ -16,7 +16,7 @@ import {
   positionAt,
   type StoreState,
 } from '../machine/state.ts'
-import { showName, showValue } from './texts.ts'
+import { showName, showValue } from './encoding.ts'
 
 /** Returns the cluster time at which a lease expires unless the group stalls; `null` if there is no such lease. */
 export function findExpiry(replica: StoreReplica, lease: bigint | null): number | null {
