@@ -4,27 +4,30 @@ import type { Setting } from '@quorate/client'
 import { formatTable } from './markdown.ts'
 
 const scopes = {
-  group: '## Settings of the group\n\nA change applies to all nodes, from the same log entry on.',
-  node: '## Settings of one node\n\nA change applies to the node on which it is made. Put lasting values into corosync.conf.',
+  group: 'of the group\n\nA change applies to all nodes, from the same log entry on.',
+  node: 'of one node\n\nA change applies to the node on which it is made. Put lasting values into corosync.conf.',
 }
 
 export async function describeSettings(url: string): Promise<string> {
   const settings = (await (await fetch(`${url}/settings?stale=true`)).json()) as Setting[]
-  const sections = Object.entries(scopes).flatMap(([scope, heading]) => [
-    heading,
-    ...formatGroups(
-      ['setting', 'default', 'meaning'],
-      settings
-        .filter((setting) => setting.scope === scope)
-        .map((each) => [`\`${each.name}\``, formatDefault(each), each.description]),
-      (name) => /\w+(\.tags)?/.exec(name)?.[0] ?? '',
-    ),
-  ])
+  const sections = [false, true].flatMap((isAdvanced) =>
+    Object.entries(scopes).flatMap(([scope, heading]) => [
+      `## ${isAdvanced ? 'Advanced settings' : 'Settings'} ${heading}`,
+      ...formatGroups(
+        ['setting', 'default', 'meaning'],
+        settings
+          .filter((setting) => setting.scope === scope && setting.isAdvanced === isAdvanced)
+          .map((each) => [`\`${each.name}\``, formatDefault(each), each.description]),
+        (name) => /\w+(\.tags)?/.exec(name)?.[0] ?? '',
+      ),
+    ]),
+  )
   return `# Settings
 
 \`quorate config set NAME VALUE\` changes a setting while the service runs. In Corosync's map, its key is \`quorate.NAME\`.
 [Configuration](../configuration.md) says how changes spread. Names with \`Ms\` are milliseconds.
-Durations and sizes also accept units, such as \`10m\` and \`2GiB\`.
+Durations and sizes also accept units, such as \`10m\` and \`2GiB\`. Few operators need the
+[advanced settings](#advanced-settings-of-the-group).
 
 ${sections.join('\n\n')}`
 }

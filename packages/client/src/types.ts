@@ -1084,6 +1084,8 @@ export interface Setting {
   /** Key in Corosync's map. */
   readonly key: string
   readonly description: string
+  /** True if few operators need this setting. Listings show it last. */
+  readonly isAdvanced: boolean
   readonly type: 'integer' | 'number' | 'boolean' | 'string'
   /** Whether the setting belongs to one node, or to the group. */
   readonly scope: 'node' | 'group'

@@ -47,9 +47,15 @@ export function Settings(): JSX.Element {
           {search === '' ? 'All settings have their defaults.' : 'No setting matches the search.'}
         </p>
       )}
-      {(['group', 'node'] as const).map((scope) => (
-        <Scope key={scope} settings={shown.filter((each) => each.scope === scope)} onEdit={setEdited} />
-      ))}
+      {[false, true].flatMap((isAdvanced) =>
+        (['group', 'node'] as const).map((scope) => (
+          <Scope
+            key={`${scope} ${isAdvanced}`}
+            settings={shown.filter((each) => each.scope === scope && each.isAdvanced === isAdvanced)}
+            onEdit={setEdited}
+          />
+        )),
+      )}
       {edited !== null && (
         <Editor
           setting={edited}
@@ -79,7 +85,10 @@ function Scope({
   if (first === undefined) return null
   return (
     <section class="panel">
-      <h2>{first.node === null ? 'Settings of the group' : `Settings of node ${first.node}`}</h2>
+      <h2>
+        {first.isAdvanced ? 'Advanced settings' : 'Settings'} of{' '}
+        {first.node === null ? 'the group' : `node ${first.node}`}
+      </h2>
       <p class="hint">{describeScope(first)}</p>
       <ul>
         {settings.map((setting) => (

@@ -22,6 +22,10 @@ test('the shell shows, changes and completes the settings of all services', asyn
     'store group',
     'timeouts node',
   ])
+  match(
+    (await config(1, 'ls', 'store.')).out,
+    /^NAME.*\nstore\.bytesMax .*\n\nAdvanced settings:\nNAME.*\nstore\.operationsMax /s,
+  )
   is((await config(2, 'set', 'jobs.jobsMax', '7')).out, 'jobs.jobsMax is 7 on all nodes')
   is((await config(3, 'get', 'jobs.jobsMax')).out, '7')
   match(
@@ -54,6 +58,8 @@ inBrowser(
     await page.getByRole('button', { name: 'Save' }).click()
     await page.getByText(/on node 1, .*default: 5 min/).waitFor()
     is(ttlMsMax(), 600_000)
+    const advanced = page.locator('section', { hasText: 'Advanced settings of the group' })
+    await advanced.getByRole('button', { name: 'Change locks.auditMax' }).waitFor()
     await page.getByLabel('Changed only').check()
     await page.getByRole('button', { name: 'Change locks.ttlMsMax' }).click()
     await page.getByRole('button', { name: 'Use the default' }).click()

@@ -13,6 +13,7 @@ export const holdMsMax = 50_000
 /** After this many milliseconds, a search returns what it has found. The client can continue it with another request. */
 export const searchMs = 1_000
 
+const advanced = { advanced: true }
 const count = (value: number, description: string) => z.int().min(1).default(value).describe(description)
 
 export const httpLimits = z.object({
@@ -25,11 +26,11 @@ export const httpLimits = z.object({
   pollsPerClientMax: count(
     10_000,
     'Requests of one client that may wait for delayed responses at the same time',
-  ),
+  ).meta(advanced),
   streamsPerClientMax: count(
     1_000,
     'Event streams that one client may read at the same time. Each session needs one',
-  ),
+  ).meta(advanced),
 })
 
 export type HttpLimits = Readonly<z.infer<typeof httpLimits>>

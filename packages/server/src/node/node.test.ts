@@ -238,9 +238,9 @@ test("the group uses the leader's settings, and each node its own limits", async
   await configured(7)
   is((await add(group.url(3), 8)).status, 507)
   equal(service.limits, { ...http, pollsPerClientMax: 10_000 })
-  configure(context, { most: 8, http: patientLimits, limits: { batchCommandsMax: 3 } })
+  configure(context, { most: 8, http: patientLimits, limits: { openCommandsMax: 300 } })
   await configured(8)
-  equal([service.limits.streamsPerClientMax, replica.bounds.limits.batchCommandsMax], [1_000, 3])
+  equal([service.limits.streamsPerClientMax, replica.bounds.limits.openCommandsMax], [1_000, 300])
 })
 
 /** Returns the status of /healthz, and the name in the node's certificate. */

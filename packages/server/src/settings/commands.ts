@@ -20,7 +20,7 @@ export function configCommands(cli: Command, shell: Shell): void {
 
   group
     .command('ls')
-    .description('list the settings with their values and meanings')
+    .description('list the settings with their values and meanings, the advanced ones last')
     .argument('[prefix]', 'list only the names that start with this, such as "locks."', '')
     .option('--changed', 'list only the settings that were set')
     .option('--stale', staleHelp)
@@ -102,7 +102,15 @@ async function askSetting(
   return resultOf(await nodes.ask(() => ({ ...request, path })))
 }
 
-const formatSettings = (settings: readonly Setting[]): string =>
+function formatSettings(settings: readonly Setting[]): string {
+  const basic = settings.filter(({ isAdvanced }) => !isAdvanced)
+  const advanced = settings.filter(({ isAdvanced }) => isAdvanced)
+  if (advanced.length === 0) return formatTable(basic)
+  const rest = `Advanced settings:\n${formatTable(advanced)}`
+  return basic.length === 0 ? rest : `${formatTable(basic)}\n\n${rest}`
+}
+
+const formatTable = (settings: readonly Setting[]): string =>
   table([
     ['NAME', 'VALUE', 'DEFAULT', 'SOURCE', 'SCOPE', 'MEANING'],
     ...settings.map((setting) => [

@@ -10,7 +10,7 @@ import { parseUnit } from './units.ts'
 export type Values = Readonly<Record<string, SettingValue>>
 
 /** One property of a schema. */
-export interface Field extends Pick<Setting, 'description' | 'type' | 'default'> {
+export interface Field extends Pick<Setting, 'description' | 'isAdvanced' | 'type' | 'default'> {
   /** True for a record. Each of its entries is a setting, whose name the operator chooses. */
   readonly isRecord: boolean
   /** Schema of one value. */
@@ -36,11 +36,12 @@ export function listFields(prefix: string, schema: z.ZodObject, scope: Setting['
     const inner = property instanceof z.ZodDefault ? property.unwrap() : property
     const isRecord = inner instanceof z.ZodRecord && scope === 'node'
     const single = isRecord ? inner.valueType : property
-    const { type, description } = z.toJSONSchema(single, { unrepresentable: 'any' })
+    const { type, description, advanced } = z.toJSONSchema(single, { unrepresentable: 'any' })
     if (!types.includes(type))
       fail('must be a number, a boolean or a string. Only a setting of one node can be a record of these')
     const field: Field = {
       description: property.description ?? description ?? '',
+      isAdvanced: (property.meta()?.['advanced'] ?? advanced) === true,
       type: type as Field['type'],
       default: isRecord ? null : (initial as SettingValue),
       isRecord,

@@ -320,7 +320,7 @@ export class GroupSection implements Section, KeyFollower {
   }
 
   #show(property: string): Omit<Setting, 'rejection'> {
-    const { description, type, default: initial } = this.#fields.get(property) as Field
+    const { description, isAdvanced, type, default: initial } = this.#fields.get(property) as Field
     const last = this.#findNote(property)
     const value = (this.#isOtherVersion ? last?.value : this.#values.peek()[property]) ?? null
     // An application can also change the value by submitting the machine's command itself.
@@ -329,6 +329,7 @@ export class GroupSection implements Section, KeyFollower {
       name: this.#prefix + property,
       key: this.#toKey(property),
       description,
+      isAdvanced,
       type,
       scope: 'group',
       node: null,

@@ -82,7 +82,7 @@ export class NodeSection implements Section {
 
   #show(property: string, entry: string | undefined): Omit<Setting, 'rejection'> {
     const { map, replica } = this.#host
-    const { description, type, default: initial } = this.#fields.get(property) as Field
+    const { description, isAdvanced, type, default: initial } = this.#fields.get(property) as Field
     const name = `${this.#prefix}${property}${entry === undefined ? '' : `.${entry}`}`
     const whole = this.#values.read()[property]
     const found = entry === undefined ? whole : new Map(Object.entries(whole as Values)).get(entry)
@@ -94,6 +94,7 @@ export class NodeSection implements Section {
       name,
       key,
       description,
+      isAdvanced,
       type,
       scope: 'node',
       node,

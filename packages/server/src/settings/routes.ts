@@ -20,6 +20,7 @@ const setting = z
       ),
     key: z.string().describe("Key in Corosync's map"),
     description: z.string(),
+    isAdvanced: z.boolean().describe('True if few operators need this setting. Listings show it last'),
     type: z.enum(['integer', 'number', 'boolean', 'string']),
     scope: z.enum(['node', 'group']).describe('Whether the setting belongs to one node, or to the group'),
     node: z

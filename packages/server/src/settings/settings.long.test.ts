@@ -133,6 +133,7 @@ test('a new group takes the values of the file, and each node writes all values 
   equal(setting, {
     status: 200,
     ...described,
+    isAdvanced: false,
     scope: 'group',
     node: null,
     value: 5,
@@ -236,7 +237,7 @@ test('a change without a majority is reported and dropped, but settings of the n
   await group.logs(/^3: The change of low to 9 is dropped/)
   await group.holds({ low: 1 }, [3])
   is((await group.ask(3, 'PUT', 'low', 9)).status, 503)
-  is((await group.ask(3, 'PUT', 'timeouts.tickMs', 200)).value, 200)
+  is((await group.ask(3, 'PUT', 'timeouts.snapshotMs', 200_000)).value, 200_000)
   is((await group.ask(3, 'GET', 'low?stale=true')).value, 1)
   group.network.heal()
   await group.node(3).replica.ready()
@@ -269,15 +270,25 @@ test('a refused value stays in the map with its reason, until the setting is cha
   await until(() => !problems().includes('setting-rejected 2'))
 })
 
+test('a limit of the replica that is not a setting cannot be changed', async () => {
+  await using group = await Group.open()
+  is((await group.ask(2, 'PUT', 'limits.batchCommandsMax', 3)).status, 404)
+  group.map(2).change({ 'q.limits.batchCommandsMax': 3, 'q.limits.openCommandsMax': 300 })
+  await group.logs(/^2: .*q\.limits\.batchCommandsMax .*no such setting/)
+  const limits = () => group.node(2).replica.bounds.limits
+  await until(() => limits().openCommandsMax === 300)
+  is(limits().batchCommandsMax, 512)
+})
+
 test('requests change the settings of one node, and bad ones change nothing', async () => {
   await using group = await Group.open()
-  const { value, source, node } = await group.ask(2, 'PUT', 'limits.batchCommandsMax', '3')
-  equal([value, source, node], [3, 'map', 2])
+  const { value, source, node } = await group.ask(2, 'PUT', 'limits.openCommandsMax', '300')
+  equal([value, source, node], [300, 'map', 2])
   equal(
-    nodeids.map((nodeid) => group.node(nodeid).replica.bounds.limits.batchCommandsMax),
-    [512, 3, 512],
+    nodeids.map((nodeid) => group.node(nodeid).replica.bounds.limits.openCommandsMax),
+    [16_384, 300, 16_384],
   )
-  is((await group.ask(2, 'DELETE', 'limits.batchCommandsMax')).value, 512)
+  is((await group.ask(2, 'DELETE', 'limits.openCommandsMax')).value, 16_384)
   is((await group.ask(2, 'PUT', 'tags.disk', 'ssd')).value, 'ssd')
   await group.logs(/^2: The setting tags.disk of this node has changed from nothing to 'ssd'/)
   is((await group.ask(2, 'DELETE', 'tags.disk')).value, null)

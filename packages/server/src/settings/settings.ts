@@ -17,7 +17,7 @@ import type { FoundProblem } from '../status/problems.ts'
 import { findConflict, formatValue, isNumber, listFields, type Values } from './fields.ts'
 import { GroupSection, type GroupValues } from './group-section.ts'
 import { NodeSection } from './node-section.ts'
-import { describeBounds } from './replica.ts'
+import { boundKinds, describeBounds, onlySettings } from './replica.ts'
 import type { Section, SettingsHost } from './section.ts'
 import { withUnits } from './units.ts'
 
@@ -90,9 +90,12 @@ export class Settings {
     const { replica, map } = this.#host
     const opened = replica.bounds
     const warning = (): void => this.#recordRejections()
-    const tuning = await tuneReplica(replica, withUnits(map.source), { prefix: map.prefix, warning })
+    const tuning = await tuneReplica(onlySettings(replica), withUnits(map.source), {
+      prefix: map.prefix,
+      warning,
+    })
     this.#configs.push(tuning)
-    for (const kind of ['limits', 'timeouts'] as const) {
+    for (const kind of boundKinds) {
       const section = new NodeSection(this.#host, `${kind}.`, describeBounds(kind, opened[kind]), {
         read: () => ({ ...replica.bounds[kind] }),
         problems: () => tuning.problems.filter(({ key }) => key.startsWith(map.prefix + kind)),

@@ -2,6 +2,7 @@
 
 import { z } from 'zod'
 
+const advanced = { advanced: true }
 const count = (value: number, description: string, most: number = Number.MAX_SAFE_INTEGER) =>
   z.int().min(1).max(most).default(value).describe(description)
 
@@ -16,10 +17,10 @@ export const timersMax = 4 * highest.jobs + 2 * highest.openRuns
 /** Sizes are in UTF-16 code units. The limits for each client leave room for others: see shares.ts. */
 export const config = z.object({
   jobsMax: count(20_000, 'Number of jobs', highest.jobs),
-  jobSizeMax: count(100_000, "Characters of one job's specification, as JSON", 1_000_000),
-  specSizeMax: count(64 * mebi, 'Characters of the specifications of all jobs together'),
-  openRunsMax: count(50_000, 'Runs that have not ended', highest.openRuns),
-  openRunsPerJobMax: count(1_000, 'Runs of one job that have not ended', 10_000),
+  jobSizeMax: count(100_000, "Characters of one job's specification, as JSON", 1_000_000).meta(advanced),
+  specSizeMax: count(64 * mebi, 'Characters of the specifications of all jobs together').meta(advanced),
+  openRunsMax: count(50_000, 'Runs that have not ended', highest.openRuns).meta(advanced),
+  openRunsPerJobMax: count(1_000, 'Runs of one job that have not ended', 10_000).meta(advanced),
   endedRunsMax: count(
     500_000,
     'Ended runs that are kept. Each takes 3 KB on every node, or more with retries',
@@ -28,12 +29,14 @@ export const config = z.object({
     64 * mebi,
     'Characters of the output of all runs together. The oldest output is dropped',
   ),
-  jobsPerClientMax: count(5_000, 'Jobs of one client'),
-  specSizePerClientMax: count(16 * mebi, "Characters of the specifications of one client's jobs"),
-  openRunsPerClientMax: count(5_000, 'Runs of one client that have not ended'),
+  jobsPerClientMax: count(5_000, 'Jobs of one client').meta(advanced),
+  specSizePerClientMax: count(16 * mebi, "Characters of the specifications of one client's jobs").meta(
+    advanced,
+  ),
+  openRunsPerClientMax: count(5_000, 'Runs of one client that have not ended').meta(advanced),
   launchedRunsPerClientMax: count(100, 'Runs of one client that are attempted at the same time', 10_000),
-  endedRunsPerClientMax: count(100_000, 'Ended runs of one client that are kept'),
-  outputSizePerClientMax: count(16 * mebi, "Characters of the output of one client's runs"),
+  endedRunsPerClientMax: count(100_000, 'Ended runs of one client that are kept').meta(advanced),
+  outputSizePerClientMax: count(16 * mebi, "Characters of the output of one client's runs").meta(advanced),
 })
 
 export type Config = Readonly<z.infer<typeof config>>

@@ -2,6 +2,7 @@
 
 import { z } from 'zod'
 
+const advanced = { advanced: true }
 const count = (value: number, description: string, most: number = Number.MAX_SAFE_INTEGER) =>
   z.int().min(1).max(most).default(value).describe(description)
 const milliseconds = (value: number, description: string) =>
@@ -23,7 +24,7 @@ export const timersPerEntryMax = 1_000
 
 export const config = z
   .object({
-    ttlMsMin: milliseconds(2_000, 'Shortest TTL that a session may have without a renewal'),
+    ttlMsMin: milliseconds(2_000, 'Shortest TTL that a session may have without a renewal').meta(advanced),
     ttlMsMax: milliseconds(
       300_000,
       'Longest TTL of a session. A client that dies keeps its locks for this long',
@@ -31,16 +32,18 @@ export const config = z
     lockDelayMsMax: milliseconds(
       60_000,
       'Longest time for which a lock stays blocked after its session has expired',
-    ),
-    sessionsMax: count(50_000, 'Number of sessions', timersOf.sessions),
+    ).meta(advanced),
+    sessionsMax: count(50_000, 'Number of sessions', timersOf.sessions).meta(advanced),
     sessionsPerClientMax: count(1_000, 'Sessions of one client'),
-    requestsPerSessionMax: count(1_000, 'Locks that a session may hold or wait for'),
-    waitersPerLockMax: count(1_000, 'Requests that may wait for one lock'),
-    waitersMax: count(100_000, 'Requests that may wait, for all locks together', timersOf.waiters),
-    locksMax: count(1_000_000, 'Locks that are in use', timersOf.locks),
+    requestsPerSessionMax: count(1_000, 'Locks that a session may hold or wait for').meta(advanced),
+    waitersPerLockMax: count(1_000, 'Requests that may wait for one lock').meta(advanced),
+    waitersMax: count(100_000, 'Requests that may wait, for all locks together', timersOf.waiters).meta(
+      advanced,
+    ),
+    locksMax: count(1_000_000, 'Locks that are in use', timersOf.locks).meta(advanced),
     bytesMax: count(256 * 1024 * 1024, 'Estimated bytes of everything that all clients have stored'),
     bytesPerClientMax: count(64 * 1024 * 1024, 'Estimated bytes of everything that one client has stored'),
-    auditMax: count(10_000, 'Audit records that are kept'),
+    auditMax: count(10_000, 'Audit records that are kept').meta(advanced),
   })
   .refine(({ ttlMsMin, ttlMsMax }) => ttlMsMin <= ttlMsMax, {
     message: 'ttlMsMin must be at most ttlMsMax',

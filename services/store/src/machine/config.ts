@@ -2,6 +2,7 @@
 
 import { z } from 'zod'
 
+const advanced = { advanced: true }
 const count = (value: number, description: string, most: number = Number.MAX_SAFE_INTEGER) =>
   z.int().min(1).max(most).default(value).describe(description)
 
@@ -30,14 +31,18 @@ export const config = z.object({
     64 * mebibyte,
     "Size of one response of etcd's interfaces, with 500 bytes for each key",
     256 * mebibyte,
-  ),
-  operationsMax: count(128, 'Comparisons of a transaction, and operations in each of its branches', 4_096),
+  ).meta(advanced),
+  operationsMax: count(
+    128,
+    'Comparisons of a transaction, and operations in each of its branches',
+    4_096,
+  ).meta(advanced),
   // All replicas wait for the work of one request.
   keysPerRequestMax: count(
     10_000,
     'Keys that one request may change or compare, and that one lease may have',
     keysPerRequestLimit,
-  ),
+  ).meta(advanced),
   keepHistoryMs: z
     .int()
     .min(1_000)
