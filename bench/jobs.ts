@@ -92,7 +92,7 @@ export const bench: Bench = {
     await client.call(`spread ${due} ${minuteMs} ${spreadS}`)
     // These jobs must be rescheduled before the minute begins. A job that misses its time is next due an hour later.
     if (Date.now() >= minuteMs)
-      throw new Error('Scheduling the jobs took too long: the first are already due. Repeat the bench')
+      throw new Error('Scheduling the jobs took too long: the first are already due. Repeat the benchmark')
     const minutePageMs = await measurePage(minuteMs, 1000 * spreadS)
     const secondsMs = Array.from({ length: spreadS }, (_, second) => minuteMs + 1000 * second)
     const minuteStartsS = await untilStarted(due, secondsMs)
@@ -153,7 +153,7 @@ async function startNodes(cluster: BenchCluster, folder: string): Promise<LinePr
     const own = ['--storage', join(folder, `node-${node.id}`), '--operator', operatorSocket(folder, node.id)]
     return new LineProgram(node, ['env', 'NODE_ENV=production', ...quorateCommand(...options, ...own)])
   })
-  await Promise.all(nodes.map((node) => node.answer()))
+  await Promise.all(nodes.map((node) => node.respond()))
   return nodes
 }
 
@@ -162,7 +162,7 @@ async function startClient(cluster: BenchCluster, command: string, socket: strin
   const urls = cluster.servers.map(({ address }) => `http://${address}:${port}`)
   const program = new URL('jobs/client.ts', import.meta.url)
   const client = new LineProgram(cluster.client, sourceCommand(program, command, `unix:${socket}`, ...urls))
-  await client.answer()
+  await client.respond()
   return client
 }
 

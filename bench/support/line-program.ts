@@ -79,18 +79,18 @@ export class LineProgram {
    *
    * @throws {Error} the program has ended; the message contains its stderr
    */
-  async answer(): Promise<string> {
+  async respond(): Promise<string> {
     const { value, done } = await this.#lines.next()
     if (done !== true) return value
     const [code, signal] = await this.#ended
     throw new Error(
-      `A program has ended (${signal ?? `exit code ${code}`}): ${this.#stderr || 'no error output'}`,
+      `A process has exited (${signal ?? `exit code ${code}`}): ${this.#stderr || 'no error output'}`,
     )
   }
 
   ask(command: string): Promise<string> {
     this.#child.stdin.write(`${command}\n`)
-    return this.answer()
+    return this.respond()
   }
 
   /** Sends a command to a program that uses `serveCommands`, and returns the result. */

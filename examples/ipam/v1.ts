@@ -64,7 +64,7 @@ function extend(leases: Leases, lease: Omit<Lease, 'until'>, forMs: number, ctx:
 
 function findLease(leases: Leases, { address, token }: z.infer<typeof held>, ctx: Context): Lease {
   const lease = leases.get(address)
-  if (lease?.token !== token) throw ctx.rejection('not-held', `The lease of ${address} has ended`)
+  if (lease?.token !== token) throw ctx.rejection('not-held', `The lease of ${address} has expired`)
   return lease
 }
 
@@ -122,8 +122,13 @@ export async function notify(
   { signal }: { signal: AbortSignal },
 ) {
   const headers = { 'content-type': 'application/json' }
-  const answer = await fetch(webhook, { method: 'POST', headers, body: JSON.stringify({ expired }), signal })
-  if (!answer.ok) throw new Error(`${webhook} answered ${answer.status}`)
+  const response = await fetch(webhook, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify({ expired }),
+    signal,
+  })
+  if (!response.ok) throw new Error(`${webhook} responded with ${response.status}`)
 }
 
 export const service = defineService({

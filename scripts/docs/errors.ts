@@ -3,26 +3,26 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '../root.ts'
-import { answerMeanings, clientMeanings, outageMeanings } from './error-meanings.ts'
+import { clientMeanings, outageMeanings, responseMeanings } from './error-meanings.ts'
 import { formatTable, pathsBelow } from './markdown.ts'
 
 export function describeErrors(): string {
   return `# Error codes
 
-Programs should look at the \`code\` of an error. Its message is for people, and says what to do. If a command fails, its
+Applications should look at the \`code\` of an error. Its message is for people, and says what to do. If a command fails, its
 \`outcome\` says whether you can [safely submit it again](../core/failures.md).
 
-## HTTP answers
+## HTTP responses
 
 The body of an error is \`{ "error": { "code", "message", … } }\`.
 
 - **503** means that the command was not applied, and never will be. Ask another node.
 - **504** means that it may have been applied, or may be applied later. Send it again with the same
   [\`Idempotency-Key\`](../../packages/server/README.md#exactly-once).
-- Both can also have a code of the [replica](#replicas), such as \`Deadline\`.
-- The rejections of your own machine have the status 409.
+- Both can also have a code of the [replica](#replicas), in lower case with hyphens: \`DeadlineExceeded\` becomes \`deadline-exceeded\`.
+- The rejections of your machine have the status 409.
 
-${formatAnswers()}
+${formatResponses()}
 
 ### Outages
 
@@ -45,7 +45,7 @@ ${formatRejections('jobs')}
 
 ## Clients
 
-[The clients](../../packages/client/README.md#errors) throw a \`ServiceError\`. It has the code of the answer, or one of these:
+[The clients](../../packages/client/README.md#errors) throw a \`ServiceError\`. It has the code of the response, or one of these:
 
 ${formatClientErrors()}
 
@@ -57,13 +57,17 @@ disk](../storage.md#what-to-do-at-each-error) and of [Corosync](../corosync.md#e
 ${formatReplicaErrors()}`
 }
 
-function formatAnswers(): string {
+function formatResponses(): string {
   const pattern = /(?:new (?:RequestError|ServiceBug)\(\s*|status: )(\d{3}),\s*(?:code: )?'([\w-]+)'/g
   const found = [...(readSources('packages/server') + readSources('services')).matchAll(pattern)]
   const listStatuses = (code: string): string =>
     [...new Set(found.filter((match) => match[2] === code).map(([, status]) => status))].sort().join(', ')
   const codes = found.map(([, , code = '']) => code)
-  const rows = explain(codes, answerMeanings).map(([code, text]) => [`\`${code}\``, listStatuses(code), text])
+  const rows = explain(codes, responseMeanings).map(([code, text]) => [
+    `\`${code}\``,
+    listStatuses(code),
+    text,
+  ])
   return formatTable(['code', 'status', 'meaning'], rows)
 }
 

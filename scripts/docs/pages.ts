@@ -26,11 +26,11 @@ export function writePages(folder: string): void {
       return join(path, 'index.md')
     }
     if (path.endsWith('.md')) return findPage(path)
-    if (/\.(png|svg)$/.test(path)) {
+    if (/\.(gif|png|svg)$/.test(path)) {
       cpSync(join(root, path), join(folder, path))
       return path
     }
-    // VitePress skips folders that begin with a dot, and takes an address with a dot for that of a download.
+    // VitePress skips folders that start with a dot, and takes an address with a dot for that of a download.
     const page = `${path.replaceAll('.', '-')}.md`
     write(page, formatSource(path))
     return page

@@ -81,9 +81,9 @@ test('with --dev, the bundle answers commands, and serves the page with its asse
       ['js', 'text/javascript'],
       ['css', 'text/css'],
     ]) {
-      const answer = await fetch(`${url}/${new RegExp(`assets/[\\w-]+\\.${ending}`).exec(page)}`)
-      is(answer.headers.get('content-type'), `${type}; charset=utf-8`)
-      ok((await answer.text()).length > 1000)
+      const response = await fetch(`${url}/${new RegExp(`assets/[\\w-]+\\.${ending}`).exec(page)}`)
+      is(response.headers.get('content-type'), `${type}; charset=utf-8`)
+      ok((await response.text()).length > 1000)
     }
   } finally {
     await stop(child)
@@ -110,7 +110,7 @@ onCorosync(
     let token: string | undefined
     for (const count of [1, 2]) {
       const child = node.spawn(process.execPath, [program, '--storage', storage], { env: { ...env, TMPDIR } })
-      await waitForOutput(child, /^(?=.*answers at)(?=.*part of a majority)/s)
+      await waitForOutput(child, /^(?=.*listens on)(?=.*part of a majority)/s)
       const create = [program, 'token', 'create', 'ann', '--role', 'client']
       token ??= (await node.exec(process.execPath, create, { env })).stdout.trim()
       const { stdout } = await node.exec('curl', [

@@ -16,7 +16,7 @@ export interface SendQueueLimits {
   readonly atomicBytesMax: number
   /**
    * Maximum size of a pack: one CPG message that contains several small messages. At most `atomicBytesMax`. A message
-   * that fills a pack by itself is sent at once. With 0, messages are not packed.
+   * that fills a pack alone is sent immediately. With 0, messages are not packed.
    */
   readonly packBytesMax: number
   /** Maximum size of the queue in bytes. An empty queue accepts a message of any size. */
@@ -53,13 +53,13 @@ export class SendQueue {
   #bytes = 0
   #long: LongMessage | undefined
   #lastNumber = 0
-  /** Whether the daemon refused the last CPG message. */
-  #refused = false
+  /** Whether the daemon rejected the last CPG message. */
+  #rejected = false
 
   constructor(multicast: Multicast, limits: SendQueueLimits) {
     this.#multicast = (buffers) => {
-      this.#refused = !multicast(buffers)
-      return !this.#refused
+      this.#rejected = !multicast(buffers)
+      return !this.#rejected
     }
     this.#limits = limits
     this.#packMemory = Buffer.allocUnsafeSlow(limits.packBytesMax)
@@ -87,8 +87,8 @@ export class SendQueue {
   }
 
   /**
-   * Returns false if the queue is full. Copies the message unless it is sent at once. A small message is sent by the
-   * next `flush`, or when the waiting messages fill a pack.
+   * Returns false if the queue is full. Copies the message unless it is sent immediately. A small message is sent by
+   * the next `flush`, or when the waiting messages fill a pack.
    */
   send(bytes: Uint8Array): boolean {
     const small = this.#isSmall(bytes)
@@ -97,11 +97,11 @@ export class SendQueue {
     this.#waiting.push(new Uint8Array(bytes))
     this.#bytes += bytes.length
     const enough = this.#bytes >= this.#limits.packBytesMax
-    if (!small || (enough && !this.#refused)) this.flush()
+    if (!small || (enough && !this.#rejected)) this.flush()
     return true
   }
 
-  /** Sends messages until the queue is empty or the daemon refuses one. */
+  /** Sends messages until the queue is empty or the daemon rejects one. */
   flush(): void {
     while (this.#flushLong() && this.#waitingCount > 0) {
       const messages = this.#nextPack()

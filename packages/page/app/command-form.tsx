@@ -5,21 +5,21 @@ import { useId, useState } from 'preact/hooks'
 import { linkTo } from './address.ts'
 import {
   buildInput,
+  type FieldValues,
   type InputField,
   type JsonSchema,
   listFields,
   nameField,
-  type Texts,
 } from './command-input.ts'
 import { EditorForm, Problem } from './components.tsx'
 import { useDraft } from './drafts.tsx'
 import { brief, full, number } from './format.ts'
-import { type Answer, refusalOf, status, useAnswer, useCommand } from './group.ts'
+import { denialOf, type Fetched, status, useCommand, useResponse } from './group.ts'
 import { findJsonProblem, ValueField } from './value-field.tsx'
 
 export interface ExposedCommand {
   readonly name: string
-  readonly role: Parameters<typeof refusalOf>[0]
+  readonly role: Parameters<typeof denialOf>[0]
   /** `undefined` if the command takes no input. */
   readonly schema: JsonSchema | undefined
 }
@@ -33,9 +33,9 @@ interface OpenApi {
   readonly paths: Readonly<Record<string, { readonly post?: Operation }>>
 }
 
-export function useCommands(): Answer<readonly ExposedCommand[]> {
+export function useCommands(): Fetched<readonly ExposedCommand[]> {
   // During an upgrade, another node may have other commands.
-  const { data, error } = useAnswer<OpenApi>('openapi.json', status.value?.node)
+  const { data, error } = useResponse<OpenApi>('openapi.json', status.value?.node)
   const commands = Object.entries(data?.paths ?? {}).flatMap(([path, { post }]) => {
     const [, name] = /^\/commands\/([\w/-]+)$/.exec(path) ?? []
     if (name === undefined || post === undefined) return []
@@ -49,26 +49,26 @@ export function CommandForm({
 }: {
   readonly command: ExposedCommand
 }): JSX.Element {
-  const draft = useDraft<{ texts: Texts }>(linkTo('command', name), `command ${name}`)
+  const draft = useDraft<{ inputs: FieldValues }>(linkTo('command', name), `command ${name}`)
   /** The form continues to show what was submitted last. */
-  const [submitted, setSubmitted] = useState<Texts>(new Map())
-  const { texts = submitted } = draft.edits
-  const [answer, setAnswer] = useState<{ readonly result?: unknown }>()
+  const [submitted, setSubmitted] = useState<FieldValues>(new Map())
+  const { inputs = submitted } = draft.edits
+  const [response, setResponse] = useState<{ readonly result?: unknown }>()
   const { run, error, isRunning } = useCommand()
   const fields = schema === undefined ? [] : listFields(schema)
-  const read = ({ path }: InputField): string => texts.get(nameField(path)) ?? ''
+  const read = ({ path }: InputField): string => inputs.get(nameField(path)) ?? ''
   const isValid = fields.every((field) => field.kind !== 'json' || findJsonProblem(read(field)) === null)
-  const refusal = refusalOf(role)
+  const denial = denialOf(role)
   const submit = (): void => {
-    const input = schema && buildInput(schema, texts)
+    const input = schema && buildInput(schema, inputs)
     const body = input !== undefined && {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(input),
     }
-    setAnswer(undefined)
+    setResponse(undefined)
     void run(`commands/${name}`, { method: 'POST', ...body }, (given: object) => {
-      setAnswer(given)
-      setSubmitted(texts)
+      setResponse(given)
+      setSubmitted(inputs)
       draft.markSaved()
       return `Applied ${name}.`
     })
@@ -84,23 +84,23 @@ export function CommandForm({
           key={nameField(field.path)}
           field={field}
           text={read(field)}
-          onInput={(text) => draft.edit({ texts: new Map(texts).set(nameField(field.path), text) })}
+          onInput={(text) => draft.edit({ inputs: new Map(inputs).set(nameField(field.path), text) })}
         />
       ))}
       <Problem error={error} />
       <footer>
-        <button type="submit" class="primary" disabled={isRunning || !isValid || refusal !== null}>
+        <button type="submit" class="primary" disabled={isRunning || !isValid || denial !== null}>
           Submit
         </button>
-        {refusal !== null && <span class="hint">{refusal}</span>}
+        {denial !== null && <span class="hint">{denial}</span>}
       </footer>
-      {answer !== undefined && (
+      {response !== undefined && (
         <section aria-label="Result">
           <h3>Result</h3>
-          {answer.result === undefined ? (
+          {response.result === undefined ? (
             <p class="hint">The command was applied, and has no result.</p>
           ) : (
-            <pre>{full(answer.result)}</pre>
+            <pre>{full(response.result)}</pre>
           )}
         </section>
       )}

@@ -29,9 +29,9 @@ export function timeOfDay(clusterMs: number): number {
 }
 /** Grows every five seconds. Data with leases is then requested again, because no stream reports their renewals. */
 export const leaseNews = computed(() => Math.floor(now.value / 5_000))
-/** True while no node answers. */
+/** True while no node responds. */
 export const isDisconnected = signal(false)
-/** The user of this page; `undefined` until the nodes were asked, and `null` if they did not answer. */
+/** The user of this page; `undefined` until the nodes were asked, and `null` if they did not respond. */
 const identity = signal<Identity | null | undefined>(undefined)
 /** Reason why the nodes ask for a token; `null` while they do not. */
 export const tokenWanted = signal<string | null>(null)
@@ -57,7 +57,7 @@ export function followGroup(): void {
   effect(() => {
     if (!isFollowing.value) return undefined
     heardAtMs = performance.now()
-    return nodes.follow('status/events', { open: identify, event: receive, refused }, statusSilenceMs)
+    return nodes.follow('status/events', { open: identify, event: receive, rejected }, statusSilenceMs)
   })
   function receive(_: string, report: Status, url: string): void {
     heardAtMs = performance.now()
@@ -86,17 +86,17 @@ function otherUrls({ node: own, nodes: reports }: Status): string[] {
 
 function identify(): void {
   void nodes.ask<Identity>('identity').then(
-    (answer) => {
-      identity.value = answer
+    (response) => {
+      identity.value = response
     },
-    // Without an identity, the page offers all actions, and the nodes refuse those that are not allowed.
+    // Without an identity, the page offers all actions, and the nodes reject those that are not allowed.
     () => {
       identity.value ??= null
     },
   )
 }
 
-function refused(error: ServiceError): void {
+function rejected(error: ServiceError): void {
   if (error.code === 'unauthorized')
     tokenWanted.value = nodes.token.peek() === null ? 'The nodes require an access token.' : error.message
   else notice.value = error.message
@@ -119,10 +119,10 @@ function takeToken(): void {
 addEventListener('hashchange', takeToken)
 takeToken()
 
-/** True if the nodes do not know who the user is. They then refuse jobs that run a command or send a request. */
+/** True if the nodes do not know who the user is. They then reject jobs that run a command or send a request. */
 export const isUserUnknown = computed(() => identity.value?.isProven === false)
 
-/** True once the page knows what to offer. Until then, its requests might be refused. */
+/** True once the page knows what to offer. Until then, its requests might be rejected. */
 export const isIdentified = computed(() => identity.value !== undefined)
 
 /** True if the user may use only names with certain prefixes. */
@@ -137,7 +137,7 @@ export function prefixesOf(kind: string): readonly string[] {
 export const mayUse = (kind: string, name: string): boolean =>
   prefixesOf(kind).some((prefix) => name.startsWith(prefix))
 
-/** Returns whether the user may see a session. The name of a session begins with that of its client. */
+/** Returns whether the user may see a session. The name of a session starts with that of its client. */
 export const maySee = (session: string): boolean =>
   !isRestricted.value || session.startsWith(`${identity.value?.name}:`)
 
@@ -147,13 +147,13 @@ type Role = Identity['role']
 const roles: readonly Role[] = ['reader', 'client', 'operator']
 
 /** Returns a message if the user's role does not include `role`, and otherwise `null`. */
-export function refusalOf(role: Role): string | null {
+export function denialOf(role: Role): string | null {
   const own = identity.value?.role
   if (own === undefined || roles.indexOf(own) >= roles.indexOf(role)) return null
   return `This needs the role ${role}, but your token has the role ${own}.`
 }
 
-export interface Answer<T> {
+export interface Fetched<T> {
   readonly data?: T | undefined
   readonly error?: ServiceError | undefined
 }
@@ -165,31 +165,32 @@ interface LastRequest {
 }
 
 /**
- * Returns the answer to a GET, and asks again whenever `revision` changes, or after a temporary error. An error does
+ * Returns the response to a GET, and asks again whenever `revision` changes, or after a temporary error. An error does
  * not remove older data.
  *
  * @param path `null` sends no request
  * @param ask sends the request. Passing another function does not repeat the request
  */
-export function useAnswer<T>(
+export function useResponse<T>(
   path: string | null,
   revision: unknown = 0,
   ask: (path: string, signal: AbortSignal) => Promise<T> = read,
-): Answer<T> {
-  const [answer, setAnswer] = useState<Answer<T> & { readonly path?: string }>({})
+): Fetched<T> {
+  const [response, setResponse] = useState<Fetched<T> & { readonly path?: string }>({})
   const last = useRef<LastRequest>({ path, revision, isPending: true })
   const { isPending } = last.current
-  // A new revision waits until the previous request is answered. Otherwise, frequent changes would abort each request.
+  // A new revision waits until the previous request has its response. Otherwise, frequent changes would abort each
+  // request.
   if (last.current.path !== path || (!isPending && last.current.revision !== revision))
     last.current = { path, revision, isPending: true }
   const request = last.current
   useEffect(() => {
     if (path === null) return undefined
     const end = new AbortController()
-    const settle = (next: Answer<T>): void => {
+    const settle = (next: Fetched<T>): void => {
       if (end.signal.aborted) return
       request.isPending = false
-      setAnswer((before) => ({ ...(before.path === path && before), ...next, path }))
+      setResponse((before) => ({ ...(before.path === path && before), ...next, path }))
     }
     const send = (): void =>
       void ask(path, end.signal).then(
@@ -206,15 +207,15 @@ export function useAnswer<T>(
       end.abort()
     }
   }, [request])
-  return answer.path === path ? answer : {}
+  return response.path === path ? response : {}
 }
 
-/** Like `useAnswer`, but returns the last answer until the next one arrives, even if `path` has changed. */
-export function useLastAnswer<T>(...request: Parameters<typeof useAnswer<T>>): Answer<T> {
-  const answer = useAnswer<T>(...request)
-  const [last, setLast] = useState(answer.data)
-  if (answer.data !== undefined && answer.data !== last) setLast(answer.data)
-  return { ...answer, data: answer.data ?? last }
+/** Like `useResponse`, but returns the last response until the next one arrives, even if `path` has changed. */
+export function useLastResponse<T>(...request: Parameters<typeof useResponse<T>>): Fetched<T> {
+  const response = useResponse<T>(...request)
+  const [last, setLast] = useState(response.data)
+  if (response.data !== undefined && response.data !== last) setLast(response.data)
+  return { ...response, data: response.data ?? last }
 }
 
 /** Sends a GET request or a query. If the node has no majority, returns the last state that it knew. */
@@ -232,9 +233,9 @@ export interface Command {
   readonly error: ServiceError | undefined
   /**
    * Sends a request that changes something. If it succeeds, returns true and shows the notice `done`, which can depend
-   * on the answer.
+   * on the response.
    */
-  run<T>(path: string, options: RequestOptions, done: string | ((answer: T) => string)): Promise<boolean>
+  run<T>(path: string, options: RequestOptions, done: string | ((response: T) => string)): Promise<boolean>
 }
 
 /** Number of commands of this page that have succeeded. */
@@ -250,14 +251,14 @@ export function useCommand(): Command {
     async run<T>(
       path: string,
       options: RequestOptions,
-      done: string | ((answer: T) => string),
+      done: string | ((response: T) => string),
     ): Promise<boolean> {
       setState({ isRunning: true, error: undefined })
       try {
-        const answer = await nodes.ask<T>(path, options)
+        const response = await nodes.ask<T>(path, options)
         setState({ isRunning: false, error: undefined })
         commandsDone.value += 1
-        notice.value = typeof done === 'string' ? done : done(answer)
+        notice.value = typeof done === 'string' ? done : done(response)
         return true
       } catch (error) {
         setState({ isRunning: false, error: error as ServiceError })
@@ -277,14 +278,14 @@ export function useEvents(path: string | null, follower: Follower): void {
     return nodes.follow(path, {
       open: () => latest.current.open?.(),
       event: (...event) => latest.current.event(...event),
-      refused: (error) => latest.current.refused?.(error),
+      rejected: (error) => latest.current.rejected?.(error),
     })
   }, [path, isActive])
 }
 
 /**
- * Returns a number that grows when a stream reports something, but at most once in `pauseMs`. It grows at once after
- * the user's own commands.
+ * Returns a number that grows when a stream reports something, but at most once in `pauseMs`. It grows immediately
+ * after the user's own commands.
  */
 export function useNews(path: string | null, pauseMs = 500): number {
   const [news, setNews] = useState(0)

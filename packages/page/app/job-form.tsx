@@ -14,10 +14,18 @@ import {
   nodes,
   now,
   prefixesOf,
-  useAnswer,
   useCommand,
+  useResponse,
 } from './group.ts'
-import { edited, type Schedule, scheduleOf, type Texts, textOf, type WorkKind, workOf } from './job-draft.ts'
+import {
+  edited,
+  type FieldValues,
+  type Schedule,
+  scheduleOf,
+  textOf,
+  type WorkKind,
+  workOf,
+} from './job-draft.ts'
 import { shownTimes, Times } from './job-tools.tsx'
 import { events, nextTimes, whenOf } from './job-words.ts'
 import { applyEdit, withLineFeeds } from './line-ends.ts'
@@ -51,7 +59,7 @@ const examples: Readonly<Partial<Record<Schedule, Readonly<Record<string, string
 const { success, ...otherEvents } = events
 
 /** Initial values of the fields when the user selects another kind of schedule. */
-const starts: Readonly<Partial<Record<Schedule, Texts>>> = {
+const starts: Readonly<Partial<Record<Schedule, FieldValues>>> = {
   every: { every: '1h' },
   cron: { cron: '0 2 * * *', timeZone: ownTimeZone },
 }
@@ -61,7 +69,7 @@ interface Draft {
   readonly schedule: Schedule
   readonly work: WorkKind
   textOf(place: string): string
-  edit(texts: Texts): void
+  edit(inputs: FieldValues): void
 }
 
 interface FormProps {
@@ -82,7 +90,7 @@ export function NewJob({
   /** Name of the job to copy; may be empty. */
   readonly template: string
 }): JSX.Element {
-  const { data } = useAnswer<JobDetails>(template === '' ? null : jobs.query('get', { job: template }))
+  const { data } = useResponse<JobDetails>(template === '' ? null : jobs.query('get', { job: template }))
   const form = useDraft<Edits>(linkTo('new-job', template), 'new job')
   const { name = template || (prefixesOf('jobs')[0] ?? '') } = form.edits
   const { run, error, isRunning } = useCommand()
@@ -156,7 +164,7 @@ export function EditJob({ job: { name, spec, revision } }: { readonly job: JobDe
 interface Edits {
   /** Only a new job has this field. */
   readonly name: string
-  readonly texts: Texts
+  readonly inputs: FieldValues
   readonly schedule: Schedule
   readonly work: WorkKind
 }
@@ -165,25 +173,25 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
   const { edits, conflicts } = form
   // A user with prefixes can save only jobs with a handler.
   const {
-    texts = {},
+    inputs = {},
     schedule = scheduleOf(base),
     work = isRestricted.value ? 'handler' : workOf(base),
   } = edits
   const draft: Draft = {
     schedule,
     work,
-    textOf: (place) => texts[place] ?? textOf(base, place),
-    edit: (added) => form.edit({ texts: { ...texts, ...added } }),
+    textOf: (place) => inputs[place] ?? textOf(base, place),
+    edit: (added) => form.edit({ inputs: { ...inputs, ...added } }),
   }
-  const refusal = work !== 'handler' && isUserUnknown.value
+  const denial = work !== 'handler' && isUserUnknown.value
   const { spec, mistake } = resultOf(() => {
-    const next = edited(base, texts, schedule, work)
+    const next = edited(base, inputs, schedule, work)
     nextTimes(next, Date.now(), 1) // throws if the schedule is not valid
     return next
   })
-  /** The edits that were sent last. The answer is about them, so it is not shown after further edits. */
+  /** The edits that were sent last. The response is about them, so it is not shown after further edits. */
   const [sent, setSent] = useState<typeof edits>()
-  const canSave = !isSending && !refusal && !conflicts && spec !== undefined
+  const canSave = !isSending && !denial && !conflicts && spec !== undefined
   const save = (): void => {
     if (!canSave) return
     setSent(edits)
@@ -202,7 +210,7 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
             onChange={(next) => form.edit({ work: next })}
           />
         )}
-        {refusal && <UnknownUser />}
+        {denial && <UnknownUser />}
         <WorkFields draft={draft} />
       </fieldset>
       <fieldset>
@@ -214,7 +222,7 @@ function Form({ base, form, children, action, problem, isSending, onSave }: Form
           onChange={(next) =>
             form.edit({
               schedule: next,
-              texts: { ...(next !== scheduleOf(base) && starts[next]), ...texts },
+              inputs: { ...(next !== scheduleOf(base) && starts[next]), ...inputs },
             })
           }
         />
@@ -425,7 +433,7 @@ function HandlerFields({ draft }: { readonly draft: Draft }): JSX.Element {
 
 /** Returns the names of all users, tags or handlers that the nodes offer. */
 function useLabels(kind: 'user' | 'tag' | 'handler'): readonly string[] {
-  const { data } = useAnswer<Plan>(jobs.query('schedule', { limit: 1 }))
+  const { data } = useResponse<Plan>(jobs.query('schedule', { limit: 1 }))
   const labels = data?.nodes.flatMap((node) => node.labels) ?? []
   return [
     ...new Set(
@@ -563,7 +571,7 @@ function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
             <Field draft={draft} place="directory" label="In the directory" hint="home of the user" />
             <Field draft={draft} place="env" label="Environment" rows={2} hint="NAME=value" />
             <Field draft={draft} place="envFiles" label="Secrets from files" rows={2} hint="NAME=/path" />
-            <Field draft={draft} place="limits.cpu" label="Processor time, at most" hint="unlimited" />
+            <Field draft={draft} place="limits.cpu" label="CPU time, at most" hint="unlimited" />
             <Field
               draft={draft}
               place="limits.memoryMb"
@@ -593,14 +601,14 @@ function MoreFields({ draft }: { readonly draft: Draft }): JSX.Element {
         <Field
           draft={draft}
           place="overlap"
-          label="If the last run has not ended"
+          label="If the last run has not finished"
           options={{
             // A job that runs after others has another default.
             ...(draft.schedule === 'after'
               ? { '': 'run both', skip: 'skip this one' }
               : { '': 'skip this one', allow: 'run both' }),
             queue: 'wait for it',
-            replace: 'end the last one',
+            replace: 'stop the last one',
           }}
         />
         <Field

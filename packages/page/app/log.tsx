@@ -9,14 +9,14 @@ import { Empty, Problem, Search, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { formatEntryLine } from './entry-line.ts'
 import { clock, exactTime, full, number } from './format.ts'
-import { nodes, refusalOf, status, useAnswer, useEvents } from './group.ts'
+import { denialOf, nodes, status, useEvents, useResponse } from './group.ts'
 import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
 import { forgetStates, StateAt } from './state-tree.tsx'
 
 export function Log(): JSX.Element {
-  const refusal = refusalOf('operator')
-  if (refusal !== null) return <p class="empty">{refusal}</p>
+  const denial = denialOf('operator')
+  if (denial !== null) return <p class="empty">{denial}</p>
   const index = Number(route.value[1] ?? '')
   return <Split back="#/log" list={<Records />} details={index > 0 ? <Entry index={index} /> : null} />
 }
@@ -153,7 +153,7 @@ function RecordRow({ record }: { readonly record: LogRecord }): JSX.Element {
 }
 
 interface Records {
-  /** The newest record comes first. `undefined` until the first answer has arrived. */
+  /** The newest record comes first. `undefined` until the first response has arrived. */
   readonly records: readonly LogRecord[] | undefined
   /** Number of entries that the stream left out. */
   readonly missed: number
@@ -185,22 +185,22 @@ interface News {
 function useRecords(filter: Filter, isPaused: boolean): Records {
   const [reloads, setReloads] = useState(0)
   const [missed, setMissed] = useState(0)
-  const { data, error } = useAnswer<LogPage>(queryOf(filter), reloads)
+  const { data, error } = useResponse<LogPage>(queryOf(filter), reloads)
   const [records, setRecords] = useState<readonly LogRecord[]>()
   /**
    * Parameter `before` of the next request for older records. `null` while a request is in flight, and if there
    * are no older records. When the list is reloaded or shortened, a new object replaces `next.current`. `more` then
-   * ignores answers for the old list.
+   * ignores responses for the old list.
    */
   const next = useRef<{ before: number | null }>({ before: null })
-  /** Records that the present stream has sent. Those of earlier streams may no longer be part of the log. */
+  /** Records that the current stream has sent. Those of earlier streams may no longer be part of the log. */
   const sent = useRef<readonly LogRecord[]>([])
   const wanted = (all: readonly LogRecord[]): LogRecord[] => all.filter((record) => matches(filter, record))
 
   useEffect(() => {
     if (data === undefined) return
     next.current = { before: data.before }
-    // The stream may already have sent newer records than this answer contains.
+    // The stream may already have sent newer records than this response contains.
     setRecords(joined(wanted(sent.current), data.records))
     setMissed(0)
     if (data.records.length === 0) void more()
@@ -238,7 +238,7 @@ function useRecords(filter: Filter, isPaused: boolean): Records {
       const { before } = list
       list.before = null
       const older = await nodes.ask<LogPage>(queryOf(filter, { before: `${before}` })).catch(() => null)
-      // If the list has changed during the request, this answer no longer fits.
+      // If the list has changed during the request, this response no longer fits.
       if (next.current !== list) return
       list.before = older === null ? before : older.before
       if (older === null) return
@@ -262,7 +262,7 @@ function joined(news: readonly LogRecord[], before: readonly LogRecord[]): reado
 
 /** An entry of the log, and the state after it. */
 function Entry({ index }: { readonly index: number }): JSX.Element {
-  const { data } = useAnswer<LogPage>(`log?${new URLSearchParams({ before: `${index + 1}`, limit: '1' })}`)
+  const { data } = useResponse<LogPage>(`log?${new URLSearchParams({ before: `${index + 1}`, limit: '1' })}`)
   const records = data?.records.filter((record) => record.index === index).reverse() ?? []
   return (
     <>

@@ -6,7 +6,7 @@ import { linkTo, route, show } from './address.ts'
 import { At, Changes, Empty, Moment, Problem, Search, Split } from './components.tsx'
 import { useKept } from './drafts.tsx'
 import { brief, full, number } from './format.ts'
-import { now, useAnswer, useLastAnswer } from './group.ts'
+import { now, useLastResponse, useResponse } from './group.ts'
 import { Select } from './job-tools.tsx'
 import { untag } from './plain-values.ts'
 import { Rows } from './rows.tsx'
@@ -45,7 +45,7 @@ function SearchedList<Item extends { readonly key: string }>(props: ListProps<It
   const { service, names, news, list, searchLabel } = props
   const [search, setSearch] = useKept(`search ${linkTo(...names)}`, '')
   const query = new URLSearchParams({ service, ...props.query, search, limit: '200' })
-  const { data, error } = useLastAnswer<MachineList<Item>>(`machine/${list}?${query}`, news)
+  const { data, error } = useLastResponse<MachineList<Item>>(`machine/${list}?${query}`, news)
   const items = data?.items ?? []
   const columns = props.columns(items)
   const selected = route.value[names.length] ?? null
@@ -121,7 +121,7 @@ export function TableView({ table, ...view }: ViewProps & { readonly table: Mach
       {...view}
       list="rows"
       query={{ table: table.name, ...(index !== '' && { index }) }}
-      searchLabel={`${index || 'Key'} begins with`}
+      searchLabel={`${index || 'Key'} starts with`}
       tools={
         table.indexes.length > 0 && <Select label="Index" titles={titles} value={index} onChange={setIndex} />
       }
@@ -180,7 +180,7 @@ function Value({ service, root, news, path }: ViewProps & { readonly path: reado
     ...(field !== undefined && { field }),
     ...(key !== undefined && { key }),
   })
-  const { data, error } = useAnswer<{ readonly value: unknown }>(`machine/value?${query}`, news)
+  const { data, error } = useResponse<{ readonly value: unknown }>(`machine/value?${query}`, news)
   const text = error?.code === 'not-found' ? null : full(untag(data?.value))
   return (
     <>
@@ -223,7 +223,7 @@ export const TimerList = (view: ViewProps): JSX.Element => (
   />
 )
 
-/** The list can be this old. An effect that was due within this time may have begun since. */
+/** The list can be this old. An effect that was due within this time may have started since. */
 const listAgeMs = 4_000
 
 function showProgress({ node, dueMs, attempt }: EffectInfo): ComponentChild {
@@ -244,7 +244,7 @@ export const EffectList = (view: ViewProps): JSX.Element => (
     empty={
       <Empty title="No effect is in progress">
         A reducer starts one with <code>ctx.start</code>. The <a href="#/log">log</a> shows those that have
-        ended.
+        finished.
       </Empty>
     }
     columns={() => [
@@ -256,7 +256,7 @@ export const EffectList = (view: ViewProps): JSX.Element => (
     details={(_, effect) =>
       effect === undefined ? (
         <p>
-          This effect is not in the list. If it has ended, the <a href="#/log">log</a> has its outcome.
+          This effect is not in the list. If it has finished, the <a href="#/log">log</a> has its outcome.
         </p>
       ) : (
         <Facts

@@ -1,4 +1,4 @@
-// The tab Settings: the settings of the group, and those of the node that answers.
+// The tab Settings: the settings of the group, and those of the node that responds.
 
 import { describeSource, type Setting } from '@quorate/client'
 import type { JSX } from 'preact'
@@ -7,7 +7,7 @@ import { linkTo, route, show } from './address.ts'
 import { Dialog, EditorForm, Moment, Problem, RoleButton, Search } from './components.tsx'
 import { useDraft, useKept } from './drafts.tsx'
 import { bytes, duration, number } from './format.ts'
-import { nodes, now, useCommand, useLastAnswer } from './group.ts'
+import { nodes, now, useCommand, useLastResponse } from './group.ts'
 
 /** Settings have no stream of events. The tab asks again after this time, in milliseconds. */
 const refreshMs = 2_000
@@ -26,11 +26,11 @@ export function Settings(): JSX.Element {
     show('#/settings', true)
   }, [linked])
   const revision = `${nodes.url.value} ${saves} ${Math.floor(now.value / refreshMs)}`
-  const { data, error } = useLastAnswer<Setting[]>('settings', revision)
+  const { data, error } = useLastResponse<Setting[]>('settings', revision)
   const shown = (data ?? []).filter(
-    ({ name, description, source, refusal }) =>
+    ({ name, description, source, rejection }) =>
       `${name} ${description}`.toLowerCase().includes(search.trim().toLowerCase()) &&
-      (!isChangedOnly || source !== 'default' || refusal !== null),
+      (!isChangedOnly || source !== 'default' || rejection !== null),
   )
   return (
     <div class="settings">
@@ -47,9 +47,15 @@ export function Settings(): JSX.Element {
           {search === '' ? 'All settings have their defaults.' : 'No setting matches the search.'}
         </p>
       )}
-      {(['group', 'node'] as const).map((scope) => (
-        <Scope key={scope} settings={shown.filter((each) => each.scope === scope)} onEdit={setEdited} />
-      ))}
+      {[false, true].flatMap((isAdvanced) =>
+        (['group', 'node'] as const).map((scope) => (
+          <Scope
+            key={`${scope} ${isAdvanced}`}
+            settings={shown.filter((each) => each.scope === scope && each.isAdvanced === isAdvanced)}
+            onEdit={setEdited}
+          />
+        )),
+      )}
       {edited !== null && (
         <Editor
           setting={edited}
@@ -65,7 +71,7 @@ export function Settings(): JSX.Element {
 
 const describeScope = ({ node }: Setting): string =>
   node === null
-    ? 'A change applies to all nodes at once, and outlasts restarts.'
+    ? 'A change applies to all nodes immediately, and survives restarts.'
     : `A change applies to node ${node} only, until its Corosync restarts. To keep it, put it into corosync.conf.`
 
 function Scope({
@@ -79,7 +85,10 @@ function Scope({
   if (first === undefined) return null
   return (
     <section class="panel">
-      <h2>{first.node === null ? 'Settings of the group' : `Settings of node ${first.node}`}</h2>
+      <h2>
+        {first.isAdvanced ? 'Advanced settings' : 'Settings'} of{' '}
+        {first.node === null ? 'the group' : `node ${first.node}`}
+      </h2>
       <p class="hint">{describeScope(first)}</p>
       <ul>
         {settings.map((setting) => (
@@ -99,8 +108,8 @@ function Scope({
             >
               {isPattern(setting) ? 'Add' : 'Change'}
             </RoleButton>
-            {setting.refusal !== null && (
-              <p class="problem">This node refuses a value in its map. {setting.refusal}</p>
+            {setting.rejection !== null && (
+              <p class="problem">This node rejects a value in its map. {setting.rejection}</p>
             )}
           </li>
         ))}
@@ -194,7 +203,7 @@ function Editor({ setting, onClose }: { readonly setting: Setting; onClose(): vo
         </p>
         <Problem error={error} />
         <footer>
-          {(setting.source !== 'default' || setting.refusal !== null) && (
+          {(setting.source !== 'default' || setting.rejection !== null) && (
             <button type="button" disabled={isRunning} onClick={() => send({ method: 'DELETE' })}>
               {setting.default === null ? 'Delete' : 'Use the default'}
             </button>

@@ -51,29 +51,29 @@ export async function checkDirectory(path: string): Promise<void> {
   else if (foreign !== undefined)
     throw unusable(
       path,
-      `holds '${foreign}', which is not part of a storage`,
+      `holds '${foreign}', which is not part of a data directory`,
       'give a directory that is empty or does not exist',
     )
-  refuseLinks(path, unusable)
+  rejectLinks(path, unusable)
   if (existsSync(storageFolder(path))) checkFormat(path)
 }
 
 /**
- * Refuses a directory that contains a symbolic link, through which its owner could lead root to other files. The
+ * Rejects a directory that contains a symbolic link, through which its owner could lead root to other files. The
  * directory itself may be a link.
  */
-export function refuseLinks(
+export function rejectLinks(
   path: string,
-  refusal: (path: string, found: string, remedy: string) => QuorateError,
+  rejection: (path: string, found: string, hint: string) => QuorateError,
 ): void {
   const entries = ['', ...names].flatMap((folder) =>
     listFolder(join(path, folder)).map((entry) => ({ entry, name: join(folder, entry.name) })),
   )
   const link = entries.find(({ entry }) => entry.isSymbolicLink())
   if (link === undefined) return
-  const remedy =
+  const hint =
     'find out who made the link, and replace it with the real file. To use another disk, link the whole directory'
-  throw refusal(path, `holds the symbolic link '${link.name}'`, remedy)
+  throw rejection(path, `holds the symbolic link '${link.name}'`, hint)
 }
 
 /** Returns nothing for a folder that is missing or closed to this user. Later steps report this if it matters. */
@@ -142,7 +142,8 @@ export async function ensureStorage(path: string): Promise<void> {
   rmSync(unfinished, { recursive: true, force: true })
   if (existsSync(storageFolder(path))) return
   mkdirSync(unfinished, { mode: 0o700 })
-  // The first segment is created right away. Otherwise a storage that lost all segments would look like a new one.
+  // The first segment is created right away. Otherwise a data directory that lost all segments would look like a new
+  // one.
   const firstSegment = toSectors(1, Buffer.concat(new Contents().beginSegment(1)))
   const options = { mode: 0o600, flush: true }
   await writeFile(join(unfinished, formatName), formatText, options)

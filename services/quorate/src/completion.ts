@@ -9,10 +9,10 @@ import { type ClientOptions, JobClient, LockClient, StoreClient } from '@quorate
 import {
   type AnyCommand,
   Argument,
+  CliError,
   type Command,
-  createProgram,
+  createCli,
   type Option,
-  ProgramError,
 } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
 import { findCommand, listSettings } from '@quorate/server/commands'
@@ -25,7 +25,7 @@ import { GroupClient } from './status.ts'
  *
  * Bash splits `COMP_WORDS` not only at spaces, but also at `@`, `=` and `:`. So its script splits the typed line
  * itself, at spaces. Of a word such as `ann@h`, Bash replaces only the last part, `@h` (`$2`). So the script cuts `ann`
- * off the beginning of each candidate.
+ * off the start of each candidate.
  *
  * Zsh can load its script in two ways. With `source`, the script only has to register the function `_quorate`. But if
  * the Debian package has installed the script, zsh runs it as the function `_quorate` at the first press of Tab, and
@@ -54,27 +54,27 @@ _quorate() {
 if [[ $funcstack[1] == _quorate ]]; then _quorate; else compdef _quorate quorate; fi`,
 }
 
-export function completionCommands(program: Command, io: Io): void {
-  program
+export function completionCommands(cli: Command, io: Io): void {
+  cli
     .command('completion')
     .description('print a completion script for a shell')
     .addArgument(new Argument('<shell>').choices(['bash', 'fish', 'zsh'] as const))
     .action((shell) => io.out(scripts[shell]))
-  program
+  cli
     .command('complete', { hidden: true })
     .argument('<words...>')
     .action(async (words) => {
-      const found = await candidates(program, words)
+      const found = await candidates(cli, words)
       const fitting = found.filter((each) => each.startsWith(words.at(-1) ?? ''))
-      if (fitting.length === 0) throw new ProgramError(1)
+      if (fitting.length === 0) throw new CliError(1)
       for (const each of fitting) await io.out(each)
     })
 }
 
-/** Returns candidates for the last word. Some may not begin with the letters that were typed. */
-async function candidates(program: AnyCommand, words: readonly string[]): Promise<readonly string[]> {
+/** Returns candidates for the last word. Some may not start with the letters that were typed. */
+async function candidates(cli: AnyCommand, words: readonly string[]): Promise<readonly string[]> {
   const [before, last = ''] = [words.slice(0, -1), words.at(-1)]
-  let command = program
+  let command = cli
   let given = 0
   let isHelp = false
   /** The option whose value comes next. */
@@ -108,7 +108,7 @@ async function candidates(program: AnyCommand, words: readonly string[]): Promis
 
 /** Returns the client options among the typed words. */
 function typedOptions(words: readonly string[]): ClientOptions {
-  const command = createProgram('complete', '').helpOption(false).allowUnknownOption().allowExcessArguments()
+  const command = createCli('complete', '').helpOption(false).allowUnknownOption().allowExcessArguments()
   addConnectionOptions(command)
   return readNodeOptions(command.parse(words.map(expand), { from: 'user' }))
 }
@@ -123,11 +123,13 @@ const expand = (word: string): string =>
 /** The store may have a million keys. */
 const keysMax = 5_000
 
-/** Returns the locks, keys, jobs or settings that begin with `prefix`, or nothing for commands that need no such names. */
+/**
+ * Returns the locks, keys, jobs or settings that start with `prefix`, or nothing for commands that need no such names.
+ */
 async function namesFor({ parent }: AnyCommand, options: ClientOptions, prefix: string): Promise<string[]> {
   const names: string[] = []
-  // The shell waits for this answer after each press of Tab.
-  const hasty = { ...options, answerMs: 500, deadlineMs: 0 }
+  // The shell waits for this response after each press of Tab.
+  const hasty = { ...options, responseTimeoutMs: 500, deadlineMs: 0 }
   if (parent?.name() === 'lock') {
     await using client = new LockClient(hasty)
     for await (const { lock } of client.list(prefix)) names.push(lock)

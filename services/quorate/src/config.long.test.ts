@@ -22,6 +22,10 @@ test('the shell shows, changes and completes the settings of all services', asyn
     'store group',
     'timeouts node',
   ])
+  match(
+    (await config(1, 'ls', 'store.')).out,
+    /^NAME.*\nstore\.bytesMax .*\n\nAdvanced settings:\nNAME.*\nstore\.operationsMax /s,
+  )
   is((await config(2, 'set', 'jobs.jobsMax', '7')).out, 'jobs.jobsMax is 7 on all nodes')
   is((await config(3, 'get', 'jobs.jobsMax')).out, '7')
   match(
@@ -37,7 +41,7 @@ test('the shell shows, changes and completes the settings of all services', asyn
   is((await config(2, 'get', 'jobsMax')).code, 3)
   is((await config(2, 'ls', 'lcks')).code, 3)
   const { out } = await finish('complete', '--', 'config', 'set', '--url', nodes.url(1), 'locks.ttl')
-  equal(out, ['locks.ttlMaxMs', 'locks.ttlMinMs'])
+  equal(out, ['locks.ttlMsMax', 'locks.ttlMsMin'])
 })
 
 test.run()
@@ -47,21 +51,23 @@ const { suite, test: inBrowser } = pageSuite('settings on the web page')
 inBrowser(
   'an operator changes a setting, sees why a value is refused, and restores the default',
   async (context) => {
-    const ttlMaxMs = (): number => context.group.node(1).replica.state.locks.config.ttlMaxMs
+    const ttlMsMax = (): number => context.group.node(1).replica.state.locks.config.ttlMsMax
     const page = await context.show('settings')
-    await page.getByRole('button', { name: 'Change locks.ttlMaxMs' }).click()
+    await page.getByRole('button', { name: 'Change locks.ttlMsMax' }).click()
     await page.getByLabel('Value').fill('1000')
     await page.getByRole('button', { name: 'Save' }).click()
-    await page.getByText('ttlMinMs must be at most ttlMaxMs').waitFor()
+    await page.getByText('ttlMsMin must be at most ttlMsMax').waitFor()
     await page.getByLabel('Value').fill('600000')
     await page.getByRole('button', { name: 'Save' }).click()
     await page.getByText(/on node 1, .*default: 5 min/).waitFor()
-    is(ttlMaxMs(), 600_000)
+    is(ttlMsMax(), 600_000)
+    const advanced = page.locator('section', { hasText: 'Advanced settings of the group' })
+    await advanced.getByRole('button', { name: 'Change locks.auditMax' }).waitFor()
     await page.getByLabel('Changed only').check()
-    await page.getByRole('button', { name: 'Change locks.ttlMaxMs' }).click()
+    await page.getByRole('button', { name: 'Change locks.ttlMsMax' }).click()
     await page.getByRole('button', { name: 'Use the default' }).click()
     await page.getByText('All settings have their defaults.').waitFor()
-    is(ttlMaxMs(), 300_000)
+    is(ttlMsMax(), 300_000)
   },
 )
 

@@ -12,8 +12,8 @@ Kinds: ring, round, quorum, transfer, voters, node-list, drain, migration, setti
 warning. A node keeps the last 100 events of each kind since its start. Its log has all of them:
 journalctl --unit=quorate`
 
-export function eventsCommand(program: Command, io: Io): void {
-  const command = program
+export function eventsCommand(cli: Command, io: Io): void {
+  const command = cli
     .command('events')
     .description('show what has happened: changes of the ring, transfers, failed runs and more')
     .argument('[kind...]', 'show only these kinds', addKind)
@@ -48,7 +48,7 @@ async function* followEvents({ nodes }: GroupClient, signal: AbortSignal): Async
   let lastMs = 0
   for await (const { event, data, isFirst } of follow<GroupEvent[]>(nodes, '/timeline/events', signal)) {
     if (event !== 'events') continue
-    // Each stream begins with all events that its node has kept.
+    // Each stream starts with all events that its node has kept.
     yield* data.filter(({ timeMs }) => !isFirst || timeMs > lastMs)
     lastMs = data.at(-1)?.timeMs ?? lastMs
   }

@@ -1,9 +1,9 @@
 // `quorate node`: takes a node out of work for maintenance, and back in.
 
 import { hostname } from 'node:os'
-import { type Drain, type DrainAnswer, ServiceError } from '@quorate/client'
+import { type Drain, type DrainResponse, ServiceError } from '@quorate/client'
 import { pause } from '@quorate/client/base'
-import { type Command, ProgramError, plain, UsageError } from '@quorate/server/command-line'
+import { CliError, type Command, plain, UsageError } from '@quorate/server/command-line'
 import { duration } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from './connection.ts'
 import type { Io } from './io.ts'
@@ -11,21 +11,21 @@ import { GroupClient } from './status.ts'
 
 const drainNotes = `
 The node takes no new runs of jobs, lets its running ones finish, and hands its leadership over. It still
-votes and answers clients, but /readyz fails. A run that needs this node waits for it, for as long as the
-missedFor of its job. Applications with handlers move to other nodes. The drain outlasts restarts, until
-"quorate node resume". Ctrl-C and --timeout end only the wait.
+votes and serves clients, but /readyz fails. A run that needs this node waits for it, for as long as the
+missedFor of its job. Applications with handlers move to other nodes. The drain survives restarts, until
+"quorate node resume". Ctrl-C and --timeout cancel only the wait.
 
-Stopping or upgrading the service drains by itself, for up to 60 s. Use this command for longer jobs.`
+Stopping or upgrading the service drains automatically, for up to 60 s. Use this command for longer jobs.`
 
 const nodeHelp = 'node id or host name; default: the node on this host'
 
 /** Pause between two looks at a draining node, in milliseconds. */
 const lookMs = 500
-/** Highest number of runs that one line names. */
+/** Maximum number of runs that one line names. */
 const namedMax = 5
 
-export function nodeCommands(program: Command, io: Io): void {
-  const group = program.command('node').description('drain a node for maintenance, and resume it')
+export function nodeCommands(cli: Command, io: Io): void {
+  const group = cli.command('node').description('drain a node for maintenance, and resume it')
 
   group
     .command('drain')
@@ -56,13 +56,13 @@ export function nodeCommands(program: Command, io: Io): void {
     .command('resume')
     .description('let a drained node take work again')
     .argument('[node]', nodeHelp)
-    .option('--json', 'print the answer as JSON')
+    .option('--json', 'print the response as JSON')
     .action((given, { json }, self) =>
       withClient(GroupClient, self, io, async (client) => {
-        const answer = await client.drain('DELETE', await findNode(client, given))
+        const response = await client.drain('DELETE', await findNode(client, given))
         const outcome =
-          answer.drain === null ? 'is resumed' : 'is stopping, and takes work after its next start'
-        await io.out(json ? JSON.stringify(answer) : `Node ${answer.node} ${outcome}`)
+          response.drain === null ? 'is resumed' : 'is stopping, and takes work after its next start'
+        await io.out(json ? JSON.stringify(response) : `Node ${response.node} ${outcome}`)
       }),
     )
 
@@ -70,7 +70,7 @@ export function nodeCommands(program: Command, io: Io): void {
 }
 
 /**
- * Returns the id of the node that the operator means. The node that answers is no safe default, because it may be on
+ * Returns the id of the node that the operator means. The node that responds is no safe default, because it may be on
  * any host.
  *
  * @throws {UsageError} no node has this host name, or several have it
@@ -88,43 +88,43 @@ export async function findNode(client: GroupClient, given: string | undefined): 
   )
 }
 
-/** Prints what the node still does, until it is drained. @throws {ProgramError} the time is over, or it was resumed */
+/** Prints what the node still does, until it is drained. @throws {CliError} the time is over, or it was resumed */
 async function followDrain(
   client: GroupClient,
-  first: DrainAnswer,
+  first: DrainResponse,
   { json, endMs }: { readonly json: boolean; readonly endMs: number },
   io: Io,
 ): Promise<void> {
   const { node } = first
   let printed = ''
-  for (let answer = first; ; ) {
-    const { drain } = answer
-    if (drain?.until !== 'resume') throw new ProgramError(1, `Node ${node} was resumed before it was drained`)
+  for (let response = first; ; ) {
+    const { drain } = response
+    if (drain?.until !== 'resume') throw new CliError(1, `Node ${node} was resumed before it was drained`)
     const work = describeWork(drain)
     const text =
       work === ''
-        ? `Node ${node} is drained. To end this: quorate node resume ${node}`
+        ? `Node ${node} is drained. To undo this: quorate node resume ${node}`
         : `Node ${node} is draining. Waiting for ${work}`
-    const line = json ? JSON.stringify(answer) : plain(text)
+    const line = json ? JSON.stringify(response) : plain(text)
     if (line !== printed) await io.out(line)
     printed = line
     if (work === '') return
     if (performance.now() >= endMs)
-      throw new ProgramError(
+      throw new CliError(
         1,
-        `Node ${node} is still at work, and continues to drain. Wait, or end its runs with "quorate job stop"`,
+        `Node ${node} is still at work, and continues to drain. Wait, or stop its runs with "quorate job stop"`,
       )
     await pause(Math.min(lookMs, endMs - performance.now()), io.signal)
     io.signal.throwIfAborted()
     // The drain is recorded, so an outage of the group only prolongs the wait.
-    answer = await client.drain('GET', `${node}`).catch((error) => {
-      if (error instanceof ServiceError && error.code === 'unavailable') return answer
+    response = await client.drain('GET', `${node}`).catch((error) => {
+      if (error instanceof ServiceError && error.code === 'unavailable') return response
       throw error
     })
   }
 }
 
-/** Returns whether a text names the run of a job that has started this command. It would wait for itself. */
+/** Returns whether a string names the run of a job that has started this command. It would wait for itself. */
 export function namesOwnRun(text: string): boolean {
   const { QUORATE_RUN: run, QUORATE_JOB: job } = process.env
   return run !== undefined && text.includes(`run ${run} of ${job}`)

@@ -8,7 +8,7 @@ import { equal, is, match } from 'uvu/assert'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { putKey } from './kv/keys.test-support.ts'
 import { type PageContext, pageSuite } from './page.test-support.ts'
-import { patience } from './program.test-support.ts'
+import { timeouts } from './program.test-support.ts'
 import { service } from './serve.ts'
 
 const { suite, test } = pageSuite('the web page')
@@ -39,7 +39,7 @@ const put = (
 ): Promise<unknown> => putKey(group.node(2).replica.part('store'), key, value, ttlMs)
 
 async function get({ group }: PageContext, key: string): Promise<string | Uint8Array | null> {
-  await using client = new StoreClient({ urls: [group.url(1)], ...patience })
+  await using client = new StoreClient({ urls: [group.url(1)], ...timeouts })
   const found = await client.get(key)
   return found && decodeValue(found)
 }
@@ -139,7 +139,7 @@ test('a holder is named by its program and host, and the tile of the locks count
   group,
   show,
 }) => {
-  await using client = new LockClient({ urls: [group.url(1)], ...patience })
+  await using client = new LockClient({ urls: [group.url(1)], ...timeouts })
   await using session = await client.openSession({ ttlMs: 300_000 })
   await session.acquire('named')
   const page = await show('overview')
@@ -237,7 +237,7 @@ test('the list of keys stays complete while the page moves to another node', asy
   await key.waitFor()
   // The next node has sent no keys yet.
   const asked = new Promise((resolve) => page.route(`${context.group.url(2)}/queries/store/folder`, resolve))
-  await page.getByLabel('Node that answers').selectOption('2')
+  await page.getByLabel('Node that serves').selectOption('2')
   await asked
   is(await key.count(), 1)
 })
@@ -262,7 +262,7 @@ test('a request that no node has answered is repeated', async (context) => {
   await key.waitFor()
   await page.context().setOffline(true)
   await key.click()
-  await page.locator('.details').getByText('No node answers.').first().waitFor()
+  await page.locator('.details').getByText('No node responds.').first().waitFor()
   await page.context().setOffline(false)
   await page.getByLabel('Value', { exact: true }).waitFor()
   await page.locator('.changes li').waitFor()
@@ -307,7 +307,7 @@ test('an operator can take a lock from its holder, after a warning', async (cont
   const page = await context.show('locks')
   await page.getByRole('option', { name: 'backup' }).click()
   await page.getByRole('button', { name: 'Release …' }).click()
-  match((await page.getByRole('dialog').textContent()) ?? '', 'anybody:me loses this lock at once')
+  match((await page.getByRole('dialog').textContent()) ?? '', 'anybody:me loses this lock immediately')
   await page.getByRole('button', { name: 'Release the lock' }).click()
   await page.getByText('Nobody holds this lock.').waitFor()
   is(context.group.node(1).replica.state.locks.holders.size, 0)
@@ -329,7 +329,7 @@ test('if the nodes refuse a search, the page shows why', async (context) => {
   await hold(context, 'searched', 'present')
   const page = await context.show('locks')
   await page.getByRole('option', { name: 'present' }).waitFor()
-  await page.getByPlaceholder('Begins with').fill('x'.repeat(3_000))
+  await page.getByPlaceholder('Starts with').fill('x'.repeat(3_000))
   await page.locator('.problem').waitFor()
 })
 
@@ -403,9 +403,9 @@ test('older entries that arrive after the filter has changed are left out', asyn
   const late = await asked
   await page.getByPlaceholder('Filter').fill('needle')
   await waitUntil(async () => (await rows.count()) === 1)
-  const answered = page.waitForResponse(/limit=200.*before=/)
+  const responded = page.waitForResponse(/limit=200.*before=/)
   await late.continue()
-  await (await answered).finished()
+  await (await responded).finished()
   await page.evaluate('new Promise((resolve) => setTimeout(resolve, 100))')
   is(await rows.count(), 1)
 })
@@ -451,7 +451,7 @@ test('the page asks for a token, and says what the role of this token does not p
   await page.getByLabel('Token').waitFor()
   // The nodes do answer: they ask for the token.
   await page.clock.runFor(10_000)
-  is(await page.getByText('No node answers').count(), 0)
+  is(await page.getByText('No node responds').count(), 0)
   await page.getByLabel('Token').fill('wrong')
   await page.keyboard.press('Enter')
   await page.getByText('The token is unknown').waitFor()

@@ -1,10 +1,10 @@
-// Calls the operations of a service by their names. `connect` and the clients of our own services are built on this.
+// Calls the operations of a service by their names. `connect` and the clients of our services are built on this.
 
 import { errorOf, failureOf, resultOf, ServiceError } from './errors.ts'
 import { type FollowOptions, follow } from './event-stream.ts'
 import { askOnce, type OnceOptions } from './exactly-once.ts'
-import type { Answer, Node } from './node.ts'
-import { type Nodes, type Patience, pause, type Request } from './nodes.ts'
+import type { Node, NodeResponse } from './node.ts'
+import { type Nodes, pause, type Request, type RetryOptions } from './nodes.ts'
 import { type Codec, typedJson } from './values.ts'
 
 /** The types of a service, as its callers see them. Each call is a function from the input to the result. */
@@ -54,20 +54,23 @@ export interface HoldOptions {
 }
 
 export interface QueryOptions extends HoldOptions {
-  /** Ends the call, which then throws the signal's reason. */
+  /** Aborts the call, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined
-  /** True: the node answers from its own state, even without a majority. The answer may be out of date. Default: false. */
+  /**
+   * True: the node responds from its own state, even without a majority. The response may be out of date. Default:
+   * false.
+   */
   readonly stale?: boolean | undefined
 }
 
 export interface StreamOptions {
-  /** Ends the iteration, which then throws the signal's reason. Leaving the loop ends it, too. */
+  /** Stops the iteration, which then throws the signal's reason. Leaving the loop stops it, too. */
   readonly signal?: AbortSignal | undefined
 }
 
 export interface WatchOptions<Input = unknown, Value = unknown> extends StreamOptions {
   /**
-   * Called if no node can continue the watch without a gap. The watch then yields the present state again. For a table,
+   * Called if no node can continue the watch without a gap. The watch then yields the current state again. For a table,
    * it first yields the deletions that were missed, so a copy of the table becomes right even without this function.
    */
   onStartOver?(): void
@@ -93,7 +96,7 @@ interface Item {
 }
 
 /**
- * If a node lacks the entries after a stream's position, the others are asked. While some do not answer, this is
+ * If a node lacks the entries after a stream's position, the others are asked. While some do not respond, this is
  * repeated so often, because they may have the entries.
  */
 const roundsMax = 5
@@ -123,20 +126,20 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   async query<Name extends keyof Types['queries']>(
     name: Name,
     input: InputOf<Types['queries'][Name]>,
-    { stale = false, holdMs = 0, ...patience }: QueryOptions & Patience = {},
+    { stale = false, holdMs = 0, ...retry }: QueryOptions & RetryOptions = {},
   ): Promise<ResultOf<Types['queries'][Name]>> {
     const { path, ...rest } = this.request('queries', name, input)
     // A stale query must not wait in a batch for calls that need a majority.
     const batchable = !stale && holdMs === 0
     const request = { ...rest, path: stale ? `${path}?stale=true` : path, holdMs, batchable }
-    return this.read(await this.nodes.ask(() => request, patience))
+    return this.read(await this.nodes.ask(() => request, retry))
   }
 
   /** Yields all pages of a query that returns a `Page`. */
   async *pages<Name extends keyof Types['queries']>(
     name: Name,
     input: InputOf<Types['queries'][Name]>,
-    options?: QueryOptions & Patience,
+    options?: QueryOptions & RetryOptions,
   ): AsyncGenerator<ResultOf<Types['queries'][Name]>, void> {
     for (let next = input; ; ) {
       const page = await this.query(name, next, options)
@@ -151,7 +154,7 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   async *list<Name extends keyof Types['queries']>(
     name: Name,
     input: InputOf<Types['queries'][Name]>,
-    options?: QueryOptions & Patience,
+    options?: QueryOptions & RetryOptions,
   ): AsyncGenerator<ResultOf<Types['queries'][Name]> extends Page<infer Item> ? Item : never, void> {
     for await (const page of this.pages(name, input, options)) yield* (page as Page<never>).items
   }
@@ -228,17 +231,17 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
   }
 
   /** Returns the result in a response. @throws {ServiceError} the response reports a failure */
-  read<Result>(answer: Answer): Result {
-    const failure = failureOf(answer)
+  read<Result>(response: NodeResponse): Result {
+    const failure = failureOf(response)
     if (failure === null)
-      return this.#codec.decode(resultOf<{ readonly result?: unknown }>(answer).result) as Result
-    if (!('data' in failure)) throw errorOf(answer)
+      return this.#codec.decode(resultOf<{ readonly result?: unknown }>(response).result) as Result
+    if (!('data' in failure)) throw errorOf(response)
     throw new ServiceRejection(failure.code, failure.message, this.#codec.decode(failure['data']))
   }
 
   /**
    * Yields the events of a stream, each time that they lead to a position. After a lost connection, continues from the
-   * last position. The first events describe the present state.
+   * last position. The first events describe the current state.
    *
    * @param isPatient whether to wait without a limit for the first stream, too
    * @throws {ServiceError} see `isGap`
@@ -261,9 +264,9 @@ export class ServiceCalls<Types extends Operations = Record<Kind, AnyCalls>> {
       rounds = 0
     }
     for (;;) {
-      const patience = (isPatient || position !== undefined) && { untilMs: Number.POSITIVE_INFINITY }
+      const retry = (isPatient || position !== undefined) && { untilMs: Number.POSITIVE_INFINITY }
       try {
-        const options = { ...patience, tryOthersOn: ['too-old'], onOpen }
+        const options = { ...retry, tryOthersOn: ['too-old'], onOpen }
         for await (const { event, data, id } of follow<unknown>(this.nodes, next, stop, options)) {
           if (event === 'failed') throw failedStream(data)
           if (event === 'position') position = id

@@ -1,15 +1,15 @@
 // Sends requests in browsers. `fetch` does not tell why a request has failed, so every such request may have arrived.
 
-import { type Message, NoAnswer, type Reply, type Transport } from './transport.ts'
+import { type Message, NoResponse, type Reply, type Transport } from './transport.ts'
 
 /** A browser does not tell the name of its host. */
-export const describeProgram = (_file?: string): string | undefined => undefined
+export const describeApplication = (_file?: string): string | undefined => undefined
 
 /** @throws {TypeError} `url` is not a URL of HTTP or HTTPS */
 export function openTransport(url: string): Transport {
   const { protocol, origin, pathname } = new URL(url)
   if (!['http:', 'https:'].includes(protocol))
-    throw new TypeError(`In a browser, the URL of a node must begin with http: or https: (got '${url}')`)
+    throw new TypeError(`In a browser, the URL of a node must start with http: or https: (got '${url}')`)
   const root = origin + pathname.replace(/\/$/, '')
   return {
     send(message) {
@@ -25,7 +25,7 @@ function send(
   root: string,
   { path, body, ...message }: Message,
   signal: AbortSignal,
-): Promise<Reply | NoAnswer> {
+): Promise<Reply | NoResponse> {
   // A redirect would turn a command into a GET, whose success would count as that of the command.
   const options = {
     ...message,
@@ -34,7 +34,7 @@ function send(
     cache: 'no-store',
     redirect: 'manual',
   } as const
-  // This throws at once if a header is not valid. Such a request must not count as one without an answer.
+  // This throws immediately if a header is not valid. Such a request must not count as one without a response.
   const request = new Request(root + path, options)
   return fetch(request).then(
     ({ status, headers, body }) => ({
@@ -43,7 +43,7 @@ function send(
       parts: readParts(body),
       readText: (onPart) => readText(readParts(body), onPart),
     }),
-    (error: Error) => new NoAnswer(error.message, true),
+    (error: Error) => new NoResponse(error.message, true),
   )
 }
 
@@ -55,7 +55,7 @@ async function* readParts(body: ReadableStream<Uint8Array> | null): AsyncGenerat
 }
 
 async function readText(parts: AsyncIterable<Uint8Array>, onPart: () => void): Promise<string> {
-  // By default, a decoder drops U+FEFF at the beginning of a text.
+  // By default, a decoder drops U+FEFF at the start of a string.
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
   let text = ''
   for await (const part of parts) {

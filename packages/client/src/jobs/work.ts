@@ -1,6 +1,6 @@
 // Runs jobs in the process of an application.
 //
-// The node that hands a run over also gives the application a lease. The application begins the handler only with a
+// The node that hands a run over also gives the application a lease. The application starts the handler only with a
 // lease, and aborts the handler when the lease ends. So a run is not performed twice at the same time, even if the
 // application or the node is cut off.
 
@@ -9,7 +9,7 @@ import type { ServiceCalls } from '../base/calls.ts'
 import { errorOf, hasResult } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
 import { pause } from '../base/nodes.ts'
-import { NoAnswer } from '../base/transport.ts'
+import { NoResponse } from '../base/transport.ts'
 import type { HandlerRun, JobsOperations, RunLease } from '../types.ts'
 import { Output } from './output.ts'
 
@@ -20,7 +20,7 @@ export interface Work extends Omit<HandlerRun, 'handler' | 'input'> {
   /** The `input` of the job. */
   // biome-ignore lint/suspicious/noExplicitAny: only the author of the job knows its type.
   readonly input: any
-  /** Fires when the handler must end at once: the run was stopped, took too long, or may soon begin elsewhere. */
+  /** Fires when the handler must stop immediately: the run was stopped, took too long, or may soon start elsewhere. */
   readonly signal: AbortSignal
   /** Adds a line to the output of the run. */
   log(line: string): void
@@ -35,51 +35,51 @@ const renewalMsMin = 500
 /** How long to ask a silent node for the first lease, in milliseconds. The node has then normally given the run up. */
 const firstLeaseMs = 10_000
 
-/** Highest number of characters of output in one request. */
+/** Maximum number of characters of output in one request. */
 const outputMax = 10_000
 
 /**
- * Highest number of characters of output that wait to be sent. The node's own `waitingMax` (in `@quorate/jobs`) is 100
+ * Maximum number of characters of output that wait to be sent. The node's own `waitingMax` (in `@quorate/jobs`) is 100
  * higher, so that the node has room for our note about omitted characters.
  */
 const waitingMax = 64 * 1024 - 200
 
-/** Pause after a request without an answer, in milliseconds. */
+/** Pause after a request without a response, in milliseconds. */
 const retryMs = 200
 
-/** Performs runs until the signal fires, and then waits until the last one has ended. */
+/** Performs runs until the signal fires, and then waits until the last one has finished. */
 export async function performWork(
   calls: JobCalls,
   handlers: Readonly<Record<string, Handler>>,
   signal: AbortSignal,
 ): Promise<void> {
   const input = { handlers: Object.keys(handlers) }
-  const patience = { untilMs: Number.POSITIVE_INFINITY }
-  const performers = new Set<Performer>()
+  const retry = { untilMs: Number.POSITIVE_INFINITY }
+  const workers = new Set<RunWorker>()
   try {
-    for await (const { value, node } of calls.stream('attempts', () => input, signal, patience)) {
+    for await (const { value, node } of calls.stream('attempts', () => input, signal, retry)) {
       if (value?.type === 'stop')
-        for (const performer of performers)
-          if (performer.run.run === value.run) performer.abort(new Error('The run was stopped'))
+        for (const worker of workers)
+          if (worker.run.run === value.run) worker.abort(new Error('The run was stopped'))
       if (value?.type !== 'run') continue
       const { run } = value
-      const performer = new Performer(calls, node, run)
-      performers.add(performer)
-      void performer.perform(handlers[run.handler] as Handler).finally(() => performers.delete(performer))
+      const worker = new RunWorker(calls, node, run)
+      workers.add(worker)
+      void worker.perform(handlers[run.handler] as Handler).finally(() => workers.delete(worker))
     }
   } catch (error) {
     if (!signal.aborted) throw error
   } finally {
-    await Promise.all([...performers].map(({ ended }) => ended))
+    await Promise.all([...workers].map(({ ended }) => ended))
   }
 }
 
 type Outcome = { readonly ok: boolean; readonly message?: string }
 
-const nodeLost = (): Error => new Error('The node that sent this run does not answer')
+const nodeLost = (): Error => new Error('The node that sent this run does not respond')
 
 /** Performs one run. */
-class Performer {
+class RunWorker {
   readonly run: HandlerRun
   readonly ended: Promise<void>
   readonly #calls: JobCalls
@@ -90,13 +90,13 @@ class Performer {
   readonly #wanted = new Lease({})
   readonly #finished = new AbortController()
   #leaseMs = 0
-  /** When the node last answered, on the clock of `performance.now()`. */
+  /** When the node last responded, on the clock of `performance.now()`. */
   #heardAtMs = performance.now()
   /** Output that was not sent. */
   readonly #output = new Output(waitingMax)
   /** Output that was sent, but not confirmed by the node. */
   #unconfirmed = ''
-  /** The last request. The next one waits for its answer. Otherwise, both would contain the same output. */
+  /** The last request. The next one waits for its response. Otherwise, both would contain the same output. */
   #last: Promise<unknown> = Promise.resolve()
 
   /** @param node node that sent the run. Only this node can renew the lease */
@@ -113,7 +113,7 @@ class Performer {
 
   async perform(handler: Handler): Promise<void> {
     const isSilent = (): boolean => performance.now() > this.#heardAtMs + firstLeaseMs
-    // The node grants a lease once the group knows that the run begins. A dead host can delay this for long.
+    // The node grants a lease once the group knows that the run starts. A dead host can delay this for long.
     do await this.#renew()
     while (this.#lease === null && !this.#wanted.signal.aborted && !isSilent())
     using lease = this.#lease
@@ -150,48 +150,48 @@ class Performer {
 
   async #renew(): Promise<void> {
     const sentAtMs = performance.now()
-    const answer = await this.#send()
-    if (answer instanceof NoAnswer) {
-      // If the node was shut down, the connection is refused. The run can then begin elsewhere before the lease ends.
-      if (answer.isRefused) (this.#lease ?? this.#wanted).end(nodeLost())
+    const response = await this.#send()
+    if (response instanceof NoResponse) {
+      // If the node was shut down, the connection is refused. The run can then start elsewhere before the lease ends.
+      if (response.isRefused) (this.#lease ?? this.#wanted).end(nodeLost())
       // Otherwise, the lease ends soon, unless the next request succeeds.
       return
     }
     this.#heardAtMs = performance.now()
-    if (!hasResult(answer)) return this.abort(errorOf(answer))
-    const { leaseMs, isStopped } = this.#calls.read<RunLease>(answer)
+    if (!hasResult(response)) return this.abort(errorOf(response))
+    const { leaseMs, isStopped } = this.#calls.read<RunLease>(response)
     if (isStopped) this.abort(new Error('The run was stopped'))
     const expiresAtMs = sentAtMs + leaseMs
-    // The lease has already ended if the answer is late, for example because this process was suspended.
+    // The lease has already ended if the response is late, for example because this process was suspended.
     if (expiresAtMs <= performance.now()) return
     this.#leaseMs = leaseMs
     this.#lease ??= new RenewableLease(expiresAtMs, { graceMs: 0, reason: nodeLost })
     this.#lease.extend(expiresAtMs)
   }
 
-  /** Reports the outcome. Repeats this until the node answers or the lease ends, even if the run was stopped. */
+  /** Reports the outcome. Repeats this until the node responds or the lease ends, even if the run was stopped. */
   async #report(outcome: Outcome, { signal: lost }: Lease): Promise<void> {
     await this.#last
     // The request with the outcome carries at most `outputMax` characters of output. Renewals send the rest first.
     while ((this.#unconfirmed !== '' || this.#output.length > outputMax) && !lost.aborted) await this.#renew()
-    let answer = await this.#send(outcome)
-    while (answer instanceof NoAnswer && !lost.aborted) answer = await this.#send(outcome)
+    let response = await this.#send(outcome)
+    while (response instanceof NoResponse && !lost.aborted) response = await this.#send(outcome)
   }
 
   /** Reports the outcome, or renews the lease if there is none. */
   #send(outcome?: Outcome) {
-    const answer = this.#last.then(() => this.#attempt(outcome))
-    this.#last = answer
-    return answer
+    const response = this.#last.then(() => this.#attempt(outcome))
+    this.#last = response
+    return response
   }
 
   async #attempt(outcome: Outcome | undefined) {
     this.#unconfirmed ||= this.#output.take(outputMax)
     const input = { run: this.run.run, token: this.run.token, output: this.#unconfirmed, ...outcome }
     const request = this.#calls.request('commands', outcome ? 'endAttempt' : 'renewAttempt', input)
-    const answer = await this.#calls.nodes.attempt(this.#node, { ...request, stays: true })
-    if (answer instanceof NoAnswer) await pause(retryMs)
+    const response = await this.#calls.nodes.attempt(this.#node, { ...request, stays: true })
+    if (response instanceof NoResponse) await pause(retryMs)
     else this.#unconfirmed = ''
-    return answer
+    return response
   }
 }

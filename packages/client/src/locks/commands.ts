@@ -1,18 +1,18 @@
-// Sends a session's commands. If a node does not answer, the client sends the same command to another node. The id of
+// Sends a session's commands. If a node does not respond, the client sends the same command to another node. The id of
 // the lock request ensures that the command takes effect once. But the first node may apply its copy late, after the
-// lock was released. Therefore the session increases its generation after each missing answer. The service then refuses
-// late commands with a lower generation.
+// lock was released. Therefore the session increases its generation after each missing response. The service then
+// rejects late commands with a lower generation.
 
 import { allowManyListeners, type RenewableLease } from '@quorate/lease'
 import { type InputOf, type ResultOf, type ServiceCalls, ServiceRejection } from '../base/calls.ts'
-import { type Patience, pause, type Request } from '../base/nodes.ts'
+import { pause, type Request, type RetryOptions } from '../base/nodes.ts'
 import type { LocksOperations, RequestStatus } from '../types.ts'
 
 export type LockCalls = ServiceCalls<LocksOperations>
 
 type All = LocksOperations['commands']
 
-/** How long a node may delay its answer while nothing changes. The client then asks again. */
+/** How long a node may delay its response while nothing changes. The client then asks again. */
 export const holdMs = 15_000
 
 /** Pause before the client tries again to withdraw a request. */
@@ -30,35 +30,35 @@ export class Commands {
     this.session = session
   }
 
-  /** Increases when a command gets no answer: that command may still be applied. */
+  /** Increases when a command gets no response: that command may still be applied. */
   get generation(): number {
     return this.#generation
   }
 
   /**
-   * Sends a command until a node answers it.
+   * Sends a command until a node responds to it.
    *
    * @param fields returns the input for each attempt
-   * @throws {ServiceError} the service refuses it, or no node answers
+   * @throws {ServiceError} the service rejects it, or no node responds
    * @throws the signal's reason
    */
   async send<Name extends 'acquire' | 'release' | 'proclaim' | 'setValue'>(
     name: Name,
     fields: () => Omit<InputOf<All[Name]>, 'session' | 'generation'>,
-    { holdMs = 0, ...patience }: Patience & Pick<Request, 'holdMs'> = this.patience(),
+    { holdMs = 0, ...retry }: RetryOptions & Pick<Request, 'holdMs'> = this.retryOptions(),
   ): Promise<ResultOf<All[Name]>> {
     const { calls, session } = this
     const next = (): Request => {
       const generation = this.#generation
-      const unanswered = (): void => {
+      const onNoResponse = (): void => {
         if (this.#generation === generation) this.#generation += 1
       }
       const input = { ...fields(), session, generation } as InputOf<All[Name]>
-      return { ...calls.request('commands', name, input), holdMs, batchable: holdMs === 0, unanswered }
+      return { ...calls.request('commands', name, input), holdMs, batchable: holdMs === 0, onNoResponse }
     }
     for (;;)
       try {
-        return calls.read(await calls.nodes.ask(next, patience))
+        return calls.read(await calls.nodes.ask(next, retry))
       } catch (error) {
         if (!(error instanceof ServiceRejection) || error.code !== 'superseded') throw this.#noteEnd(error)
         this.#generation = Math.max(this.#generation, error.details['generation'] as number)
@@ -66,21 +66,27 @@ export class Commands {
   }
 
   /** Returns what became of a lock request. */
-  status(id: string, options: Patience & Pick<Request, 'holdMs'> = this.patience()): Promise<RequestStatus> {
+  status(
+    id: string,
+    options: RetryOptions & Pick<Request, 'holdMs'> = this.retryOptions(),
+  ): Promise<RequestStatus> {
     return this.calls.query('request', { session: this.session, id }, options).catch((error) => {
       throw this.#noteEnd(error)
     })
   }
 
-  /** Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to answer. */
-  patience(signal: AbortSignal = this.lease.signal, waitMs: number = Number.POSITIVE_INFINITY): Patience {
+  /** Returns the limits of a request that may wait for `waitMs`. After that, nodes have `deadlineMs` to respond. */
+  retryOptions(
+    signal: AbortSignal = this.lease.signal,
+    waitMs: number = Number.POSITIVE_INFINITY,
+  ): RetryOptions {
     return { signal, untilMs: performance.now() + waitMs + this.calls.nodes.deadlineMs }
   }
 
-  /** Ends a lock request, whether it waits or was granted. */
-  async takeBack(id: string, patience?: Patience): Promise<void> {
+  /** Cancels a lock request, whether it waits or was granted. */
+  async cancel(id: string, retry?: RetryOptions): Promise<void> {
     try {
-      await this.send('release', () => ({ id }), patience)
+      await this.send('release', () => ({ id }), retry)
     } catch (error) {
       // The end of the session also ends its requests.
       if (!this.lease.signal.aborted) throw error
@@ -88,12 +94,12 @@ export class Commands {
   }
 
   /**
-   * Ends a lock request that nobody needs any more. If this fails, tries again in the background until the session
+   * Cancels a lock request that nobody needs any more. If this fails, tries again in the background until the session
    * ends. Otherwise the service could later grant a lock that nobody would release.
    */
   async withdraw(id: string): Promise<void> {
     try {
-      await this.takeBack(id, this.patience(this.lease.signal, 0))
+      await this.cancel(id, this.retryOptions(this.lease.signal, 0))
     } catch {
       void pause(retryMs, this.lease.signal).then(() => this.withdraw(id))
     }

@@ -1,11 +1,11 @@
-// Keeps a session alive. Each confirmed renewal extends the client's lease, and names the lifetime by which it does.
+// Keeps a session alive. Each confirmed renewal extends the client's lease, and names the TTL by which it does.
 
 import { ServiceError } from '../base/errors.ts'
 import type { Node } from '../base/node.ts'
 import { pause } from '../base/nodes.ts'
-import { NoAnswer } from '../base/transport.ts'
+import { NoResponse } from '../base/transport.ts'
 import type { Commands } from './commands.ts'
-import { renewalPart } from './lifetimes.ts'
+import { renewalPart } from './session-ttl.ts'
 
 /** A session that the service has just opened. */
 export interface Opening {
@@ -15,20 +15,20 @@ export interface Opening {
   readonly graceMs: number
 }
 
-/** Longest wait for an answer, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
-const answerPart = 1 / 5
+/** Longest wait for a response, as a part of the usable time. If a node hangs, there is time to try two other nodes. */
+const responsePart = 1 / 5
 /** Pause before a retry, as a part of the usable time, and its maximum in milliseconds. */
 const retry = { part: 1 / 20, msMax: 500 }
 
 export class KeepAlive {
-  /** The lifetime that the service named last. */
+  /** The TTL that the service named last. */
   ttlMs: number
   readonly #commands: Commands
   readonly #graceMs: number
 
   /**
-   * Keeps a session alive until it ends. If a node does not answer soon, the client continues with the next one. A late
-   * answer still counts: a session must not end because all nodes are slow.
+   * Keeps a session alive until it ends. If a node does not respond soon, the client continues with the next one. A
+   * late response still counts: a session must not expire because all nodes are slow.
    */
   constructor(commands: Commands, { sentAtMs, ttlMs, graceMs }: Opening) {
     this.ttlMs = ttlMs
@@ -50,10 +50,10 @@ export class KeepAlive {
     // If this loop renewed an ended lease, the locks would stay blocked for longer, although nobody uses them.
     while (!signal.aborted) {
       const { current: node } = nodes
-      const answerMs = Math.min(nodes.answerMs, this.#safeMs * answerPart)
-      const isConfirmed = await Promise.race([this.#confirm(node), pause(answerMs, signal)])
+      const responseTimeoutMs = Math.min(nodes.responseTimeoutMs, this.#safeMs * responsePart)
+      const isConfirmed = await Promise.race([this.#confirm(node), pause(responseTimeoutMs, signal)])
       if (isConfirmed === undefined && !signal.aborted)
-        nodes.leave(node, `no answer in ${Math.round(answerMs)} ms`)
+        nodes.leave(node, `no response in ${Math.round(responseTimeoutMs)} ms`)
       const retryMs = Math.min(this.#safeMs * retry.part, retry.msMax)
       await pause(isConfirmed === true ? this.#safeMs * renewalPart : retryMs, signal)
     }
@@ -65,19 +65,19 @@ export class KeepAlive {
     const sentAtMs = performance.now()
     const request = {
       ...calls.request('commands', 'keepAlive', { session }),
-      answerMs: this.#safeMs,
+      responseTimeoutMs: this.#safeMs,
       stays: true,
     }
     try {
-      const answer = await calls.nodes.attempt(node, request, lease.signal)
-      if (answer instanceof NoAnswer) throw answer
-      this.ttlMs = calls.read<{ readonly ttlMs: number }>(answer).ttlMs
+      const response = await calls.nodes.attempt(node, request, lease.signal)
+      if (response instanceof NoResponse) throw response
+      this.ttlMs = calls.read<{ readonly ttlMs: number }>(response).ttlMs
       lease.extend(sentAtMs + this.ttlMs)
       return true
     } catch (error) {
       if (error instanceof ServiceError && error.code === 'session-ended') lease.end(error)
-      // Another node may accept a token that this node refuses, for example because its clock is wrong.
-      else if (!lease.signal.aborted) calls.nodes.leave(node, (error as Error | NoAnswer).message)
+      // Another node may accept a token that this node rejects, for example because its clock is wrong.
+      else if (!lease.signal.aborted) calls.nodes.leave(node, (error as Error | NoResponse).message)
       return false
     }
   }

@@ -1,7 +1,7 @@
 // A session holds locks, and waits for others. The client keeps the session alive until it is closed.
 
 import { RenewableLease } from '@quorate/lease'
-import { describeProgram } from '#transport'
+import { describeApplication } from '#transport'
 import type { ResultOf } from '../base/calls.ts'
 import { checkDuration } from '../base/encode.ts'
 import { ServiceError } from '../base/errors.ts'
@@ -9,30 +9,31 @@ import { randomId } from '../base/random-id.ts'
 import type { LocksOperations } from '../types.ts'
 import { Commands, type LockCalls } from './commands.ts'
 import { KeepAlive, type Opening } from './keep-alive.ts'
-import { defaultGraceMs, shortSessionWarning } from './lifetimes.ts'
 import { type AcquireOptions, acquire, Lock, type Want, wantsOf } from './lock.ts'
-import { Losses } from './losses.ts'
+import { LossWatcher } from './loss-watcher.ts'
+import { defaultGraceMs, shortSessionWarning } from './session-ttl.ts'
 
 export interface SessionOptions {
   /**
-   * The group ends the session if the client cannot renew it for this long, in milliseconds. The default follows the
-   * timeouts of Corosync, so that the session outlasts the death of another host. A shorter time causes a warning.
+   * The group expires the session if the client cannot renew it for this long, in milliseconds. The default follows the
+   * timeouts of Corosync, so that the session survives the death of another host. A shorter time causes a warning.
    */
   readonly ttlMs?: number | undefined
   /**
-   * The signals of the session and its locks fire this long before the group may end the session, in
+   * The signals of the session and its locks fire this long before the group may expire the session, in
    * milliseconds. Holders need this time to stop. Default: 5,000, or a third of `ttlMs` if that is less.
    */
   readonly graceMs?: number | undefined
-  /** How long the locks stay blocked if the session expires or an operator ends it, in milliseconds. Default: 0. */
+  /** How long the locks stay blocked if the session expires or an operator closes it, in milliseconds. Default: 0. */
   readonly lockDelayMs?: number
   /**
    * Names the holder to people, in at most 200 characters. Default: the script, host and process id, as in
    * `backup.js on web1 (pid 42)`. In a browser, there is no default.
    */
-  readonly program?: string | undefined
+  readonly application?: string | undefined
   /**
-   * Ends the attempts to open the session. The call then throws the signal's reason. Has no effect on an open session.
+   * Aborts the attempts to open the session. The call then throws the signal's reason. Has no effect on an open
+   * session.
    */
   readonly signal?: AbortSignal
 }
@@ -41,7 +42,7 @@ export type CampaignOptions = Pick<AcquireOptions, 'waitMs' | 'signal'>
 
 /** Shown if the lease ran out although no node had a problem. */
 const pausedHint =
-  'All nodes that were asked have answered, so this process was probably paused or overloaded'
+  'All nodes that were asked have responded, so this process was probably paused or overloaded'
 
 /**
  * Returns how long the attempts to open a session use the same id, in milliseconds. Attempts with the same id open only
@@ -60,7 +61,7 @@ export class Session implements AsyncDisposable {
   readonly graceMs: number
   readonly #keepAlive: KeepAlive
   readonly #commands: Commands
-  readonly #losses: Losses
+  readonly #lossWatcher: LossWatcher
   #lastId = 0
   /** Settles when `close` has ended the session at the service. */
   #closed = Promise.resolve()
@@ -71,19 +72,19 @@ export class Session implements AsyncDisposable {
     options: SessionOptions,
     warn: (message: string) => void,
   ): Promise<Session> {
-    const { graceMs: _, signal, program = describeProgram(), ...body } = options
+    const { graceMs: _, signal, application = describeApplication(), ...body } = options
     checkDuration('graceMs', options.graceMs ?? 0)
     let id = ''
     let openedAtMs = Number.NEGATIVE_INFINITY
-    const answer = await calls.nodes.ask(
+    const response = await calls.nodes.ask(
       () => {
         const nowMs = performance.now()
         if (nowMs - openedAtMs > sameIdMs(options)) [id, openedAtMs] = [randomId(), nowMs]
-        return calls.request('commands', 'openSession', { ...body, program, id })
+        return calls.request('commands', 'openSession', { ...body, application, id })
       },
       { signal },
     )
-    const opened = calls.read<Opened>(answer)
+    const opened = calls.read<Opened>(response)
     const { session, ttlMs } = opened
     const { graceMs = defaultGraceMs(ttlMs) } = options
     if (!(graceMs < ttlMs))
@@ -104,7 +105,7 @@ export class Session implements AsyncDisposable {
     this.id = id
     this.graceMs = graceMs
     this.#commands = new Commands(calls, new RenewableLease(sentAtMs + ttlMs, { graceMs, reason }), id)
-    this.#losses = new Losses(this.#commands)
+    this.#lossWatcher = new LossWatcher(this.#commands)
     this.#keepAlive = new KeepAlive(this.#commands, opening)
   }
 
@@ -123,7 +124,7 @@ export class Session implements AsyncDisposable {
 
   /**
    * Time at which `signal` fires, on the clock of `performance.now()`. Each renewal of the session postpones it. The
-   * group may end the session `graceMs` later.
+   * group may expire the session `graceMs` later.
    */
   get safeUntilMs(): number {
     return this.#commands.lease.expiresAtMs - this.graceMs
@@ -137,7 +138,7 @@ export class Session implements AsyncDisposable {
    * await using both = await session.acquire(['a', shared('b')])
    * ```
    *
-   * @throws {ServiceError} `timeout`, `session-ended`, `deadlock`, `upgrade-refused`, `permits-differ`, …
+   * @throws {ServiceError} `timeout`, `session-ended`, `deadlock`, `upgrade-rejected`, `permits-differ`, …
    * @throws the signal's reason
    */
   async acquire(wants: Want | readonly Want[], options: AcquireOptions = {}): Promise<Lock> {
@@ -146,7 +147,7 @@ export class Session implements AsyncDisposable {
     throw new ServiceError('timeout', `${inWords(wants)} could not be acquired within ${options.waitMs} ms`)
   }
 
-  /** Acquires locks without waiting. Returns `null` if they cannot all be granted at once. */
+  /** Acquires locks without waiting. Returns `null` if they cannot all be granted immediately. */
   tryAcquire(
     wants: Want | readonly Want[],
     options: Omit<AcquireOptions, 'waitMs'> = {},
@@ -166,7 +167,7 @@ export class Session implements AsyncDisposable {
     return this.acquire(election, { ...options, value })
   }
 
-  /** Releases all locks, and fires their signals. If no node answers, the session expires by itself. */
+  /** Releases all locks, and fires their signals. If no node responds, the session expires automatically. */
   async close(): Promise<void> {
     const { lease } = this.#commands
     if (!lease.signal.aborted) {
@@ -186,7 +187,7 @@ export class Session implements AsyncDisposable {
     try {
       calls.read(await calls.nodes.ask(() => calls.request('commands', 'closeSession', { session })))
     } catch (error) {
-      // The session is not kept alive any more, so it ends by itself.
+      // The session is not kept alive any more, so it ends automatically.
       if (!(error instanceof ServiceError && error.code === 'unavailable')) throw error
     }
   }
@@ -196,8 +197,8 @@ export class Session implements AsyncDisposable {
     const grant = await acquire(this.#commands, id, wants, options)
     if (grant === null) return null
     const [{ lock: first } = { lock: '' }] = wantsOf(wants)
-    const lock = new Lock(this.#commands, grant, first, () => this.#losses.delete(id))
-    this.#losses.add(id, lock)
+    const lock = new Lock(this.#commands, grant, first, () => this.#lossWatcher.delete(id))
+    this.#lossWatcher.add(id, lock)
     return lock
   }
 }

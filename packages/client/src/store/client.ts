@@ -23,8 +23,8 @@ export interface PutOptions extends ChangeOptions {
  *
  * ```ts
  * await using client = new StoreClient({ urls: ['http://10.0.0.1:8090', 'http://10.0.0.2:8090'] })
- * const version = await client.put('app/size', '10')
- * await client.put('app/size', '20', { condition: version })
+ * const revision = await client.put('app/size', '10')
+ * await client.put('app/size', '20', { condition: revision })
  * ```
  */
 export class StoreClient implements AsyncDisposable {
@@ -47,7 +47,7 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the keys that begin with `prefix`, sorted by their bytes. All are from the same revision of the store.
+   * Yields the keys that start with `prefix`, sorted by their bytes. All are from the same revision of the store.
    *
    * @throws {ServiceError} `compacted`: this revision was compacted before the last page was read
    */
@@ -61,24 +61,24 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Sets the value of a key to a text or to bytes. Returns its new version.
+   * Sets the value of a key to a string or to bytes. Returns its new revision.
    *
-   * @throws {ServiceError} `version-mismatch`: the condition does not hold. `full`: the store is full
+   * @throws {ServiceError} `revision-mismatch`: the condition does not hold. `full`: the store is full
    */
   async put(key: string, value: string | Uint8Array, options: PutOptions = {}): Promise<number> {
     const { condition, ttlMs, keepLease } = options
     return (await this.#calls.submit('put', { key, ...encodeValue(value), condition, ttlMs, keepLease }))
-      .version
+      .revision
   }
 
   /**
-   * Sets the values of several keys in one transaction, without a lifetime. Returns their new version.
+   * Sets the values of several keys in one transaction, without a TTL. Returns their new revision.
    *
    * @throws {ServiceError} `too-large`: one request may not have so many keys or bytes. `full`: the store is full
    */
   async putAll(contents: readonly KeyContent[]): Promise<number> {
     const keys = contents.map(({ key, keyBase64, value, encoding }) => ({ key, keyBase64, value, encoding }))
-    return (await this.#calls.submit('putAll', { keys })).version
+    return (await this.#calls.submit('putAll', { keys })).revision
   }
 
   /**
@@ -86,7 +86,7 @@ export class StoreClient implements AsyncDisposable {
    * the etcd's. All history counts as compacted afterwards. Only an operator without restrictions may do this.
    *
    * @param part its `leases` must include the new leases of its `keys`
-   * @throws {ServiceError} `version-mismatch`: a key exists. `bad-request`: the owner does not. `too-large`, `full`
+   * @throws {ServiceError} `revision-mismatch`: a key exists. `bad-request`: the owner does not. `too-large`, `full`
    */
   async import(part: Parameters<StoreOperations['commands']['import']>[0]): Promise<number> {
     return (await this.#calls.submit('import', part)).revision
@@ -95,14 +95,14 @@ export class StoreClient implements AsyncDisposable {
   /**
    * Deletes a key. Returns false if it did not exist.
    *
-   * @throws {ServiceError} `version-mismatch`: the condition does not hold
+   * @throws {ServiceError} `revision-mismatch`: the condition does not hold
    */
   async delete(key: string, { condition }: ChangeOptions = {}): Promise<boolean> {
     return (await orNull(() => this.#calls.submit('delete', { key, condition }))) !== null
   }
 
   /**
-   * Deletes the keys that begin with `prefix`. Returns their number. If there are more than one request may change (by
+   * Deletes the keys that start with `prefix`. Returns their number. If there are more than one request may change (by
    * default 10,000), this takes several transactions.
    *
    * @param prefix must not be empty. `null` selects all keys
@@ -123,7 +123,7 @@ export class StoreClient implements AsyncDisposable {
   /**
    * Drops the history of all keys before a revision. Only an operator without restrictions may do this.
    *
-   * @param revision default: the present one
+   * @param revision default: the current one
    * @returns the oldest revision that the store still has
    */
   async compact(revision?: number): Promise<number> {
@@ -138,13 +138,13 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Yields the keys that begin with `prefix`, and then each of their changes once, in order. If its node fails, the watch
-   * continues on another one without a gap. Once it has started, it waits for a node without a time limit.
+   * Yields the keys that start with `prefix`, and then each of their changes once, in order. If its node fails, the
+   * watch continues on another one without a gap. Once it has started, it waits for a node without a timeout.
    *
    * If a compaction has dropped changes that the watch still needs, it starts over: it yields all keys again, and a
    * deletion for each key that is gone. So a `Map` that follows the changes equals the store at each `current`.
    *
-   * @throws {ServiceError} `unavailable`: no node could answer at the start, or the client was closed.
+   * @throws {ServiceError} `unavailable`: no node could respond at the start, or the client was closed.
    *   `too-many-streams`: no node has room for another watch
    * @throws the signal's reason, when the signal fires
    */
@@ -153,10 +153,10 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Like `watch`, in the form that `liveConfig` needs. Returns the present keys, and then calls `handler` with whole
-   * transactions. Leaves out keys that are not UTF-8. Closing the client ends it.
+   * Like `watch`, in the form that `liveConfig` needs. Returns the current keys, and then calls `handler` with whole
+   * transactions. Leaves out keys that are not UTF-8. Closing the client stops it.
    *
-   * @param failed called if the watch ends with an error after its start, for example because the token was revoked
+   * @param failed called if the watch fails after its start, for example because the token was revoked
    */
   track(
     { prefix }: { readonly prefix: string },

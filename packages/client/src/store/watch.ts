@@ -8,10 +8,10 @@ import type { KeyName } from './contents.ts'
 /** Number of keys that the client requests for each page. */
 export const keysPerPage = 1_000
 
-/** Refusals after which a watch must start over. A revision lies in the future if the group has lost all its data. */
+/** Rejections after which a watch must start over. A revision lies in the future if the group has lost all its data. */
 const lostRevision = ['compacted', 'future-revision']
 
-/** Distinguishes keys that are not UTF-8. No other key begins with half of a surrogate pair. */
+/** Distinguishes keys that are not UTF-8. No other key starts with half of a surrogate pair. */
 const identify = ({ key, keyBase64 }: KeyName): string =>
   keyBase64 === undefined ? key : `\ud800${keyBase64}`
 
@@ -23,24 +23,24 @@ export async function* watchKeys(
 ): AsyncGenerator<KeyChange> {
   /** The keys that exist, as far as the caller knows. */
   const known = new Map<string, KeyName>()
-  const patience: { signal: AbortSignal; untilMs?: number } = { signal }
+  const retry: { signal: AbortSignal; untilMs?: number } = { signal }
 
   async function* startOver(): AsyncGenerator<KeyChange> {
     const gone = new Map(known)
     let after = 0
-    for await (const { revision, items } of calls.pages('list', { prefix, limit: keysPerPage }, patience)) {
-      patience.untilMs = Number.POSITIVE_INFINITY
+    for await (const { revision, items } of calls.pages('list', { prefix, limit: keysPerPage }, retry)) {
+      retry.untilMs = Number.POSITIVE_INFINITY
       after = revision
       for (const { expiresAtMs: _, ...found } of items) {
         gone.delete(identify(found))
         yield { type: 'put', ...found }
       }
     }
-    for (const name of gone.values()) yield { type: 'delete', ...name, version: after }
+    for (const name of gone.values()) yield { type: 'delete', ...name, revision: after }
     // A value has only whole transactions, so the next stream can start exactly after its last change.
-    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), signal, patience))
+    for await (const { value } of calls.stream('changes', () => ({ prefix, after }), signal, retry))
       for (const change of value ?? []) {
-        after = change.type === 'current' ? change.revision : change.version
+        after = change.revision
         yield change
       }
   }

@@ -35,7 +35,7 @@ export interface ContractMember {
   readonly self: Member
   readonly messageBytesMax: number
   /**
-   * Sends the messages in order, without a pause, until one is refused. Returns how many were accepted.
+   * Sends the messages in order, without a pause, until one is rejected. Returns how many were accepted.
    *
    * @throws what `Channel.send` throws, with the same `name`
    */
@@ -88,8 +88,8 @@ export async function joinAsContractMember(transport: Transport, group: string):
     self: channel.self,
     messageBytesMax: channel.messageBytesMax,
     send: async (messages) => {
-      const refused = messages.findIndex((bytes) => !channel.send(bytes))
-      return refused === -1 ? messages.length : refused
+      const rejected = messages.findIndex((bytes) => !channel.send(bytes))
+      return rejected === -1 ? messages.length : rejected
     },
     events: async (from) => events.slice(from),
     close: () => channel.close(),

@@ -2,7 +2,7 @@
 // Corosync in daemon.ts.
 
 import { inspect } from 'node:util'
-import { checkChoice, nodeListProblem, refuseProblem, unknownName } from '../check-options.ts'
+import { checkChoice, failOnProblem, nodeListProblem, unknownName } from '../check-options.ts'
 import { badOption } from '../errors.ts'
 import { checkGroupName } from '../model/group.ts'
 import { sameMember } from '../model/identity.ts'
@@ -19,9 +19,9 @@ import { type ChannelNetwork, type ChannelOptions, MemoryChannel, type Node } fr
 import { MemoryVoteLock } from './memory-vote-lock.ts'
 import { formRing } from './ring.ts'
 
-/** Highest number of packets in flight in a ring. At this limit, all nodes wait for the slowest one. */
+/** Maximum number of packets in flight in a ring. At this limit, all nodes wait for the slowest one. */
 const windowPackets = 4096
-/** Highest number of packets that a node broadcasts each time it has the token. */
+/** Maximum number of packets that a node broadcasts each time it has the token. */
 const packetsPerToken = 64
 
 interface MemoryNode extends Node {
@@ -124,7 +124,7 @@ export class MemoryNetwork {
 
   /**
    * Sets the failure detection time that a node reports, as a reload of Corosync's timeouts does. At first, it is 0.
-   * It changes only the lifetime of leases: this network always notices a failure at once.
+   * It changes only the TTL of leases: this network always notices a failure immediately.
    */
   setFailureDetection(nodeid: number, ms: number): void {
     checkNumber('the failure detection time', ms, 0)
@@ -172,7 +172,7 @@ export class MemoryNetwork {
    * agreed on the groups' members. Then no process is notified, and nothing is sent until the next ring forms.
    */
   reform(nodeids: readonly number[], options: { readonly aborted?: boolean } = {}): void {
-    refuseProblem('reform: the list of nodes ', nodeListProblem(nodeids))
+    failOnProblem('reform: the list of nodes ', nodeListProblem(nodeids))
     const nodes = nodeids.map((nodeid) => this.#node(nodeid))
     const down = nodes.find(({ daemon }) => !daemon.alive)
     if (down !== undefined) badOption(`Node ${down.daemon.nodeid} is down; restart it before it joins a ring`)
@@ -234,7 +234,9 @@ export class MemoryNetwork {
     return true
   }
 
-  /** Takes steps until nothing is left to do. `drain` never returns if a listener answers each message with another. */
+  /**
+   * Takes steps until nothing is left to do. `drain` never returns if a listener responds to each message with another.
+   */
   drain(): void {
     while (this.#rotate());
   }
@@ -403,8 +405,8 @@ function completeNetworkOptions(options: MemoryNetworkOptions) {
   const { nodes, votes = {}, schedule = 'automatic', choose, quorum = 'after', mergeLoss = 0 } = options
   const { queueMessagesMax = 1024, messageBytesMax = 16 * 1024 * 1024 } = options
   const complete = { nodes, votes, schedule, choose, quorum, mergeLoss, queueMessagesMax, messageBytesMax }
-  refuseProblem('MemoryNetwork: ', unknownName(Object.keys(options), Object.keys(complete), 'option '))
-  refuseProblem('MemoryNetwork: nodes ', nodeListProblem(nodes))
+  failOnProblem('MemoryNetwork: ', unknownName(Object.keys(options), Object.keys(complete), 'option '))
+  failOnProblem('MemoryNetwork: nodes ', nodeListProblem(nodes))
   if (typeof votes !== 'object' || votes === null)
     bad(`votes must be an object with a number for each node id (got ${inspect(votes)})`)
   for (const [nodeid, count] of Object.entries(votes)) checkNumber(`votes[${nodeid}]`, count, 0)

@@ -5,7 +5,7 @@
 //   commands share one draft.
 // - Once a command has put an object into a draft, the next command gets a new draft. In the old draft, immer would let
 //   the next command change the object itself instead of a copy. The change would then also appear wherever else the
-//   state or the program uses the object.
+//   state or the application uses the object.
 // - If a command is rejected or fails, its draft is dropped. The commands before it run again on a new draft. Tables
 //   are not drafts: a journal undoes their changes.
 // - States are always frozen, in production too. Otherwise `Object.isFrozen` could return different results on
@@ -13,16 +13,22 @@
 
 import { enableMapSet, freeze, Immer, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../errors.ts'
-import { type Answer, failedAnswer, notCalled, rejectedAnswer, resultAnswer } from './answers.ts'
 import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
 import type { Machine } from './define-machine.ts'
 import { failOnViolation, isGuarded } from './determinism/guard.ts'
-import { refuseWrites, registerMutables } from './determinism/mutable-values.ts'
+import { forbidWrites, registerMutables } from './determinism/mutable-values.ts'
 import type { Placement } from './effects/effects.ts'
 import { fingerprintOf } from './fingerprint.ts'
 import { isDeterministic, type Phase, readable } from './machine-failure.ts'
 import { ownCommands } from './own-commands.ts'
+import {
+  type CommandResponse,
+  failedResponse,
+  notCalled,
+  rejectedResponse,
+  resultResponse,
+} from './responses.ts'
 import type { MembershipChange } from './sessions.ts'
 import { canServeAnotherCommand, checkDraft, checkState } from './state-check.ts'
 import { StateTables } from './tables/state-tables.ts'
@@ -56,7 +62,7 @@ export interface MachineFunctions {
 interface Batch {
   readonly commands: CommandSource
   readonly context: EntryContext
-  readonly answers: Answer[]
+  readonly responses: CommandResponse[]
 }
 
 export class ApplicationState {
@@ -90,15 +96,15 @@ export class ApplicationState {
   }
 
   /**
-   * Returns one answer for each command. A rejected or failed command changes nothing.
+   * Returns one response for each command. A rejected or failed command changes nothing.
    *
    * @throws an error that other replicas might not get (see `isDeterministic`). The caller must then `rollback`
    */
-  apply(commands: CommandSource, context: EntryContext): readonly Answer[] {
-    const batch: Batch = { commands, context, answers: [] }
+  apply(commands: CommandSource, context: EntryContext): readonly CommandResponse[] {
+    const batch: Batch = { commands, context, responses: [] }
     for (let place = 0; place < commands.count; )
       place = this.#applyWithOneDraft(batch, place, commands.count)
-    return batch.answers
+    return batch.responses
   }
 
   /** Calls `onMembership`. If it throws, its changes are undone, and `context` has the failure. */
@@ -172,13 +178,13 @@ export class ApplicationState {
     return fingerprintOf(this.#state)
   }
 
-  /** Applies as many commands as can share one draft, beginning at `start`. Returns the place of the next command. */
+  /** Applies as many commands as can share one draft, starting at `start`. Returns the place of the next command. */
   #applyWithOneDraft(batch: Batch, start: number, end: number): number {
     let place = start
     let haveAllRun = false
     const run = (): number => {
       const draft = immer.createDraft(this.#state)
-      do batch.answers[place] = this.#run(draft, place, batch)
+      do batch.responses[place] = this.#run(draft, place, batch)
       while (++place < end && canServeAnotherCommand(draft))
       haveAllRun = true
       this.#accept(finish(draft))
@@ -194,11 +200,14 @@ export class ApplicationState {
     })
   }
 
-  /** Answers the command at `failed`, and applies those before it again. Returns the place of the next command. */
+  /**
+   * Records the response to the command at `failed`, and applies those before it again. Returns the place of the next
+   * command.
+   */
   #applyWithout(batch: Batch, start: number, failed: number, error: unknown): number {
     const { failures } = batch.context
     const failuresBefore = failures.length
-    batch.answers[failed] = this.#answerTo(error, batch)
+    batch.responses[failed] = this.#responseTo(error, batch)
     const ownFailures = failures.length - failuresBefore
     for (let each = start; each < failed; ) each = this.#applyWithOneDraft(batch, each, failed)
     if (failures.length === failuresBefore + ownFailures) return failed + 1
@@ -224,32 +233,32 @@ export class ApplicationState {
     }
   }
 
-  #answerTo(error: unknown, { commands, context }: Batch): Answer {
+  #responseTo(error: unknown, { commands, context }: Batch): CommandResponse {
     let failure = error
     // Timers and `done` have no caller who could receive a rejection, so it counts as a failure.
     if (error instanceof Rejection && context.phase === 'commands')
       try {
-        return rejectedAnswer(error, String(commands.name))
+        return rejectedResponse(error, String(commands.name))
       } catch (unserializable) {
         failure = unserializable
       }
     context.fail(failure)
-    return failedAnswer
+    return failedResponse
   }
 
-  #run(draft: object, place: number, { commands, context }: Batch): Answer {
+  #run(draft: object, place: number, { commands, context }: Batch): CommandResponse {
     commands.read(place)
     const { name } = commands
     if (name === null) return notCalled
     context.beginCall(place, name, commands.dueMs, commands.caller)
     const reducer = this.#reducer(name, context.phase)
     if (reducer === undefined) throw unknownReducer(name, this.#machine, context)
-    const answer = resultAnswer(
+    const response = resultResponse(
       this.#guarded(() => reducer(draft, commands.input, context)),
       name,
     )
     context.endCall()
-    return answer
+    return response
   }
 
   #reducer(name: string, phase: Phase): ReducerFunction | undefined {
@@ -268,7 +277,7 @@ export class ApplicationState {
 
   #guarded<T>(run: () => T, mayMakeTables = false): T {
     const journaled = () => this.#tables.journal.run(run, mayMakeTables)
-    return isGuarded() ? failOnViolation(() => refuseWrites(journaled)) : journaled()
+    return isGuarded() ? failOnViolation(() => forbidWrites(journaled)) : journaled()
   }
 
   /** Checks the state that commands or `onMembership` made, and makes it the current one. */
@@ -312,7 +321,7 @@ function unknownReducer(name: string, machine: Machine, { index, phase }: EntryC
   return new QuorateError(
     'UnknownReducer',
     `Entry ${index} needs the ${what}, which version ${machine.version} of machine '${machine.name}' lacks in this ` +
-      'program. Another program has a different definition with the same version. Start that program here. Add or ' +
+      'build. Another build has a different definition with the same version. Start that build here. Add or ' +
       "remove functions only in a new version, which names the unchanged old one as 'previous'",
   )
 }

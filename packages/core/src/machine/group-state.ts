@@ -5,13 +5,13 @@ import type { Index, VoterClock } from '../model/entry.ts'
 import type { GroupId } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { type AgreedVersions, noVersions } from '../model/versions.ts'
-import { type Answer, failedAnswer, notCalled, RejectedAnswer } from './answers.ts'
 import type { ApplicationState } from './application-state.ts'
 import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { defaultMachineLimits, type Machine, type MachineLimits } from './define-machine.ts'
 import { Effects, type SavedEffects } from './effects/effects.ts'
 import { IdempotencyKeys } from './idempotency.ts'
 import { MetadataRecords } from './metadata.ts'
+import { type CommandResponse, failedResponse, notCalled, RejectedResponse } from './responses.ts'
 import { type GroupMember, Session, SessionTable } from './sessions.ts'
 import type { TableTree } from './tables/table-tree.ts'
 import { restoreTimer, type SavedTimer, saveTimer, Timers } from './timers.ts'
@@ -71,7 +71,7 @@ type SavedSession = readonly [
   index: Index,
   absentSinceMs: number | null,
   lowest: number,
-  results: readonly Answer[],
+  results: readonly CommandResponse[],
   rejections: readonly SavedRejection[],
   /** Places of the failed commands in `results`. */
   failures: readonly number[],
@@ -125,7 +125,7 @@ function encoderOf(
     scheduled: timers.scheduled,
     stalledMs: timers.stalledMs,
     effects: savedEffects,
-    metadata: metadata.texts,
+    metadata: metadata.encoded,
   }
   return new ChunkEncoder([magic, format, machine.name, state.versions.machine, group, application])
 }
@@ -133,24 +133,24 @@ function encoderOf(
 /**
  * @param snapshot the decoded snapshot. Its objects become part of the restored state
  * @throws {QuorateError} `Malformed`: it is not a snapshot; `WrongMachine`: it belongs to another machine;
- * `VersionTooNew`, `VersionTooOld`: this program cannot read its format, or `machine` cannot run its version
+ * `VersionTooNew`, `VersionTooOld`: this build cannot read its format, or `machine` cannot run its version
  */
 export function restoreGroupState(
   machine: Machine,
   snapshot: unknown,
 ): { readonly group: GroupState; readonly application: unknown } {
-  if (!Array.isArray(snapshot) || snapshot[0] !== magic) malformed('the beginning is wrong')
+  if (!Array.isArray(snapshot) || snapshot[0] !== magic) malformed('the header is wrong')
   const [, writtenFormat, name, version, group, application] = snapshot
   if (writtenFormat !== format)
     throw new QuorateError(
       writtenFormat < format ? 'VersionTooOld' : 'VersionTooNew',
-      `The snapshot has format ${writtenFormat}, but this program reads only format ${format}. ` +
-        'Start the version of the program that wrote it',
+      `The snapshot has format ${writtenFormat}, but this build reads only format ${format}. ` +
+        'Start the build that wrote it',
     )
   if (name !== machine.name)
     throw new QuorateError(
       'WrongMachine',
-      `The snapshot belongs to machine '${name}', and this program runs '${machine.name}'`,
+      `The snapshot belongs to machine '${name}', and this build runs '${machine.name}'`,
     )
   checkVersion(machine, version, 'The snapshot')
   try {
@@ -160,34 +160,32 @@ export function restoreGroupState(
   }
 }
 
-/** Throws if the machine cannot run version `needed`. The message begins with `what`, such as 'The group'. */
+/** Throws if the machine cannot run version `needed`. The message starts with `what`, such as 'The group'. */
 export function checkVersion(machine: Machine, needed: number, what: string): void {
   const { name, version } = machine
   const lowest = lowestVersion(machine)
-  const runs = `this program has version ${version} of machine '${name}' (lowest supported: ${lowest})`
+  const runs = `this build has version ${version} of machine '${name}' (lowest supported: ${lowest})`
   if (needed > version)
-    throw new QuorateError(
-      'VersionTooNew',
-      `${what} has version ${needed}, but ${runs}. Start a newer program`,
-    )
+    throw new QuorateError('VersionTooNew', `${what} has version ${needed}, but ${runs}. Start a newer build`)
   if (needed !== 0 && needed < lowest)
     throw new QuorateError(
       'VersionTooOld',
-      `${what} has version ${needed}, but ${runs}. First upgrade the group with a program that runs versions ` +
+      `${what} has version ${needed}, but ${runs}. First upgrade the group with a build that runs versions ` +
         `${needed} to ${lowest}. A machine runs the versions that it names as 'previous'`,
     )
 }
 
-function saveSession({ process, index, absentSinceMs, lowest, answers }: Session): SavedSession {
+function saveSession({ process, index, absentSinceMs, lowest, responses }: Session): SavedSession {
   const { nodeid, pid, incarnation } = process
-  const results = answers.map((answer) =>
-    answer instanceof RejectedAnswer || typeof answer === 'symbol' ? undefined : answer,
+  const results = responses.map((response) =>
+    response instanceof RejectedResponse || typeof response === 'symbol' ? undefined : response,
   )
-  const rejections = answers.flatMap((answer, place): SavedRejection[] =>
-    answer instanceof RejectedAnswer ? [[place, answer.code, answer.message, answer.data]] : [],
+  const rejections = responses.flatMap((response, place): SavedRejection[] =>
+    response instanceof RejectedResponse ? [[place, response.code, response.message, response.data]] : [],
   )
-  const placesOf = (kind: symbol) => answers.flatMap((answer, place) => (answer === kind ? [place] : []))
-  const [failures, uncalled] = [placesOf(failedAnswer), placesOf(notCalled)]
+  const placesOf = (kind: symbol) =>
+    responses.flatMap((response, place) => (response === kind ? [place] : []))
+  const [failures, uncalled] = [placesOf(failedResponse), placesOf(notCalled)]
   const saved = [
     nodeid,
     pid,
@@ -227,12 +225,12 @@ function restoreSession(saved: SavedSession): Session {
     failures,
     uncalled = [],
   ] = saved
-  const answers = [...results]
+  const responses = [...results]
   for (const [place, code, message, data] of rejections)
-    answers[place] = new RejectedAnswer(code, message, data)
-  for (const place of failures) answers[place] = failedAnswer
-  for (const place of uncalled) answers[place] = notCalled
-  const session = new Session({ nodeid, pid, incarnation }, index, lowest, answers)
+    responses[place] = new RejectedResponse(code, message, data)
+  for (const place of failures) responses[place] = failedResponse
+  for (const place of uncalled) responses[place] = notCalled
+  const session = new Session({ nodeid, pid, incarnation }, index, lowest, responses)
   session.absentSinceMs = absentSinceMs
   return session
 }

@@ -13,7 +13,7 @@ import { notify } from './output.ts'
 import { highestEpoch } from './round/choose-log.ts'
 import { votingIn } from './round/primary.ts'
 import { rankOf } from './round/takeover.ts'
-import type { Answer, InstalledState, ProbeState, State } from './state.ts'
+import type { InstalledState, PrepareResponse, ProbeState, State } from './state.ts'
 
 // Cluster time
 
@@ -80,7 +80,7 @@ export function acceptTime(state: State, timeMs: number): boolean {
 export const isTimely = (state: State, installed: InstalledState): boolean =>
   toMessageTime(estimateTime(state)) <= latestTime(installed)
 
-/** Goes back to the voters' time if their answers to a PROBE show that this member's clock has leapt (R11.9). */
+/** Goes back to the voters' time if their responses to a PROBE show that this member's clock has leapt (R11.9). */
 export function followVoters(state: State, installed: InstalledState, { timeMs }: ProbeState): void {
   if (timeMs <= latestTime(installed)) return
   const aheadMs = timeMs - Math.max(installed.timeMs, installed.votersMs)
@@ -99,34 +99,36 @@ export function tickDueMs(state: State): number | null {
   return dueMs + rankOf(state) * timeouts.tickMs
 }
 
-/** Returns the cluster time with which a new group begins: the median of the voters' wall clocks (R11.3). */
-export const firstTime = (state: State, voters: VoterSet, answers: readonly Answer[]): number =>
-  highMedian(votersOf(voters, answers).map((answer) => answer.promise.wallMs + sinceMs(state, answer)))
+/** Returns the cluster time with which a new group starts: the median of the voters' wall clocks (R11.3). */
+export const firstTime = (state: State, voters: VoterSet, responses: readonly PrepareResponse[]): number =>
+  highMedian(
+    votersOf(voters, responses).map((response) => response.promise.wallMs + sinceMs(state, response)),
+  )
 
-/** Returns the cluster time with which the next epoch begins; 0 if no member knows it (R11.3, R11.8). */
-export function newestTime(state: State, voters: VoterSet, answers: readonly Answer[]): number {
-  const known = answers.filter(({ promise }) => promise.timeMs > 0)
+/** Returns the cluster time with which the next epoch starts; 0 if no member knows it (R11.3, R11.8). */
+export function newestTime(state: State, voters: VoterSet, responses: readonly PrepareResponse[]): number {
+  const known = responses.filter(({ promise }) => promise.timeMs > 0)
   const newest = highestEpoch(votersOf(voters, known))?.ballot ?? noBallot
   const ofNewest = known.filter(({ promise }) => sameBallot(promise.epoch.ballot, newest))
-  const timesOf = (some: readonly Answer[]): number[] =>
-    some.map((answer) => answer.promise.timeMs + sinceMs(state, answer))
+  const timesOf = (some: readonly PrepareResponse[]): number[] =>
+    some.map((response) => response.promise.timeMs + sinceMs(state, response))
   const lasting = timesOf(ofNewest.filter(hasLasted))
   if (lasting.length > 0) return highMedian(lasting)
   // All members of the newest epoch have restarted, so their estimates depend on their wall clocks. If a member of an
-  // older epoch has kept running, the next epoch begins at that member's estimate or earlier (R11.8).
+  // older epoch has kept running, the next epoch starts at that member's estimate or earlier (R11.8).
   return Math.min(lowMedian(timesOf(ofNewest)), ...timesOf(known.filter(hasLasted)))
 }
 
-/** Returns the answers of the voters; all answers if no voter has answered. */
-function votersOf(voters: VoterSet, answers: readonly Answer[]): readonly Answer[] {
-  const voting = votingIn(voters, answers)
-  return voting.length > 0 ? voting : answers
+/** Returns the responses of the voters; all responses if no voter has responded. */
+function votersOf(voters: VoterSet, responses: readonly PrepareResponse[]): readonly PrepareResponse[] {
+  const voting = votingIn(voters, responses)
+  return voting.length > 0 ? voting : responses
 }
 
 /** True if the member has kept running since it adopted its epoch. A blank member has adopted none. */
-const hasLasted = ({ promise }: Answer): boolean => promise.adoptedHere && !promise.blank
+const hasLasted = ({ promise }: PrepareResponse): boolean => promise.adoptedHere && !promise.blank
 
-const sinceMs = ({ nowMs }: State, { atMs }: Answer): number => nowMs - atMs
+const sinceMs = ({ nowMs }: State, { atMs }: PrepareResponse): number => nowMs - atMs
 
 /** Returns the median. If there are two middle values, returns the lower one; if there are no times, 0. */
 const lowMedian = (times: readonly number[]): number =>
@@ -146,14 +148,14 @@ export function wallAhead({ clusterOffsetMs, wallOffsetMs }: State): number | nu
 export function shownClocks(
   state: State,
   voters: VoterSet,
-  answers: readonly Answer[],
+  responses: readonly PrepareResponse[],
   timeMs: number,
 ): VoterClock[] {
-  const voting = votingIn(voters, answers)
+  const voting = votingIn(voters, responses)
   return allVoters(voters).map((nodeid) => {
-    const answer = voting.find(({ from }) => from.nodeid === nodeid)
-    if (answer === undefined || timeMs === 0) return { nodeid, aheadMs: null }
-    return { nodeid, aheadMs: toMessageTime(answer.promise.wallMs + sinceMs(state, answer)) - timeMs }
+    const response = voting.find(({ from }) => from.nodeid === nodeid)
+    if (response === undefined || timeMs === 0) return { nodeid, aheadMs: null }
+    return { nodeid, aheadMs: toMessageTime(response.promise.wallMs + sinceMs(state, response)) - timeMs }
   })
 }
 

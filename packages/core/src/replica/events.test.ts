@@ -290,7 +290,7 @@ test(
     warning.subscribe(note)
     replica.reportFenced(2)
     warning.unsubscribe(note)
-    assert.equal(published, [{ group: 'test', nodeid: 1, notice: 'fencing-refused', fenced: 2 }])
+    assert.equal(published, [{ group: 'test', nodeid: 1, notice: 'fencing-rejected', fenced: 2 }])
   }),
 )
 
@@ -302,7 +302,7 @@ const described: readonly (readonly [Obstacle, RegExp])[] = [
   [{ reason: 'no-quorum', missing: [] }, /quorum service reports no quorum: see corosync-quorumtool/],
   [
     { reason: 'bootstrap', missing: [2, 3] },
-    /has not begun, .* start nodes 2, 3, or restart them if they already run$/,
+    /has not started, .* start nodes 2, 3, or restart them if they already run$/,
   ],
   [{ reason: 'bootstrap', missing: [] }, /have no state, .* replica\.force/],
   [{ reason: 'ambiguous', index: 7, missing: [3] }, /at entry 7, .* start node 3\. .* name the log/],
@@ -312,12 +312,12 @@ const described: readonly (readonly [Obstacle, RegExp])[] = [
   ],
   [{ reason: 'groups', nodeids: [1, 2] }, /two groups of the same name: give one group another name/],
   [{ reason: 'strangers', nodeids: [2, 3] }, /^nodes 2, 3 have a different list of voters/],
-  [{ reason: 'two-votes', nodeids: [1] }, /^node 1 runs two voting processes, .* end one of the processes/],
-  [{ reason: 'two-votes', nodeids: [1, 2] }, /^nodes 1, 2 each run two .* end one process on each node/],
+  [{ reason: 'two-votes', nodeids: [1] }, /^node 1 runs two voting processes, .* stop one of the processes/],
+  [{ reason: 'two-votes', nodeids: [1, 2] }, /^nodes 1, 2 each run two .* stop one process on each node/],
   [{ reason: 'broken-order', index: 7 }, /two different entries .* at index 7, .* report the bug/],
   [
     { reason: 'version', needed: { protocol: 1, machine: 5 }, nodeids: [3] },
-    /^node 3 cannot run machine version 5 with protocol version 1: start a program there that supports/,
+    /^node 3 cannot run machine version 5 with protocol version 1: start a build there that supports/,
   ],
   [{ reason: 'no-such-log', nodeid: 4 }, /the log of node 4, .* start the node, or name another/],
   [{ reason: 'no-voter', voters: [1, 2] }, /lets only nodes 1, 2 vote, .* name other voters/],

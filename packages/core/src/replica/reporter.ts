@@ -18,7 +18,7 @@ const pauseMs = 1000
 
 export class Reporter {
   readonly #options: ReporterOptions
-  /** The report that was submitted last, until it is answered. */
+  /** The report that was submitted last, until it completes. */
   #inFlight: ProcessReport | null = null
   #cancelPause: CancelTimer = () => {}
   #ended = false
@@ -35,13 +35,13 @@ export class Reporter {
     if (report.failureDetectionMs === last.failureDetectionMs && report.isStopping === last.isStopping) return
     this.#cancelPause()
     this.#inFlight = report
-    const answered = (): void => {
+    const onResponse = (): void => {
       if (this.#inFlight !== report) return
       this.#inFlight = null
       this.update()
     }
-    submit('$report', report).then(answered, () => {
-      if (!this.#ended && this.#inFlight === report) this.#cancelPause = clock.setTimer(pauseMs, answered)
+    submit('$report', report).then(onResponse, () => {
+      if (!this.#ended && this.#inFlight === report) this.#cancelPause = clock.setTimer(pauseMs, onResponse)
     })
   }
 

@@ -4,11 +4,11 @@
 
 import { TransientMap } from '@quorate/lease'
 import { type Outcome, QuorateError } from '../errors.ts'
-import type { CommandOutcome } from '../machine/answers.ts'
 import { withCaller } from '../machine/caller.ts'
 import { digestCommand, encodeCommand, encodeVariants } from '../machine/commands.ts'
-import { type KeyedInput, keyedCommand, refusalError } from '../machine/idempotency.ts'
+import { type KeyedInput, keyedCommand, rejectionError } from '../machine/idempotency.ts'
 import type { ParsedCommand } from '../machine/machine-view.ts'
+import type { CommandOutcome } from '../machine/responses.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Input } from '../protocol/input.ts'
 import {
@@ -27,7 +27,9 @@ import {
   throwIfAborted,
 } from './call-options.ts'
 
-/** Behaviour of `submit` when too many commands are open: wait until some are answered, or reject with `Overloaded`. */
+/**
+ * Behaviour of `submit` when too many commands are open: wait until some have completed, or reject with `Overloaded`.
+ */
 export type Overload = 'wait' | 'reject'
 
 interface SubmissionsOptions {
@@ -42,7 +44,7 @@ interface SubmissionsOptions {
 
 interface Submission {
   readonly name: string
-  readonly refusal: ParsedCommand['refusal']
+  readonly rejection: ParsedCommand['rejection']
   readonly command: Uint8Array
   readonly resolve: (result: unknown) => void
   readonly reject: (error: unknown) => void
@@ -56,14 +58,14 @@ interface Submission {
 
 const nothing = (): void => {}
 
-/** Makes a submission without object spread (`...`), which would cost 60 % more processor time per command. */
+/** Makes a submission without object spread (`...`), which would cost 60 % more CPU time per command. */
 const submissionOf = (
   name: string,
-  refusal: Submission['refusal'],
+  rejection: Submission['rejection'],
   command: Uint8Array,
   resolve: Submission['resolve'],
   reject: Submission['reject'],
-): Submission => ({ name, refusal, command, resolve, reject, disarm: nothing, request: 0, number: 0 })
+): Submission => ({ name, rejection, command, resolve, reject, disarm: nothing, request: 0, number: 0 })
 
 export class Submissions {
   readonly #options: SubmissionsOptions
@@ -79,7 +81,7 @@ export class Submissions {
     this.#options = options
   }
 
-  /** The commands that are not answered yet, as `ReplicaStatus` describes them. */
+  /** The commands that have no response yet, as `ReplicaStatus` describes them. */
   get pending(): { readonly commands: number; readonly waiting: number; readonly bytes: number } {
     const waiting = this.#queue.size
     return { commands: waiting + this.#admitted, waiting, bytes: this.#bytes }
@@ -97,7 +99,7 @@ export class Submissions {
       const parsed = parse()
       const submission = submissionOf(
         parsed.name,
-        parsed.refusal,
+        parsed.rejection,
         this.#prepare(parsed, call),
         resolve,
         reject,
@@ -125,7 +127,7 @@ export class Submissions {
     })
   }
 
-  /** The engine is sending these requests. Their numbers are consecutive, and begin with `first`. */
+  /** The engine is sending these requests. Their numbers are consecutive, and start with `first`. */
   numbered(first: number, requests: readonly number[]): void {
     let number = first
     for (const request of requests) {
@@ -143,11 +145,11 @@ export class Submissions {
       if (outcome.type === 'result') submission?.resolve(outcome.result)
       else if (outcome.type === 'rejected')
         submission?.reject(
-          refusalError(outcome.rejection) ?? withCommandName(outcome.rejection, submission.name),
+          rejectionError(outcome.rejection) ?? withCommandName(outcome.rejection, submission.name),
         )
       else if (outcome.type === 'failed') submission?.reject(commandFailed(outcome.failure))
       else if (outcome.type === 'other-version')
-        submission?.reject(submission.refusal?.(this.#options.version()))
+        submission?.reject(submission.rejection?.(this.#options.version()))
       else if (submission !== undefined)
         throw new Error(`The open command ${outcome.number} is ${outcome.type}`)
     }
@@ -226,7 +228,7 @@ export class Submissions {
     this.#options.input({ type: 'submit', request: submission.request, command: submission.command })
   }
 
-  /** Removes and returns a command that is being answered; `undefined` if it is not open. */
+  /** Removes and returns a command that is being completed; `undefined` if it is not open. */
   #take(number: number): Submission | undefined {
     const submission = this.#byNumber.get(number)
     if (submission === undefined) return undefined

@@ -2,7 +2,7 @@
 // new voters to catch up, and runs the rounds (protocol/round/change.ts).
 
 import { inspect } from 'node:util'
-import { namesOf, nodeidsProblem, refuseProblem } from '../check-options.ts'
+import { failOnProblem, namesOf, nodeidsProblem } from '../check-options.ts'
 import { badOption, type Outcome, QuorateError } from '../errors.ts'
 import { isMajority, majorityOf, sameNodes, unite } from '../model/group.ts'
 import { sameMember } from '../model/identity.ts'
@@ -20,7 +20,7 @@ export interface ChangeVotersOptions extends CallOptions {
   readonly add?: readonly number[] | undefined
   /** Ids of the nodes that do not vote after the change. Nodes that do not vote are ignored. */
   readonly remove?: readonly number[] | undefined
-  /** If true, the call only checks the change, and returns at once. Default: false. */
+  /** If true, the call only checks the change, and returns immediately. Default: false. */
   readonly dryRun?: boolean | undefined
 }
 
@@ -30,7 +30,7 @@ export interface VoterPlan {
   readonly from: readonly number[]
   /** The voters after the change. They equal `from` if there was nothing to do. */
   readonly to: readonly number[]
-  /** Nodes that must catch up before the change can begin. Empty unless the call was a dry run. */
+  /** Nodes that must catch up before the change can start. Empty unless the call was a dry run. */
   readonly waitingFor: readonly number[]
 }
 
@@ -88,7 +88,7 @@ export class VoterChanges {
     return this.#carryOut({ add: [...add], remove: [...remove] }, { ...call, deadlineMs })
   }
 
-  /** Answers the first call, or orders its change. To be called whenever the replica becomes primary. */
+  /** Responds to the first call, or orders its change. To be called whenever the replica becomes primary. */
   update(): void {
     const [call] = this.#calls
     if (call === undefined) return
@@ -147,7 +147,7 @@ export class VoterChanges {
       return 'before the change of the voters was done. The group may still complete it: see status.voters'
     const { change, installed } = this.#options.state()
     const waitingFor = change && installed ? laggards(change, [...installed.upToDate]) : []
-    const until = waitingFor.length > 0 ? `${nodes(waitingFor)} had caught up` : 'the change could begin'
+    const until = waitingFor.length > 0 ? `${nodes(waitingFor)} had caught up` : 'the change could start'
     return `before ${until}. The voters were not changed`
   }
 
@@ -159,15 +159,15 @@ export class VoterChanges {
     if (sameNodes(from, to)) return { from, to, waitingFor: [] }
     const problem = changeProblem(state, { from, to })
     if (problem !== null)
-      throw new QuorateError('Refused', `The voters cannot change: ${problem}`, { outcome })
+      throw new QuorateError('Rejected', `The voters cannot change: ${problem}`, { outcome })
     this.#options.checkBounds(to)
     return { from, to, waitingFor: laggards({ from, to }, [...(state.installed?.upToDate ?? [])]) }
   }
 }
 
 function checkWish({ add, remove }: Wish, dryRun: boolean): void {
-  refuseProblem('replica.changeVoters: add ', nodeidsProblem(add))
-  refuseProblem('replica.changeVoters: remove ', nodeidsProblem(remove))
+  failOnProblem('replica.changeVoters: add ', nodeidsProblem(add))
+  failOnProblem('replica.changeVoters: remove ', nodeidsProblem(remove))
   const both = add.find((nodeid) => remove.includes(nodeid))
   if (both !== undefined) badOption(`replica.changeVoters: node ${both} cannot be both added and removed`)
   if (typeof dryRun !== 'boolean')

@@ -1,4 +1,4 @@
-// Limits the bytes that a node keeps for its connections: requests that it has not read completely, and answers that
+// Limits the bytes that a node keeps for its connections: requests that it has not read completely, and responses that
 // clients have not read. If there are too many, the client with the most bytes loses connections. A client that is
 // reading gets backpressure before that: see backpressure.ts.
 
@@ -18,7 +18,7 @@ export interface Holder {
 
 interface Held {
   readonly bytes: number
-  readonly answer: Buffer | null
+  readonly response: Buffer | null
   /** Time of the holder's last progress, from `performance.now`. */
   readonly atMs: number
 }
@@ -27,7 +27,7 @@ export class Backlog {
   readonly #bytesMax: number
   /** The holder that has made no progress for the longest time comes first. */
   readonly #held = new TransientMap<Holder, Held>()
-  /** Number of holders of each answer. Thousands of long polls may share one answer, which counts only once. */
+  /** Number of holders of each response. Thousands of long polls may share one response, which counts only once. */
   readonly #sharers = new Map<Buffer, number>()
   #bytes = 0
 
@@ -42,12 +42,12 @@ export class Backlog {
   /**
    * Records what the node keeps for a connection from now on. This can disconnect any connection, also this one.
    *
-   * @param answer an answer that other connections may share. `bytes` does not include it
+   * @param answer a response that other connections may share. `bytes` does not include it
    */
-  set(holder: Holder, bytes: number, answer: Buffer | null = null): void {
+  set(holder: Holder, bytes: number, response: Buffer | null = null): void {
     this.delete(holder)
-    if (bytes < shortBytes && answer === null) return
-    const held = { bytes: this.#capped(bytes), answer, atMs: performance.now() }
+    if (bytes < shortBytes && response === null) return
+    const held = { bytes: this.#capped(bytes), response, atMs: performance.now() }
     this.#held.set(holder, held)
     this.#count(held, 1)
     if (this.#bytes > this.#bytesMax) this.#makeRoom()
@@ -63,38 +63,39 @@ export class Backlog {
   /** Returns the bytes of a client's holders that keep at least `bytesMin`, and have made progress after `sinceMs`. */
   countActive(client: string, bytesMin: number, sinceMs: number): number {
     let sum = 0
-    for (const [holder, { bytes, answer, atMs }] of this.#held) {
-      const size = bytes + (answer?.length ?? 0)
+    for (const [holder, { bytes, response, atMs }] of this.#held) {
+      const size = bytes + (response?.length ?? 0)
       if (size >= bytesMin && atMs > sinceMs && holder.client === client) sum += size
     }
     return sum
   }
 
-  /** Lets nothing count as more than a quarter of the limit, so that an answer of any length can be sent. */
+  /** Lets nothing count as more than a quarter of the limit, so that a response of any length can be sent. */
   #capped(bytes: number): number {
     return Math.min(bytes, this.#bytesMax / 4)
   }
 
-  #count({ bytes, answer }: Held, sign: 1 | -1): void {
+  #count({ bytes, response }: Held, sign: 1 | -1): void {
     this.#bytes += sign * bytes
-    if (answer === null) return
-    const others = (this.#sharers.get(answer) ?? 0) - (sign === 1 ? 0 : 1)
-    if (others === 0) this.#bytes += sign * this.#capped(answer.length)
-    if (others === 0 && sign === -1) this.#sharers.delete(answer)
-    else this.#sharers.set(answer, sign === 1 ? others + 1 : others)
+    if (response === null) return
+    const others = (this.#sharers.get(response) ?? 0) - (sign === 1 ? 0 : 1)
+    if (others === 0) this.#bytes += sign * this.#capped(response.length)
+    if (others === 0 && sign === -1) this.#sharers.delete(response)
+    else this.#sharers.set(response, sign === 1 ? others + 1 : others)
   }
 
-  /** Frees an eighth of the limit at once, because each call looks at all holders. */
+  /** Frees an eighth of the limit immediately, because each call looks at all holders. */
   #makeRoom(): void {
     const clients = new Map<string, { bytes: number; readonly holders: [Holder, number][] }>()
-    for (const [holder, { bytes, answer }] of this.#held) {
-      const share = answer === null ? 0 : this.#capped(answer.length) / (this.#sharers.get(answer) as number)
+    for (const [holder, { bytes, response }] of this.#held) {
+      const share =
+        response === null ? 0 : this.#capped(response.length) / (this.#sharers.get(response) as number)
       const client = clients.get(holder.client) ?? { bytes: 0, holders: [] }
       client.bytes += bytes + share
       client.holders.push([holder, bytes + share])
       clients.set(holder.client, client)
     }
-    // Connections that share an answer with many others come last: they free almost nothing.
+    // Connections that share a response with many others come last: they free almost nothing.
     for (const { holders } of clients.values())
       holders.sort(([, a], [, b]) => Number(a < shortBytes) - Number(b < shortBytes))
     while (this.#bytes > (this.#bytesMax * 7) / 8) {

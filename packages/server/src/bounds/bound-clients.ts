@@ -1,6 +1,6 @@
 // Keeps clients from exhausting a node, whatever they send and however slowly they read. Each step of a request waits
 // for its client's turn (turns.ts): parsing (connection.ts), the handler, the selection from the state (`ServiceNode`),
-// the encoding, and each part of the answer (parts.ts). backlog.ts limits the bytes that wait between these steps.
+// the encoding, and each part of the response (parts.ts). backlog.ts limits the bytes that wait between these steps.
 //
 // All hooks are synchronous, so that they add almost nothing to a request while the node is not busy.
 
@@ -13,8 +13,8 @@ import { addGauges } from '../monitoring/metrics.ts'
 import type { Backlog } from './backlog.ts'
 import type { Backpressure } from './backpressure.ts'
 import { Connection } from './connection.ts'
+import { type FairScheduler, nobody, type Stage } from './fair-scheduler.ts'
 import { measureBytes, Parts, partLength } from './parts.ts'
-import { nobody, type Stage, type Turns } from './turns.ts'
 
 declare module 'fastify' {
   interface FastifyReply {
@@ -31,17 +31,17 @@ declare module 'fastify' {
 /** Requests from `app.inject` have no connection. */
 const connections = new WeakMap<Socket, Connection>()
 
-/** Returns the client in whose turns a request is answered. */
+/** Returns the client in whose turns a request is handled. */
 export const findClient = ({ raw }: FastifyRequest): string => connections.get(raw.socket)?.client ?? nobody
 
 /**
- * Call this after adding the other hooks that change answers, and before adding routes.
+ * Call this after adding the other hooks that change responses, and before adding routes.
  *
- * @param unreadMs how long a client may read nothing of an answer, in milliseconds
+ * @param unreadMs how long a client may read nothing of a response, in milliseconds
  */
 export function boundClients(
   app: FastifyInstance,
-  turns: Turns,
+  scheduler: FairScheduler,
   backlog: Backlog,
   backpressure: Backpressure,
   metrics: Registry,
@@ -49,12 +49,12 @@ export function boundClients(
 ): void {
   const { server } = app
   addGauges(metrics, 'quorate_', {
-    backlog_bytes: ['Unread requests and answers that this node keeps', () => backlog.bytes],
+    backlog_bytes: ['Unread requests and responses that this node keeps', () => backlog.bytes],
   })
   server.on('connection', (socket: Socket) => {
-    connections.set(socket, new Connection(socket, turns, backlog))
+    connections.set(socket, new Connection(socket, scheduler, backlog))
   })
-  server.on('connection', () => turns.noteConnection())
+  server.on('connection', () => scheduler.noteConnection())
   server.prependListener('request', (request, response) =>
     connections.get(request.socket)?.begin(request, response),
   )
@@ -68,9 +68,9 @@ export function boundClients(
     const { raw, headers } = this.request
     const [connection, client] = [connections.get(raw.socket), findClient(this.request)]
     const build = async (): Promise<string | Buffer> => {
-      const made = await turns.call(client, 'handle', make)
+      const made = await scheduler.call(client, 'handle', make)
       if (typeof made === 'string' || Buffer.isBuffer(made)) return made
-      return turns.call(client, 'encode', () => JSON.stringify(made))
+      return scheduler.call(client, 'encode', () => JSON.stringify(made))
     }
     const send = (payload: string | Buffer): void => void this.send(payload)
     if (connection === undefined) return send(await build())
@@ -81,7 +81,7 @@ export function boundClients(
 
   /** Skips the steps of a read whose client has left. Otherwise, closed connections could pile up any amount of work. */
   const runUnlessLeft = (request: FastifyRequest, stage: Stage, step: () => void): void =>
-    turns.run(findClient(request), stage, () => {
+    scheduler.run(findClient(request), stage, () => {
       const isRead = request.method === 'GET' || request.method === 'HEAD'
       if (!(isRead && request.raw.socket.destroyed)) step()
     })
@@ -105,15 +105,15 @@ export function boundClients(
   )
   app.addHook('onSend', ({ raw, method }, reply, payload, done) => {
     const connection = connections.get(raw.socket)
-    // Without a socket, this is a short refusal that waits for the answer before it.
+    // Without a socket, this is a short rejection that waits for the response before it.
     if (connection === undefined || method === 'HEAD' || reply.raw.socket === null) return done(null, payload)
-    if (payload instanceof Readable) return done(null, new Parts(payload, connection, turns))
+    if (payload instanceof Readable) return done(null, new Parts(payload, connection, scheduler))
     if (typeof payload !== 'string' && !Buffer.isBuffer(payload)) return done(null, payload)
     if (payload.length <= partLength) {
       connection.keep(measureBytes(payload))
       return done(null, payload)
     }
     reply.header('content-length', Buffer.byteLength(payload))
-    return done(null, new Parts(payload, connection, turns))
+    return done(null, new Parts(payload, connection, scheduler))
   })
 }

@@ -1,11 +1,11 @@
 // Decides when the bytes of a connection reach the HTTP parser: one request at a time, and only in the client's turn.
-// Node.js by itself parses all that has arrived, which can be thousands of requests, and makes all their answers at once.
-// Here, further requests stay bytes, most of them in the kernel.
+// Node.js by default parses all that has arrived, which can be thousands of requests, and makes all their responses
+// together. Here, further requests stay bytes, most of them in the kernel.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Backlog, Holder } from './backlog.ts'
-import type { Turns } from './turns.ts'
+import type { FairScheduler } from './fair-scheduler.ts'
 
 /**
  * Fields that Node.js adds to the socket of an HTTP connection, and does not document. No public interface tells these
@@ -36,7 +36,7 @@ const awaitsChunks = (request: IncomingMessage | null): boolean =>
 function estimateBytes(piece: Buffer, request: IncomingMessage | null): number {
   let lines = 0
   if (awaitsChunks(request)) for (const byte of piece) if (byte === 0x0a) lines += 1
-  // Each piece begins a chunk, and so does every second line of a chunked body.
+  // Each piece starts a chunk, and so does every second line of a chunked body.
   return piece.length + (1 + lines / 2) * chunkBytes
 }
 
@@ -49,32 +49,32 @@ function cutPiece(bytes: Buffer, start: number, request: IncomingMessage | null)
 }
 
 export class Connection implements Holder {
-  /** The proven identity of the present or last request, or otherwise the address. */
+  /** The proven identity of the current or last request, or otherwise the address. */
   client: string
   /** See `Responder`. The node sees progress only when the client has read a third of the kernel's buffer. */
   readonly stalledMs = 10_000
   readonly #address: string
   readonly #socket: HttpSocket
-  readonly #turns: Turns
+  readonly #scheduler: FairScheduler
   readonly #backlog: Backlog
   readonly #parse: (bytes: Buffer) => void
   #request: IncomingMessage | null = null
   /** At most 2: the bytes that complete a body can include the head of the next request. */
-  #unanswered = 0
+  #pending = 0
   #awaitsTurn = false
   /** Bytes that the parser may receive even though other work waits. Positive only in this connection's turn. */
   #creditBytes = 0
   /** Bytes that the parser has received of a request that is not complete yet. */
   #partialBytes = 0
   #unreadBytes = 0
-  #answer: Buffer | null = null
+  #response: Buffer | null = null
 
   /** @param socket a new connection, on which the HTTP server already listens */
-  constructor(socket: Socket, turns: Turns, backlog: Backlog) {
+  constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog) {
     this.#address = `address ${socket.remoteAddress}`
     this.client = this.#address
     this.#socket = socket
-    this.#turns = turns
+    this.#scheduler = scheduler
     this.#backlog = backlog
     // The server has just added its listener. Earlier ones belong to whoever accepted the connection.
     this.#parse = socket.listeners('data').at(-1) as (bytes: Buffer) => void
@@ -87,20 +87,20 @@ export class Connection implements Holder {
   begin(request: IncomingMessage, response: ServerResponse): void {
     this.client = this.#address
     this.#request = request
-    this.#unanswered += 1
+    this.#pending += 1
     response.on('close', this.#end)
   }
 
-  /** Records what the node keeps of the present answer. See `Backlog.set`. */
-  keep(bytes: number, answer: Buffer | null = null): void {
+  /** Records what the node keeps of the current response. See `Backlog.set`. */
+  keep(bytes: number, response: Buffer | null = null): void {
     this.#unreadBytes = bytes
-    this.#answer = answer
+    this.#response = response
     this.#account()
   }
 
-  /** True if the client waits for an answer or for its turn, and has read all that there is. */
+  /** True if the client waits for a response or for its turn, and has read all that there is. */
   get isWaiting(): boolean {
-    return (this.#unanswered > 0 || this.#awaitsTurn) && this.#socket.writableLength === 0
+    return (this.#pending > 0 || this.#awaitsTurn) && this.#socket.writableLength === 0
   }
 
   get isOpen(): boolean {
@@ -111,10 +111,10 @@ export class Connection implements Holder {
     this.#socket.destroy()
   }
 
-  /** True if no answer is due, or if the only open request lacks some of its body. */
+  /** True if no response is due, or if the only open request lacks some of its body. */
   get #wantsBytes(): boolean {
     const { writable, parser, _paused } = this.#socket
-    const isDue = this.#unanswered > (this.#request?.complete === false ? 1 : 0)
+    const isDue = this.#pending > (this.#request?.complete === false ? 1 : 0)
     return writable && parser !== null && _paused !== true && !isDue
   }
 
@@ -123,8 +123,8 @@ export class Connection implements Holder {
     // A plugin has taken over the connection, for example for a WebSocket.
     if (socket.parser === null) return
     let start = 0
-    // Node.js also resumes the socket by itself. This must not let the connection overtake waiting work.
-    while (start < bytes.length && this.#wantsBytes && (this.#creditBytes > 0 || this.#turns.isFree())) {
+    // Node.js also resumes the socket automatically. This must not let the connection overtake waiting work.
+    while (start < bytes.length && this.#wantsBytes && (this.#creditBytes > 0 || this.#scheduler.isFree())) {
       const piece = cutPiece(bytes, start, this.#request)
       this.#feed(piece)
       start += piece.length
@@ -146,7 +146,7 @@ export class Connection implements Holder {
   }
 
   readonly #end = (): void => {
-    this.#unanswered -= 1
+    this.#pending -= 1
     this.keep(0)
     if (this.#socket.isPaused()) this.#continue()
   }
@@ -155,10 +155,10 @@ export class Connection implements Holder {
   #continue(): void {
     if (this.#awaitsTurn || !this.#wantsBytes) return
     this.#awaitsTurn = true
-    this.#turns.run(this.client, 'begin', () => {
+    this.#scheduler.run(this.client, 'begin', () => {
       this.#awaitsTurn = false
       this.#creditBytes = shareBytes
-      // `read` calls `#receive` at once, which pauses the socket again if it leaves bytes.
+      // `read` calls `#receive` immediately, which pauses the socket again if it leaves bytes.
       this.#socket.resume().read()
       this.#creditBytes = 0
     })
@@ -167,6 +167,6 @@ export class Connection implements Holder {
   #account(): void {
     const { destroyed, readableLength } = this.#socket
     if (!destroyed)
-      this.#backlog.set(this, readableLength + this.#partialBytes + this.#unreadBytes, this.#answer)
+      this.#backlog.set(this, readableLength + this.#partialBytes + this.#unreadBytes, this.#response)
   }
 }

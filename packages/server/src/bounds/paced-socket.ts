@@ -1,35 +1,35 @@
 // Decides when the bytes of a connection reach the parser of HTTP/2: a few frames at a time, and only in the client's turn.
-// Node.js by itself parses all that has arrived on all connections, which can be millions of frames.
+// Node.js by default parses all that has arrived on all connections, which can be millions of frames.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Backlog, Holder } from './backlog.ts'
-import type { Turns } from './turns.ts'
+import type { FairScheduler } from './fair-scheduler.ts'
 
 /** Frames that the parser receives in one step. */
 const framesMax = 16
 
-/** A connection begins with a preface. The head of each frame has its length in three bytes, and then six more. */
+/** A connection starts with a preface. The head of each frame has its length in three bytes, and then six more. */
 const bytesOf = { preface: 24, length: 3, restOfHead: 6 }
 
 export class PacedSocket extends Duplex implements Holder {
   /** The proven identity of the last call that had one, and otherwise the address. */
   client: string
   readonly #socket: Socket
-  readonly #turns: Turns
+  readonly #scheduler: FairScheduler
   readonly #backlog: Backlog
   #unparsed: Buffer = Buffer.alloc(0)
   #isWanted = false
-  /** Bytes until the next frame begins. */
+  /** Bytes until the next frame starts. */
   #restBytes = bytesOf.preface
   /** The length of the next frame, as far as its bytes have arrived. */
   #length = { value: 0, bytes: 0 }
 
-  constructor(socket: Socket, turns: Turns, backlog: Backlog) {
+  constructor(socket: Socket, scheduler: FairScheduler, backlog: Backlog) {
     super({ readableHighWaterMark: 0 })
     this.client = `address ${socket.remoteAddress}`
     this.#socket = socket
-    this.#turns = turns
+    this.#scheduler = scheduler
     this.#backlog = backlog
     socket.on('readable', () => this.#continue()).once('close', () => this.destroy())
   }
@@ -68,7 +68,7 @@ export class PacedSocket extends Duplex implements Holder {
     this.#backlog.set(this, this.#unparsed.length + this.#socket.readableLength)
     if (!this.#isWanted || this.#unparsed.length === 0) return
     this.#isWanted = false
-    this.#turns.run(this.client, 'begin', () => this.destroyed || this.push(this.#takeFrames()))
+    this.#scheduler.run(this.client, 'begin', () => this.destroyed || this.push(this.#takeFrames()))
   }
 
   #takeFrames(): Buffer {

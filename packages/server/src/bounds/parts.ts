@@ -1,8 +1,8 @@
-// Sends a long answer or a stream in short parts, each in a turn of the client.
+// Sends a long response or a stream in short parts, each in a turn of the client.
 
 import { finished, Readable } from 'node:stream'
 import type { Connection } from './connection.ts'
-import type { Turns } from './turns.ts'
+import type { FairScheduler } from './fair-scheduler.ts'
 
 /**
  * Length of a part, in bytes or characters. Over TLS, the node notices that a client reads only when it has read a
@@ -10,7 +10,7 @@ import type { Turns } from './turns.ts'
  */
 export const partLength = 64 * 1024
 
-/** A text is encoded part by part. A copy of all its bytes would stay in memory long after its client has gone. */
+/** A string is encoded part by part. A copy of all its bytes would stay in memory long after its client has gone. */
 type Piece = Buffer | string
 
 /** Returns the memory that a piece takes. One character beyond ASCII can make V8 store two bytes for each. */
@@ -27,8 +27,8 @@ function cutPart(piece: Piece, start: number): Piece {
 export class Parts extends Readable {
   readonly #source: Readable | null
   readonly #connection: Connection
-  readonly #turns: Turns
-  /** The answer, or the last piece of the stream. */
+  readonly #scheduler: FairScheduler
+  /** The response, or the last piece of the stream. */
   #piece: Piece = ''
   #pieceBytes = 0
   #sentLength = 0
@@ -36,13 +36,13 @@ export class Parts extends Readable {
   /** True while the client has read everything, and the source has nothing new. */
   #isStarved = false
 
-  constructor(answer: Piece | Readable, connection: Connection, turns: Turns) {
-    // Without a buffer of its own, this stream takes a part only when the client can receive it.
+  constructor(response: Piece | Readable, connection: Connection, scheduler: FairScheduler) {
+    // Without its own buffer, this stream takes a part only when the client can receive it.
     super({ highWaterMark: 0 })
     this.#connection = connection
-    this.#turns = turns
-    this.#source = answer instanceof Readable ? answer : null
-    if (!(answer instanceof Readable)) this.#take(answer)
+    this.#scheduler = scheduler
+    this.#source = response instanceof Readable ? response : null
+    if (!(response instanceof Readable)) this.#take(response)
     if (this.#source === null) this.#isSourceOver = true
     else this.#follow(this.#source)
     this.#account()
@@ -51,11 +51,11 @@ export class Parts extends Readable {
   override _read(): void {
     // A stream can be endless, so each of its pieces counts as new work.
     const isNew = !this.#isSourceOver && this.#sentLength === this.#piece.length
-    this.#turns.run(this.#connection.client, isNew ? 'begin' : 'send', this.#send)
+    this.#scheduler.run(this.#connection.client, isNew ? 'begin' : 'send', this.#send)
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    // A task of this stream may still wait for its turn. It must not keep the answer in memory.
+    // A task of this stream may still wait for its turn. It must not keep the response in memory.
     this.#take('')
     this.#source?.destroy()
     done(error)

@@ -145,10 +145,10 @@ function createWatcher({ result, open }: AnyWatch): Endpoint['respond'] {
 
 /** Returns the format for each stream of an endpoint. Streams that send the same frozen object encode it only once. */
 function shareEvents(schema?: Schema): (exchange: Exchange) => Format {
-  const texts = new TurnCache<string>()
+  const events = new TurnCache<string>()
   return (exchange) => {
     const { encode } = checked(exchange, schema)
-    return (name, value) => texts.get(value, exchange.codec, () => eventText(name, encode(value) ?? null))
+    return (name, value) => events.get(value, exchange.codec, () => eventText(name, encode(value) ?? null))
   }
 }
 
@@ -197,7 +197,11 @@ async function sendHistory(exchange: Exchange, report: Report): Promise<FastifyR
   // After this read, the replica has applied every entry that the client can have seen at another node.
   await host.node.read(() => undefined)
   if (replica.version > machine.version)
-    throw new RequestError(503, 'VersionTooNew', 'The group has just switched to another version. Ask again')
+    throw new RequestError(
+      503,
+      'version-too-new',
+      'The group has just switched to another version. Ask again',
+    )
   const position = reply.request.headers['last-event-id'] as string | undefined
   const failed = (error: unknown): object => describeFailure(exchange, error)
   return streams.send(

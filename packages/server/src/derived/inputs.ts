@@ -6,7 +6,7 @@ import type { z } from 'zod'
 import { RequestError, ServiceBug } from '../http/failures.ts'
 import type { CallRequest } from '../http/read-requests.ts'
 
-/** The type of a request's body also decides the format of the answer. */
+/** The type of a request's body also decides the format of the response. */
 export const chooseCodec = ({ headers }: CallRequest): Codec =>
   headers['content-type']?.startsWith(typedJson.mediaType) ? typedJson : plainJson
 
@@ -96,7 +96,7 @@ function restoreTypes(input: unknown, name: string, schema: Schema): Root {
     const issues = tryParse(schema, name, root)
     const repairs = issues.flatMap((issue) => planRepairs(root, ['input'], issue) ?? [])
     if (repairs.length === 0) {
-      for (const issue of issues) refuseOtherForm(issue)
+      for (const issue of issues) rejectOtherForm(issue)
       break
     }
     for (const repair of repairs) repair()
@@ -109,7 +109,7 @@ const keysOf = ({ path = [] }: Issue): PropertyKey[] =>
   path.map((part) => (typeof part === 'object' ? part.key : part))
 
 /** The schema's own message would ask for a type that JSON cannot have. */
-function refuseOtherForm(issue: Issue): void {
+function rejectOtherForm(issue: Issue): void {
   const form = forms.get(`${issue.expected}`.toLowerCase())
   if (form === undefined) return
   const field = keysOf(issue).map(String).join('.') || 'The input'
@@ -193,7 +193,7 @@ export function describeSchema(schema: Schema, side: Side): object {
   try {
     const options = { target: 'draft-2020-12', ...(vendor === 'zod' && { libraryOptions: zodOptions }) }
     const { $schema: _, ...described } = jsonSchema[side](options) as { readonly $schema?: string }
-    // Its references would begin at the root of the OpenAPI document.
+    // Its references would start at the root of the OpenAPI document.
     return JSON.stringify(described).includes('"$ref":')
       ? unknown('it refers to other schemas, or to itself')
       : described

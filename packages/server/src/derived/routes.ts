@@ -1,6 +1,6 @@
 // The routes that `defineService` derives. The body of each request is the input.
 //
-// During an upgrade, a program has the interfaces of several versions. Each request goes to the one that the group runs.
+// During an upgrade, a build has the interfaces of several versions. Each request goes to the one that the group runs.
 
 import type { Identity } from '@quorate/client'
 import { typedJson } from '@quorate/client/base'
@@ -220,5 +220,5 @@ function findRunning(
 function rejectMissing(url: string, isComing: boolean, { replica }: ServiceNode): never {
   const lacks = `The group runs version ${replica.version} of the service, which has no ${url}`
   if (!isComing) throw new RequestError(404, 'no-such-route', lacks)
-  throw new RequestError(503, 'VersionTooOld', `${lacks}. Upgrade all nodes first`)
+  throw new RequestError(503, 'version-too-old', `${lacks}. Upgrade all nodes first`)
 }

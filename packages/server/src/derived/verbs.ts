@@ -1,4 +1,4 @@
-// The verbs of a service's program. `call` and `watch` read and write plain JSON.
+// The verbs of a service's CLI. `call` and `watch` read and write plain JSON.
 
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -7,9 +7,9 @@ import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
 import {
   type AnyCommand,
   Argument,
+  CliError,
   type Command,
   formatFor,
-  ProgramError,
   print,
   UsageError,
 } from '../command-line/index.ts'
@@ -29,14 +29,14 @@ import { nameOf } from './routes.ts'
 const rejected = 3
 
 interface VerbOptions {
-  /** The defaults of the program's node. */
+  /** The defaults of the CLI's node. */
   readonly port: number
   readonly group: string
   readonly prefixKinds: readonly string[]
 }
 
 export function addVerbs(
-  program: Command,
+  cli: Command,
   { interfaces, version }: DefinedService & { readonly version?: string },
   { port, group, prefixKinds }: VerbOptions,
 ): void {
@@ -45,7 +45,7 @@ export function addVerbs(
   const paths = [...new Set(interfaces.flatMap(({ endpoints }) => [...endpoints.keys()]))]
   const names = (kind: Kind): string[] => paths.filter((path) => path.startsWith(`/${kind}/`)).map(nameOf)
   const addVerb = (verb: string, description: string, choices: readonly string[]) => {
-    const command = program
+    const command = cli
       .command(verb, { hidden: choices.length === 0 })
       .description(description)
       .addArgument(new Argument('<name>').choices(choices))
@@ -73,7 +73,7 @@ export function addVerbs(
       }),
     )
   const onStartOver = (): void => void print(process.stderr, 'Changes were missed. The watch starts over\n')
-  addVerb('watch', 'print the present state and then each change, as lines of JSON', names('watches')).action(
+  addVerb('watch', 'print the current state and then each change, as lines of JSON', names('watches')).action(
     (name, input, _, command) =>
       printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
   )
@@ -84,16 +84,18 @@ export function addVerbs(
     out: async (line) => void print(process.stdout, `${line}\n`),
     problem: (line) => void print(process.stderr, `${line}\n`),
   }
-  statusCommand(program, shell)
-  accessCommands(program, shell)
-  addConventions(program, version)
+  statusCommand(cli, shell)
+  accessCommands(cli, shell)
+  addConventions(cli, version)
 }
 
 function parseInput(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text)
   } catch {
-    throw new UsageError(`The input must be JSON (got ${text}). A text needs double quotes, as in '"text"'.`)
+    throw new UsageError(
+      `The input must be JSON (got ${text}). A string needs double quotes, as in '"text"'.`,
+    )
   }
 }
 
@@ -125,7 +127,7 @@ function explain(error: unknown): unknown {
   if (!(error instanceof ServiceError)) return error
   const { code, message } = error
   if (error instanceof ServiceRejection)
-    return new ProgramError(rejected, code === message ? code : `${code}: ${message}`)
+    return new CliError(rejected, code === message ? code : `${code}: ${message}`)
   if (code === 'bad-request') return new UsageError(message)
   if (code === 'unauthorized') return new Error(explainUnauthorized(message))
   return code === 'unavailable' ? new Error(explainUnavailable(error)) : error

@@ -1,4 +1,4 @@
-// Turns errors into HTTP answers: a status, a code for programs, and a message for people.
+// Turns errors into HTTP responses: a status, a code for applications, and a message for people.
 
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
@@ -6,7 +6,7 @@ import { QuorateError, type QuorateErrorCode, Rejection } from '@quorate/core'
 import type { ConnectionError, FastifyError, FastifyInstance } from 'fastify'
 import type { CallRequest } from './read-requests.ts'
 
-/** A request that must be refused, with its HTTP status. */
+/** A request that must be rejected, with its HTTP status. */
 export class RequestError extends Error {
   override readonly name = 'RequestError'
   readonly status: number
@@ -47,7 +47,7 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** True if the route submits at most one command, so that a failed command leaves the request without effect. */
     isOneCommand?: boolean
-    /** See `answerRejections`. */
+    /** See `handleRejections`. */
     statuses?: Readonly<Record<string, number | undefined>>
   }
 }
@@ -71,7 +71,7 @@ const retry = { 'retry-after': '1' }
  * Sets the HTTP status for rejections of a service's machine, by their codes. All other codes have the status 409. This
  * applies only to the routes that are added to `app` afterwards.
  */
-export function answerRejections(
+export function handleRejections(
   app: FastifyInstance,
   statuses: Readonly<Record<string, number | undefined>>,
 ): void {
@@ -81,7 +81,7 @@ export function answerRejections(
 }
 
 /** Responds to all errors of an application, and to unknown routes. */
-export function answerFailures(app: FastifyInstance, hasMajority: () => boolean, showsBugs = false): void {
+export function handleFailures(app: FastifyInstance, hasMajority: () => boolean, showsBugs = false): void {
   app.decorate('showsBugs', showsBugs)
   app.decorate('hasMajority', hasMajority)
   app.setErrorHandler((error, request, reply) => {
@@ -122,10 +122,10 @@ interface Failure {
 export const keyedRequests: WeakSet<CallRequest> = new WeakSet()
 
 /** Errors for which the client is to blame. */
-const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'> } = {
+const clientFailures: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'> } = {
   InvalidInput: { status: 400, code: 'bad-request' },
   Unserializable: { status: 400, code: 'bad-request' },
-  TooLate: { status: 410, code: 'too-late' },
+  CommandExpired: { status: 410, code: 'command-expired' },
   KeyReused: { status: 422, code: 'key-reused', outcome: 'unapplied' },
   MetadataFull: { status: 507, code: 'metadata-full' },
   TooManyKeys: { status: 429, code: 'too-many-keys', headers: retry },
@@ -133,7 +133,7 @@ const refusals: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'message'>
 
 function failureOf(error: FastifyError, request: CallRequest): Failure {
   const { code, message, statusCode } = Object(error) as FastifyError
-  // An earlier copy of a request with a key may have been applied through a node with another program.
+  // An earlier copy of a request with a key may have been applied through a node with another build.
   if (error instanceof ServiceBug) return bug(request, error, !('idempotency-key' in request.headers))
   if (error instanceof RequestError) {
     const { status, headers, details } = error
@@ -144,10 +144,10 @@ function failureOf(error: FastifyError, request: CallRequest): Failure {
     const rejected = { status: statuses[code] ?? 409, code, message, details: error.data as object }
     return keyedRequests.has(request) ? { ...rejected, outcome: 'unapplied' } : rejected
   }
-  const refusal = error instanceof QuorateError ? refusals[error.code] : undefined
-  if (refusal !== undefined) {
+  const failure = error instanceof QuorateError ? clientFailures[error.code] : undefined
+  if (failure !== undefined) {
     const { outcome } = error as unknown as QuorateError
-    return { ...refusal, message, ...(code === 'TooLate' && outcome && { outcome }) }
+    return { ...failure, message, ...(code === 'CommandExpired' && outcome && { outcome }) }
   }
   if (code === 'CommandFailed') {
     const failed = new ServiceBug(
@@ -187,7 +187,8 @@ function ofFramework({ statusCode: status = 400, message }: FastifyError, bodyBy
       code: 'bad-request',
       message: 'Send JSON, with the header content-type: application/json',
     }
-  // The message begins with `body/` or `querystring/` and the path of the wrong field. Without a path, omit this prefix.
+  // The message starts with `body/` or `querystring/` and the path of the wrong field. Without a path, omit this
+  // prefix.
   return { status, code: 'bad-request', message: message.replaceAll(/(body|querystring)\/ /g, '') }
 }
 
@@ -196,8 +197,8 @@ const unparsable: { readonly [code: string]: readonly [status: number, message: 
   HPE_HEADER_OVERFLOW: [431, 'The headers are too long'],
 }
 
-/** Answers data that is not a complete HTTP request. Such data reaches neither hooks nor handlers. */
-export function answerUnparsable(error: ConnectionError, socket: Socket, nodeid: number): void {
+/** Responds to data that is not a complete HTTP request. Such data reaches neither hooks nor handlers. */
+export function handleUnparsable(error: ConnectionError, socket: Socket, nodeid: number): void {
   const [status, message] = unparsable[error.code] ?? [400, 'This is not a valid HTTP request']
   const body = jsonLine({ error: { code: 'bad-request', message } })
   const head = [
@@ -216,19 +217,24 @@ export function answerUnparsable(error: ConnectionError, socket: Socket, nodeid:
  * be applied later.
  */
 function unavailable({ code, message, outcome = 'unapplied' }: QuorateError, hasMajority: boolean): Failure {
-  if (outcome === 'unknown') return { status: 504, headers: retry, code, message: unknown, outcome }
-  const named = code === 'Deadline' && !hasMajority ? 'NoQuorum' : code
-  return { status: 503, headers: retry, code: named, message: hints[named] ?? message, outcome }
+  if (outcome === 'unknown')
+    return { status: 504, headers: retry, code: httpCode(code), message: unknown, outcome }
+  const named = code === 'DeadlineExceeded' && !hasMajority ? 'NoQuorum' : code
+  return { status: 503, headers: retry, code: httpCode(named), message: hints[named] ?? message, outcome }
 }
 
+/** HTTP spells all codes alike: `NoQuorum` becomes `no-quorum`. */
+const httpCode = (code: QuorateErrorCode): string => code.replace(/(?<=.)[A-Z]/g, '-$&').toLowerCase()
+
 const unknown =
-  'The group did not answer in time. The request may have been applied, or may be applied later. If it has an Idempotency-Key, send it again. Otherwise, check its effect first'
+  'The group did not respond in time. The request may have been applied, or may be applied later. If it has an Idempotency-Key, send it again. Otherwise, check its effect first'
 
 /** Messages for HTTP clients. The errors' own messages are for programmers. */
 const hints: { readonly [Code in QuorateErrorCode]?: string } = {
   NoQuorum:
-    'This node has no majority, so it cannot answer. Ask another node, or add ?stale=true to read the last state of this one',
-  Deadline: 'This node was too slow, and nothing was done. Send the request again, or ask another node',
+    'This node has no majority, so it cannot respond. Ask another node, or add ?stale=true to read the last state of this one',
+  DeadlineExceeded:
+    'This node was too slow, and nothing was done. Send the request again, or ask another node',
   Closed: 'This node is shutting down. Ask another node',
   Stopped: 'This node has stopped, and its log says why. Ask another node',
 }
@@ -236,7 +242,7 @@ const hints: { readonly [Code in QuorateErrorCode]?: string } = {
 /** Returns JSON with a line feed at the end. Without it, a shell would print its prompt on the same line. */
 export const jsonLine = (body: object): string => `${JSON.stringify(body)}\n`
 
-/** Appends the line feed to all JSON answers of an application. */
+/** Appends the line feed to all JSON responses of an application. */
 export function endLines(app: FastifyInstance): void {
   app.addHook('onSend', (_, reply, payload, done) => {
     const isJson = `${reply.getHeader('content-type')}`.startsWith('application/json')

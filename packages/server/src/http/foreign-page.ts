@@ -16,8 +16,8 @@ export interface OwnNames {
   urls(): readonly string[]
 }
 
-/** Returns why a request must be refused, or `null` if it is allowed. */
-export function refusalOfForeignPage(
+/** Returns why a request must be rejected, or `null` if it is allowed. */
+export function denialOfForeignPage(
   { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
   names: OwnNames,
 ): string | null {

@@ -22,17 +22,17 @@ export const idempotencyHeaders = z.looseObject({
     .regex(/^\d{1,15}$/, 'must be a cluster time in whole milliseconds: see GET /time')
     .optional()
     .describe(
-      'Cluster time (see GET /time) after which the group refuses the command, at most a day ahead. The group then remembers the Idempotency-Key until 10 s after it',
+      'Cluster time (see GET /time) after which the group rejects the command, at most a day ahead. The group then remembers the Idempotency-Key until 10 s after it',
     ),
 })
 
 /** Returns `undefined` if the request has no key. @throws {RequestError} `bad-request` */
 export function readIdempotency(request: CallRequest): Idempotency | undefined {
   const parsed = idempotencyHeaders.safeParse(request.headers)
-  if (!parsed.success) refuse(parsed.error.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
+  if (!parsed.success) fail(parsed.error.issues.map(({ path, message }) => `${path} ${message}`).join('; '))
   const { 'idempotency-key': key, 'quorate-deadline': deadline } = parsed.data
   if (key === undefined)
-    return deadline === undefined ? undefined : refuse('quorate-deadline needs the header idempotency-key')
+    return deadline === undefined ? undefined : fail('quorate-deadline needs the header idempotency-key')
   keyedRequests.add(request)
   return {
     client: request.identity.name,
@@ -41,7 +41,7 @@ export function readIdempotency(request: CallRequest): Idempotency | undefined {
   }
 }
 
-function refuse(message: string): never {
+function fail(message: string): never {
   throw new RequestError(400, 'bad-request', message)
 }
 

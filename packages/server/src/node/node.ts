@@ -17,7 +17,7 @@ import { Audit } from '../access/audit.ts'
 import { watchCredentials } from '../access/expiry.ts'
 import { Identities } from '../access/identities.ts'
 import type { Authenticate } from '../access/users.ts'
-import { Turns } from '../bounds/turns.ts'
+import { FairScheduler } from '../bounds/fair-scheduler.ts'
 import { type AccessOptions, openApp, type ServiceRoutes } from '../http/app.ts'
 import { EventStreams } from '../http/event-streams.ts'
 import { type HttpLimits, httpLimits } from '../http/limits.ts'
@@ -41,7 +41,7 @@ import { type Closable, Majority, ServiceNode } from './service-node.ts'
 export interface Service<M extends Machine> {
   readonly machine: M
   readonly routes: ServiceRoutes<M>
-  /** Version of the program, for /status. */
+  /** Version of the build, for /status. */
   readonly version?: string
   /** Kinds of names to which an identity can be restricted by prefixes, such as `keys`. Default: none. */
   readonly prefixKinds?: readonly string[]
@@ -93,19 +93,19 @@ export interface OpenNode<M extends Machine> {
   /** The events of /timeline. */
   readonly timeline: Pick<Timeline, 'since'>
   /**
-   * Starts to answer clients. Returns the URL.
+   * Starts to serve clients. Returns the URL.
    *
    * @param host address to listen on. Default: 127.0.0.1, and all addresses while the group has TLS enabled, unless the
    *   node is `insecure`
    * @throws {Error} the port is in use, or `host` is not a local address
    */
   listen(port: number, host?: string): Promise<string>
-  /** Answers all waiting requests, and then closes the replica. */
+  /** Responds to all waiting requests, and then closes the replica. */
   close(): Promise<void>
 }
 
 /**
- * Opens a node. Call `listen` to let it answer clients.
+ * Opens a node. Call `listen` to let it serve clients.
  *
  * @throws {QuorateError} `Aborted`: the signal fired before the replica was open; or another error of `openReplica`
  */
@@ -209,8 +209,8 @@ async function open<M extends Machine>(
       },
     ),
   )
-  const turns = new Turns()
-  const streams = new EventStreams(replica, limits, turns)
+  const scheduler = new FairScheduler()
+  const streams = new EventStreams(replica, limits, scheduler)
   await status.open(transport)
   const nodes = () => status.show({ prefixes: {} }).nodes
   status.problems.add(() => {
@@ -242,7 +242,7 @@ async function open<M extends Machine>(
     streams,
     metrics,
     settings,
-    turns,
+    scheduler,
   }
   const service = new ServiceNode(replica, host, '')
   const served = await openApp(service, {
@@ -253,7 +253,7 @@ async function open<M extends Machine>(
     authenticate,
     status,
     timeline,
-    turns,
+    scheduler,
     title: machine.name,
     log,
   })

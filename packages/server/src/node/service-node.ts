@@ -17,7 +17,7 @@ import type { FastifyBaseLogger } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
-import { nobody, type Turns } from '../bounds/turns.ts'
+import { type FairScheduler, nobody } from '../bounds/fair-scheduler.ts'
 import type { EventStreams } from '../http/event-streams.ts'
 import { readIdempotency } from '../http/idempotency.ts'
 import type { HttpLimits } from '../http/limits.ts'
@@ -50,7 +50,7 @@ export interface NodeHost {
   readonly streams: EventStreams
   readonly metrics: Registry
   readonly settings: Settings
-  readonly turns: Turns
+  readonly scheduler: FairScheduler
 }
 
 export interface Closable {
@@ -69,13 +69,13 @@ export interface SharedConfig<State, Schema extends z.ZodObject> {
 
 type PreviousNode<Previous> = Previous extends Machine ? ServiceNode<Previous> : undefined
 
-/** One node of a service: its replica, and what its routes need to answer requests. */
+/** One node of a service: its replica, and what its routes need to handle requests. */
 export class ServiceNode<M extends Machine = Machine> {
   readonly replica: Replica<M>
   readonly nodeid: number
   /** The identities of the group's clients. */
   readonly identities: Identities
-  /** Requests with delayed answers. */
+  /** Requests with delayed responses. */
   readonly polls: Polls
   readonly streams: EventStreams
   /** Remote procedure calls. To speak gRPC, set `calls.served`. */
@@ -83,7 +83,7 @@ export class ServiceNode<M extends Machine = Machine> {
   /** Metrics of this node: `new Gauge({ …, registers: [node.metrics] })` adds one. */
   readonly metrics: Registry
   readonly #host: NodeHost
-  /** Begins the names of the service's settings. It is empty, or the name of a part with a dot. */
+  /** Starts the names of the service's settings. It is empty, or the name of a part with a dot. */
   readonly #prefix: string
 
   constructor(replica: Replica<M>, host: NodeHost, prefix: string) {
@@ -104,7 +104,7 @@ export class ServiceNode<M extends Machine = Machine> {
     return this.replica.state
   }
 
-  /** The group as this node sees it: the answer of /status, without the names of effects. */
+  /** The group as this node sees it: the response of /status, without the names of effects. */
   get status(): Status {
     return this.#host.status()
   }
@@ -133,7 +133,7 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /**
-   * Submits commands. A command fails if there is no answer within `limits.deadlineMs`.
+   * Submits commands. A command fails if there is no response within `limits.deadlineMs`.
    *
    * @throws {QuorateError} `NoQuorum`: this node has had no majority for longer than `limits.deadlineMs`
    */
@@ -144,7 +144,7 @@ export class ServiceNode<M extends Machine = Machine> {
   /**
    * Like `submit`, for the one command that a request stands for. If the request has an `Idempotency-Key`, the command
    * is applied only once, and each copy of the request gets its outcome. So the command's input must follow from the
-   * request alone, and the route's answer from the command's outcome. Give the route the schema `idempotencyHeaders`.
+   * request alone, and the route's response from the command's outcome. Give the route the schema `idempotencyHeaders`.
    *
    * @param request `null` submits the command without a key
    * @param caller becomes `ctx.caller` in the reducer. Default: none
@@ -165,12 +165,12 @@ export class ServiceNode<M extends Machine = Machine> {
    * waits for the client's turn. So do all costly work in `select`, and call `read` before the handler's first `await`.
    */
   read<T>(select: (state: StateOf<M>) => T): Promise<T> {
-    const { majority, turns } = this.#host
-    const { client } = turns
+    const { majority, scheduler } = this.#host
+    const { client } = scheduler
     majority.check()
     return this.replica
       .read((state) => state, { deadlineMs: this.limits.deadlineMs })
-      .then((state) => turns.call(client, 'handle', () => select(state)))
+      .then((state) => scheduler.call(client, 'handle', () => select(state)))
   }
 
   /** Like `read`, for routes that need no state. It also works while the group runs an older version of the machine. */
@@ -186,7 +186,7 @@ export class ServiceNode<M extends Machine = Machine> {
   }
 
   /** Like `read`. If `isStale` is true, returns this replica's own state without asking the group. */
-  look<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
+  readMaybeStale<T>(isStale: boolean, select: (state: StateOf<M>) => T): T | Promise<T> {
     return isStale ? select(this.state) : this.read(select)
   }
 
@@ -194,22 +194,22 @@ export class ServiceNode<M extends Machine = Machine> {
    * Iterates over many items, in the turns of the client. Call it in `select`, or before the handler's first `await`.
    * End a search after `searchMs`.
    */
-  async *givingWay<T>(items: Iterable<T>): AsyncGenerator<T> {
-    const { turns } = this.#host
-    const { client } = turns
+  async *yielding<T>(items: Iterable<T>): AsyncGenerator<T> {
+    const { scheduler } = this.#host
+    const { client } = scheduler
     // The work of unknown clients must not wait for each other's end.
     const stage = client === nobody ? 'begin' : 'resume'
     for (const item of items) {
       yield item
-      if (!turns.hasTime()) await turns.call(client, stage, () => {})
+      if (!scheduler.hasTime()) await scheduler.call(client, stage, () => {})
     }
   }
 
   /** Like `waiting.then(next)`, but `next` runs in the client's turn. Call it before the handler's first `await`. */
   after<Value, T>(waiting: Promise<Value>, next: (value: Value) => T | Promise<T>): Promise<T> {
-    const { turns } = this.#host
-    const { client } = turns
-    return waiting.then(async (value) => turns.call(client, 'handle', () => next(value)))
+    const { scheduler } = this.#host
+    const { client } = scheduler
+    return waiting.then(async (value) => scheduler.call(client, 'handle', () => next(value)))
   }
 
   /**
@@ -226,7 +226,7 @@ export class ServiceNode<M extends Machine = Machine> {
    *
    * ```ts
    * node.addProblems(function* () {
-   *   if (node.state.stock === 0) yield { code: 'sold-out', message: 'Nothing is in stock', remedy: 'Order more' }
+   *   if (node.state.stock === 0) yield { code: 'sold-out', message: 'Nothing is in stock', hint: 'Order more' }
    * })
    * ```
    */
@@ -258,8 +258,8 @@ export class ServiceNode<M extends Machine = Machine> {
 
   /**
    * Declares settings of the group, which reducers may read. A change on any node becomes the group's. A setting is
-   * called `NAME`, or `PART.NAME` in a part. By default, its key in Corosync's map begins with `quorate.GROUP.` Call this
-   * while the routes are added.
+   * called `NAME`, or `PART.NAME` in a part. By default, its key in Corosync's map starts with `quorate.GROUP.` Call
+   * this while the routes are added.
    *
    * @throws {TypeError} the schema cannot describe settings, or a name is in use
    */
@@ -280,8 +280,8 @@ export class ServiceNode<M extends Machine = Machine> {
 }
 
 /**
- * Refuses requests while this node has no majority. Whenever a node joins or leaves, the majority is missing for a
- * moment. So requests are refused only after `patienceMs`.
+ * Rejects requests while this node has no majority. Whenever a node joins or leaves, the majority is missing for a
+ * moment. So requests are rejected only after `graceMs`.
  */
 export class Majority {
   readonly #replica: Replica
@@ -289,15 +289,15 @@ export class Majority {
   #timer: NodeJS.Timeout | null = null
   #isLost = false
 
-  /** @param lost called when `check` begins to throw, so that waiting requests can be answered with the error */
-  constructor(replica: Replica, patienceMs: () => number, lost: (error: QuorateError) => void) {
+  /** @param lost called when `check` starts to throw, so that waiting requests can fail with the error */
+  constructor(replica: Replica, graceMs: () => number, lost: (error: QuorateError) => void) {
     this.#replica = replica
     const lose = (): void => {
       this.#isLost = true
       lost(this.#error())
     }
     const begin = (): void => {
-      this.#timer ??= setTimeout(lose, patienceMs())
+      this.#timer ??= setTimeout(lose, graceMs())
     }
     this.#ends = [
       replica.on('no-quorum', begin),

@@ -1,5 +1,5 @@
 // The operator's socket. It is a file that only root and the user of the service can open, so everybody who uses it
-// counts as an operator. It answers the same requests as the port, and also POST /force, which lets a group continue
+// counts as an operator. It serves the same requests as the port, and also POST /force, which lets a group continue
 // without nodes that are lost for good. Other clients must not be able to do that.
 
 import { createServer } from 'node:net'
@@ -17,7 +17,7 @@ import { describeObstacle, whyNot } from './operator-messages.ts'
 const deadlineMs = 10_000
 
 /**
- * Lets an application also answer requests at the socket file `path`, until the returned object is disposed.
+ * Lets an application also serve requests at the socket file `path`, until the returned object is disposed.
  *
  * @throws {Error} as `listenPrivately`
  */
@@ -49,7 +49,7 @@ export function forceRoute(app: Routes, replica: Replica, findMajority: () => Pr
     '/force',
     {
       schema: {
-        summary: "Continues without nodes that are lost for good. Only the operator's socket answers this",
+        summary: "Continues without nodes that are lost for good. Only the operator's socket serves this",
         body: strict({
           missing: nodeids.optional().describe('All voters that are lost'),
           voters: nodeids.optional().describe('Nodes that vote from now on. Default: the same as before'),
@@ -74,7 +74,7 @@ export function forceRoute(app: Routes, replica: Replica, findMajority: () => Pr
 }
 
 const onlySocket =
-  "Only the operator's socket answers POST /force. Run `quorate force` on the host of this node"
+  "Only the operator's socket serves POST /force. Run `quorate force` on the host of this node"
 
 /**
  * Time that `force` waits if the replica reports the same kind of obstacle as before the order. That report may come
@@ -97,8 +97,8 @@ export async function force(
   deadlineMs: number,
 ): Promise<Pick<ReplicaStatus, 'primary' | 'members' | 'voters'>> {
   if (replica.status.members.length === 0) throw new RequestError(503, ...whyNot(replica.status))
-  // With a majority, no order is suggested: the replica refuses one that is needless.
-  if (!replica.status.primary) refuseHopeless(order, replica.status)
+  // With a majority, no order is suggested: the replica rejects one that is needless.
+  if (!replica.status.primary) rejectHopeless(order, replica.status)
   const { generation: before } = replica.status
   const obstacle = await firstOutcome(replica, order, deadlineMs)
   const { primary, members, voters, generation } = replica.status
@@ -109,11 +109,11 @@ export async function force(
 }
 
 /**
- * Refuses an order that cannot work, and suggests one that can.
+ * Rejects an order that cannot work, and suggests one that can.
  *
  * @throws {RequestError} `no-quorum`
  */
-function refuseHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): void {
+function rejectHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): void {
   const isHere = (nodeid: number): boolean => members.some((member) => member.nodeid === nodeid)
   const { missing = [], voters: voting = voters.next ?? voters.nodeids, logOf } = order
   const unnamed = [...new Set([...voters.nodeids, ...(voters.next ?? [])])].filter(
@@ -136,11 +136,11 @@ const needless =
   'Nothing is forced, because the group has a majority. To change its voters, see `quorate members --help`'
 
 const instead =
-  'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a group of their own, and then give the following order'
+  'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a separate group, and then give the following order'
 
 /**
- * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch begins, or a round
- * has carried it out or refused it (R5.30). If the group still has no majority after that, the operator must send the
+ * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch starts, or a round
+ * has carried it out or rejected it (R5.30). If the group still has no majority after that, the operator must send the
  * order again (docs/protocol.md, section 16).
  */
 const undecidedMessage = (deadlineMs: number): string =>
@@ -150,7 +150,7 @@ const undecidedMessage = (deadlineMs: number): string =>
  * Gives the order to the replica. Returns `null` once the replica is part of a majority. Otherwise, returns its
  * obstacle, or `'undecided'` if it has none at the deadline.
  *
- * @throws {RequestError} `bad-request`, `refused`
+ * @throws {RequestError} `bad-request`, `rejected`
  */
 async function firstOutcome(
   replica: ForcedReplica,
@@ -165,7 +165,7 @@ async function firstOutcome(
         const timer = setTimeout(act, milliseconds)
         ends.push(() => clearTimeout(timer))
       }
-      const answerObstacle = (): void => {
+      const reportObstacle = (): void => {
         const { obstacle } = replica.status
         // `null` means that the replica may still become part of a majority before the deadline, for example in a new
         // view. So keep waiting.
@@ -176,7 +176,7 @@ async function firstOutcome(
         replica.on('no-quorum', ({ obstacle }) => {
           // Without an obstacle, the event only says that there is no epoch yet.
           if (obstacle === null) return
-          if (obstacle.reason === before?.reason) after(forcedRoundMs, answerObstacle)
+          if (obstacle.reason === before?.reason) after(forcedRoundMs, reportObstacle)
           else resolve(obstacle)
         }),
       )
@@ -187,8 +187,8 @@ async function firstOutcome(
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'BadOption')
       throw new RequestError(400, 'bad-request', error.message)
-    if (error instanceof QuorateError && error.code === 'Refused')
-      throw new RequestError(409, 'refused', needless)
+    if (error instanceof QuorateError && error.code === 'Rejected')
+      throw new RequestError(409, 'rejected', needless)
     throw error
   } finally {
     for (const end of ends) end()

@@ -1,7 +1,7 @@
 // gRPC over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
 //
 // The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's turn, and the
-// bytes that it keeps count in the node's backlog. `node:http2` needs half the processor time of a gRPC library.
+// bytes that it keeps count in the node's backlog. `node:http2` needs half the CPU time of a gRPC library.
 
 import type { ServerHttp2Stream } from 'node:http2'
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
@@ -12,15 +12,15 @@ import { type Admission, anybody, readToken } from '../access/authenticate.ts'
 import { checkRole } from '../access/rules.ts'
 import type { Backlog } from '../bounds/backlog.ts'
 import type { Backpressure } from '../bounds/backpressure.ts'
+import type { FairScheduler, Stage } from '../bounds/fair-scheduler.ts'
 import { PacedSocket } from '../bounds/paced-socket.ts'
-import type { Stage, Turns } from '../bounds/turns.ts'
 import { type Calls, type OpenCall, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
 import { Exchange } from './exchange.ts'
 
 export interface GrpcOptions {
   readonly calls: Calls
   readonly admission: Admission
-  readonly turns: Turns
+  readonly scheduler: FairScheduler
   readonly backlog: Backlog
   readonly backpressure: Backpressure
   readonly log: FastifyBaseLogger
@@ -34,7 +34,7 @@ export interface GrpcOptions {
 const callsMax = { unknown: 100, known: 1_000 }
 
 /** A connection is closed after this many calls in a row without a valid credential. */
-const refusalsMax = 100
+const rejectionsMax = 100
 
 interface Connection {
   readonly socket: Socket
@@ -44,14 +44,14 @@ interface Connection {
   readonly paced: PacedSocket
   readonly uploads: Set<Exchange>
   isKnown: boolean
-  refusals: number
+  rejections: number
 }
 
 export class GrpcServer {
   readonly #options: GrpcOptions
   readonly #server = createServer({
     settings: { maxConcurrentStreams: callsMax.unknown, maxHeaderListSize: 16 * 1024 },
-    // In megabytes. With the default of 10, one unread answer makes good calls fail. The backlog is our limit.
+    // In megabytes. With the default of 10, one unread response makes good calls fail. The backlog is our limit.
     maxSessionMemory: 4_096,
   })
   readonly #connections = new Set<Connection>()
@@ -69,7 +69,7 @@ export class GrpcServer {
     // A client whose host has died would otherwise keep its watches for ever.
     socket.setKeepAlive(true, 30_000)
     socket.allowHalfOpen = false
-    const paced = new PacedSocket(socket, this.#options.turns, this.#options.backlog)
+    const paced = new PacedSocket(socket, this.#options.scheduler, this.#options.backlog)
     this.#server.once('session', (session) => {
       const address = socket.remoteAddress ?? 'socket'
       const connection = {
@@ -80,7 +80,7 @@ export class GrpcServer {
         address,
         openedMs: performance.now(),
         isKnown: false,
-        refusals: 0,
+        rejections: 0,
       }
       this.#connections.add(connection)
       socket.once('close', () => this.#connections.delete(connection))
@@ -106,16 +106,16 @@ export class GrpcServer {
       headers[':method'] !== 'POST' ||
       !/^application\/grpc(\+proto)?$/.test(headers['content-type'] ?? '')
     ) {
-      this.#noteRefusal(connection)
+      this.#noteRejection(connection)
       stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
       return
     }
-    const { calls, turns, backlog } = this.#options
+    const { calls, scheduler, backlog } = this.#options
     const served = calls.served as RpcInterface
     const exchange = new Exchange(stream, headers, connection, backlog)
     this.#exchanges.set(exchange, true)
     exchange.onEnd(() => this.#exchanges.delete(exchange))
-    turns.run(connection.paced.client, 'begin', () => {
+    scheduler.run(connection.paced.client, 'begin', () => {
       this.#run(connection, exchange, headers, served).catch((error) => {
         const explained = error instanceof RpcError ? error : served.explain(error, headers)
         if (explained === null) this.#options.log.error(error)
@@ -128,7 +128,7 @@ export class GrpcServer {
 
   async #run(connection: Connection, exchange: Exchange, headers: IncomingHttpHeaders, served: RpcInterface) {
     if (exchange.isOver) return
-    const { turns, backpressure } = this.#options
+    const { scheduler, backpressure } = this.#options
     const [method, call] = await this.#admit(connection, exchange, headers, served)
     exchange.onEnd(call.end)
     const { client } = connection.paced
@@ -141,20 +141,20 @@ export class GrpcServer {
         throw new RpcError('internal', `The request cannot be decoded: ${(error as Error).message}`)
       }
     }
-    if ('answer' in method) {
+    if ('respond' in method) {
       const bytes = await exchange.readOnly(bytesMax)
       // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
       const step = <Result>(stage: Stage, run: () => Result) =>
-        turns.call(client, stage, () => {
+        scheduler.call(client, stage, () => {
           if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
           return run()
         })
-      const answer = await step('handle', () => method.answer(decode(bytes), call))
-      if (typeof answer !== 'function') return step('encode', () => exchange.finish(method.encode(answer)))
+      const result = await step('handle', () => method.respond(decode(bytes), call))
+      if (typeof result !== 'function') return step('encode', () => exchange.finish(method.encode(result)))
       return backpressure.respond(exchange, {
         requestBytes: bytes.length,
         async build(mustWait) {
-          const response: object = await step('handle', () => answer())
+          const response: object = await step('handle', () => result())
           return step('encode', () => {
             // Responses that are encoded only to be dropped would be hundreds of megabytes of garbage.
             const lengthMin = countBufferBytes(response)
@@ -166,14 +166,14 @@ export class GrpcServer {
     }
     async function* requests(): AsyncIterable<never> {
       for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax))
-        yield await turns.call(client, 'begin', () => decode(bytes))
+        yield await scheduler.call(client, 'begin', () => decode(bytes))
     }
     const responses = method.stream(requests(), call)[Symbol.asyncIterator]()
     try {
       for (;;) {
-        const { done, value } = await turns.call(client, 'begin', () => responses.next())
+        const { done, value } = await scheduler.call(client, 'begin', () => responses.next())
         if (done || !exchange.isOpen) return exchange.finish(null)
-        await turns.call(client, 'encode', () => exchange.write(method.encode(value)))
+        await scheduler.call(client, 'encode', () => exchange.write(method.encode(value)))
       }
     } finally {
       await responses.return?.()
@@ -189,12 +189,12 @@ export class GrpcServer {
     const { calls, admission, checkConnection } = this.#options
     const { socket, session, address } = connection
     const path = headers[':path'] ?? ''
-    this.#noteRefusal(connection)
+    this.#noteRejection(connection)
     checkConnection(socket)
     const method = served.find(path, headers)
     const request = { from: address, method: 'gRPC', url: path }
     if (method.isPublic) {
-      connection.refusals -= 1
+      connection.rejections -= 1
       return [method, calls.begin({ ...request, identity: { ...anybody, role: 'reader', prefixes: {} } })]
     }
     // python-etcd3 sends its token twice, and Node.js joins both with a comma and a space.
@@ -207,17 +207,19 @@ export class GrpcServer {
       call.end()
     }
     exchange.onEnd(watch(cutOff))
-    connection.refusals = 0
+    connection.rejections = 0
     if (identity.isProven) connection.paced.client = `identity ${identity.name}`
     if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
     connection.isKnown = true
     return [method, call]
   }
 
-  /** Each call counts as refused until it has an identity. So many calls at once need a connection that has had one. */
-  #noteRefusal(connection: Connection): void {
-    connection.refusals += 1
-    if (connection.refusals > refusalsMax + (connection.isKnown ? callsMax.known : 0))
+  /**
+   * Each call counts as rejected until it has an identity. So many concurrent calls need a connection that has had one.
+   */
+  #noteRejection(connection: Connection): void {
+    connection.rejections += 1
+    if (connection.rejections > rejectionsMax + (connection.isKnown ? callsMax.known : 0))
       connection.session.close()
   }
 

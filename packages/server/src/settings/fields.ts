@@ -10,7 +10,7 @@ import { parseUnit } from './units.ts'
 export type Values = Readonly<Record<string, SettingValue>>
 
 /** One property of a schema. */
-export interface Field extends Pick<Setting, 'description' | 'type' | 'default'> {
+export interface Field extends Pick<Setting, 'description' | 'isAdvanced' | 'type' | 'default'> {
   /** True for a record. Each of its entries is a setting, whose name the operator chooses. */
   readonly isRecord: boolean
   /** Schema of one value. */
@@ -22,25 +22,26 @@ const types: readonly unknown[] = ['integer', 'number', 'boolean', 'string'] sat
 /**
  * Returns the properties of a schema by name.
  *
- * @param prefix begins the names in error messages
+ * @param prefix starts the names in error messages
  * @throws {TypeError} a property cannot be a setting; the message says why
  */
 export function listFields(prefix: string, schema: z.ZodObject, scope: Setting['scope']): Map<string, Field> {
   const fields = Object.entries(schema.shape).map(([name, property]: [string, z.ZodType]) => {
-    const refuse = (problem: string): never => {
+    const fail = (problem: string): never => {
       throw new TypeError(`The setting '${prefix}${name}' ${problem}`)
     }
-    if (!/^[A-Za-z]\w*$/.test(name)) refuse('must have a name of letters, digits and underscores')
+    if (!/^[A-Za-z]\w*$/.test(name)) fail('must have a name of letters, digits and underscores')
     const { data: initial } = property.safeParse(undefined)
-    if (initial === undefined) refuse('needs a default, as in z.int().default(5)')
+    if (initial === undefined) fail('needs a default, as in z.int().default(5)')
     const inner = property instanceof z.ZodDefault ? property.unwrap() : property
     const isRecord = inner instanceof z.ZodRecord && scope === 'node'
     const single = isRecord ? inner.valueType : property
-    const { type, description } = z.toJSONSchema(single, { unrepresentable: 'any' })
+    const { type, description, advanced } = z.toJSONSchema(single, { unrepresentable: 'any' })
     if (!types.includes(type))
-      refuse('must be a number, a boolean or a string. Only a setting of one node can be a record of these')
+      fail('must be a number, a boolean or a string. Only a setting of one node can be a record of these')
     const field: Field = {
       description: property.description ?? description ?? '',
+      isAdvanced: (property.meta()?.['advanced'] ?? advanced) === true,
       type: type as Field['type'],
       default: isRecord ? null : (initial as SettingValue),
       isRecord,
@@ -75,7 +76,7 @@ export function readValue(schema: z.core.$ZodType, given: SettingValue): Reading
 export const readSetting = (name: string, field: Field, given: SettingValue): Reading =>
   readValue(field.schema, (isNumber(field) ? parseUnit(name, given) : undefined) ?? given)
 
-/** Returns the reason why a schema refuses values that are valid one by one; `null` if it accepts them. */
+/** Returns the reason why a schema rejects values that are valid one by one; `null` if it accepts them. */
 export const findConflict = (schema: z.ZodObject, values: object): string | null =>
   schema.safeParse(values).error?.issues[0]?.message ?? null
 

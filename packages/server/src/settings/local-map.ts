@@ -1,5 +1,12 @@
-// This node's map, with the changes that others make in it. docs/configuration.md, "Who has changed a key", has the
-// reasons for the rules.
+// This node's map, with the changes that others make in it. The map does not say who has written a key, so:
+//
+// - Our own write: only one is in flight, and Corosync reports a change before it responds to the next call. So a report
+//   of this key and value before that response is ours.
+// - A reload: Corosync sets `config.reload_in_progress`, and copies all keys of the file into the map as strings. We write
+//   other types, so each key of the file appears as a change. We compare it with the file's previous value.
+// - The file's previous values are hashes in the key `_inFile`. The group also remembers the last value that it took from
+//   a file, so a node that has missed a reload does not repeat it later.
+// - A restart of Corosync counts as a start. A person has made every other change.
 
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
@@ -28,7 +35,7 @@ export interface KeyFollower {
 /** For each key, the hashes of the values that corosync.conf may have had at the last reload; `null` if unknown. */
 const fileValues = z.record(z.string(), z.array(z.string()).nullable())
 
-/** Highest number of possible values that are remembered for one key. */
+/** Maximum number of possible values that are remembered for one key. */
 const fileValuesMax = 4
 
 const hash = (value: CmapValue): string =>
@@ -61,7 +68,7 @@ export class LocalMap {
   readonly prefix: string
   readonly #entries = new Map<string, CmapValue>()
   readonly #followers: KeyFollower[] = []
-  /** Key under which `#inFile` is kept. It outlasts a restart of the service, and ends with the daemon. */
+  /** Key under which `#inFile` is kept. It survives a restart of the service, and ends with the daemon. */
   readonly #inFileKey: string
   #inFile: z.infer<typeof fileValues> = {}
   #tracking: Tracking | undefined
@@ -115,7 +122,7 @@ export class LocalMap {
    */
   write(key: string, value: SettingValue | undefined): Promise<void> {
     const typed = typeof value === 'string' ? toText(value) : value === undefined ? undefined : addType(value)
-    return this.#inTurn(() => this.#writeNow(key, typed))
+    return this.#schedule(() => this.#writeNow(key, typed))
   }
 
   /**
@@ -125,7 +132,7 @@ export class LocalMap {
    * @throws {CorosyncError} the daemon is not running
    */
   writeBack(keys: readonly string[], find: (key: string) => SettingValue | undefined): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#schedule(async () => {
       await this.#writeNow(this.#inFileKey, toText(JSON.stringify(this.#inFile)))
       for (const key of keys) {
         const value = find(key)
@@ -139,7 +146,7 @@ export class LocalMap {
     this.#tracking = undefined
   }
 
-  #inTurn(write: () => Promise<void>): Promise<void> {
+  #schedule(write: () => Promise<void>): Promise<void> {
     const written = this.#lastWrite.then(write)
     this.#lastWrite = Promise.allSettled([written])
     return written
@@ -151,7 +158,7 @@ export class LocalMap {
     this.#writing = { key, value }
     try {
       await (value === undefined ? source.delete(key) : source.set(key, value.type, value.value))
-      // A map reports earlier changes before it answers a call. A later report is somebody else's change.
+      // A map reports earlier changes before it responds to a call. A later report is somebody else's change.
       if (this.#writing !== null) await source.entries(key)
     } finally {
       this.#writing = null
@@ -167,7 +174,7 @@ export class LocalMap {
   }
 
   #notify(cause: 'set' | 'reload', differences: CmapChanges['differences']): void {
-    // Two programs with the same prefix would otherwise overwrite each other's `#inFileKey` without end.
+    // Two processes with the same prefix would otherwise overwrite each other's `#inFileKey` without end.
     const foreign = differences
       .filter(({ key, value }) => !this.#takeOwn(key, value) && key !== this.#inFileKey)
       .map(({ key }) => key)

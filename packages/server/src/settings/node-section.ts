@@ -6,7 +6,7 @@ import type { ConfigProblem } from '@quorate/cmap-config'
 import type { z } from 'zod'
 import { RequestError } from '../http/failures.ts'
 import { type Field, listFields, readSetting, type Values } from './fields.ts'
-import { recordChange, refuseValue, type Section, type SettingsHost } from './section.ts'
+import { recordChange, rejectValue, type Section, type SettingsHost } from './section.ts'
 
 /** The code that follows the map, and applies its values. */
 export interface NodeValues {
@@ -22,7 +22,7 @@ export interface NodeValues {
 /** Stands for any name of a record's entry. */
 const anyEntry = '*'
 
-/** Characters of a key in Corosync's map, without the dot, which would begin another level. */
+/** Characters of a key in Corosync's map, without the dot, which would start another level. */
 const entryName = /^[\w/:-]{1,100}$/
 
 export class NodeSection implements Section {
@@ -33,7 +33,7 @@ export class NodeSection implements Section {
   readonly #values: NodeValues
   #recorded: ReadonlyMap<string, SettingValue | null>
 
-  /** @param prefix begins the names of the settings. It is empty, or ends with a dot */
+  /** @param prefix starts the names of the settings. It is empty, or ends with a dot */
   constructor(host: SettingsHost, prefix: string, schema: z.ZodObject, values: NodeValues) {
     this.#host = host
     this.#prefix = prefix
@@ -47,7 +47,7 @@ export class NodeSection implements Section {
     return this.#values.problems()
   }
 
-  list(): Omit<Setting, 'refusal'>[] {
+  list(): Omit<Setting, 'rejection'>[] {
     const values = this.#values.read()
     return [...this.#fields].flatMap(([property, { isRecord }]) => {
       const entries = isRecord ? [anyEntry, ...Object.keys(values[property] as Values)] : [undefined]
@@ -55,7 +55,7 @@ export class NodeSection implements Section {
     })
   }
 
-  find(name: string): Omit<Setting, 'refusal'> | undefined {
+  find(name: string): Omit<Setting, 'rejection'> | undefined {
     const [property = '', entry, ...deeper] = name.slice(this.#prefix.length).split('.')
     const isKnown =
       name.startsWith(this.#prefix) && this.#fields.get(property)?.isRecord === (entry !== undefined)
@@ -73,16 +73,16 @@ export class NodeSection implements Section {
     }
     const field = this.#fields.get(property) as Field
     const { value, reason = null } = given === undefined ? {} : readSetting(property, field, given)
-    const refusal = reason ?? (entry === undefined ? this.#values.findConflict(property, value) : null)
-    if (refusal !== null) throw refuseValue(name, given, refusal)
+    const rejection = reason ?? (entry === undefined ? this.#values.findConflict(property, value) : null)
+    if (rejection !== null) throw rejectValue(name, given, rejection)
     await map.write(map.prefix + name, value)
     // `liveConfig` evaluates a change in microtasks.
     await nextTurn()
   }
 
-  #show(property: string, entry: string | undefined): Omit<Setting, 'refusal'> {
+  #show(property: string, entry: string | undefined): Omit<Setting, 'rejection'> {
     const { map, replica } = this.#host
-    const { description, type, default: initial } = this.#fields.get(property) as Field
+    const { description, isAdvanced, type, default: initial } = this.#fields.get(property) as Field
     const name = `${this.#prefix}${property}${entry === undefined ? '' : `.${entry}`}`
     const whole = this.#values.read()[property]
     const found = entry === undefined ? whole : new Map(Object.entries(whole as Values)).get(entry)
@@ -94,6 +94,7 @@ export class NodeSection implements Section {
       name,
       key,
       description,
+      isAdvanced,
       type,
       scope: 'node',
       node,

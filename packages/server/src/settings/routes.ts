@@ -16,10 +16,11 @@ const setting = z
     name: z
       .string()
       .describe(
-        'Such as `locks.ttlMaxMs`. A name that ends with `.*` stands for settings whose names the operator chooses',
+        'Such as `locks.ttlMsMax`. A name that ends with `.*` stands for settings whose names the operator chooses',
       ),
     key: z.string().describe("Key in Corosync's map"),
     description: z.string(),
+    isAdvanced: z.boolean().describe('True if few operators need this setting. Listings show it last'),
     type: z.enum(['integer', 'number', 'boolean', 'string']),
     scope: z.enum(['node', 'group']).describe('Whether the setting belongs to one node, or to the group'),
     node: z
@@ -47,7 +48,7 @@ const setting = z
       })
       .nullable()
       .describe('The last change of a setting of the group; `null` if none is known'),
-    refusal: z
+    rejection: z
       .string()
       .nullable()
       .describe("Why the value in this node's map is not used; `null` if no value is rejected"),
@@ -85,7 +86,7 @@ export function settingRoutes(app: Routes, node: ServiceNode): void {
       schema: {
         summary: 'Lists the settings of the group and of this node',
         querystring: stale.extend({
-          prefix: z.string().default('').describe('Lists only the names that begin with this'),
+          prefix: z.string().default('').describe('Lists only the names that start with this'),
         }),
         response: { 200: z.array(setting), ...failures },
       },

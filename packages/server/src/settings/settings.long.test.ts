@@ -96,8 +96,8 @@ class Group {
 
   async ask(nodeid: number, method: 'GET' | 'PUT' | 'DELETE', name: string, value?: unknown) {
     const request = { method, url: `/settings/${name}`, ...(value !== undefined && { payload: { value } }) }
-    const answer = await this.node(nodeid).app.inject(request)
-    return { status: answer.statusCode, ...answer.json<Setting & { error?: { message: string } }>() }
+    const response = await this.node(nodeid).app.inject(request)
+    return { status: response.statusCode, ...response.json<Setting & { error?: { message: string } }>() }
   }
 
   /** Waits until these nodes have the values in their states, and have written them into their maps. */
@@ -133,11 +133,12 @@ test('a new group takes the values of the file, and each node writes all values 
   equal(setting, {
     status: 200,
     ...described,
+    isAdvanced: false,
     scope: 'group',
     node: null,
     value: 5,
     source: 'file',
-    refusal: null,
+    rejection: null,
   })
   is(change?.by, null)
 })
@@ -236,7 +237,7 @@ test('a change without a majority is reported and dropped, but settings of the n
   await group.logs(/^3: The change of low to 9 is dropped/)
   await group.holds({ low: 1 }, [3])
   is((await group.ask(3, 'PUT', 'low', 9)).status, 503)
-  is((await group.ask(3, 'PUT', 'timeouts.tickMs', 200)).value, 200)
+  is((await group.ask(3, 'PUT', 'timeouts.snapshotMs', 200_000)).value, 200_000)
   is((await group.ask(3, 'GET', 'low?stale=true')).value, 1)
   group.network.heal()
   await group.node(3).replica.ready()
@@ -247,7 +248,7 @@ test('a change without a majority is reported and dropped, but settings of the n
 test('a refused value stays in the map with its reason, until the setting is changed on any node', async () => {
   await using group = await Group.open()
   await group.holds({ low: 1 })
-  const refusal = (name: string): string | null => group.node(2).service.settings.get(name).refusal
+  const rejection = (name: string): string | null => group.node(2).service.settings.get(name).rejection
   group.map(2).change({ 'q.low': 500 })
   group.map(2).change({ 'q.isOpen': 'maybe', 'q.isOpem': 'yes', 'q.limits.openBytesMax': 2 ** 30 })
   await group.logs(/^2: low cannot be 500: low must be at most high/)
@@ -256,28 +257,38 @@ test('a refused value stays in the map with its reason, until the setting is cha
   await group.logs(/^2: .*q\.limits\.openBytesMax .*queuedBytesMax must be at least/)
   const problems = (): string[] =>
     group.node(1).service.status.problems.map(({ code, node }) => `${code} ${node}`)
-  await until(() => problems().includes('setting-refused 2'))
-  match(`${refusal('low')}`, /^q\.low is 500: low must be/)
+  await until(() => problems().includes('setting-rejected 2'))
+  match(`${rejection('low')}`, /^q\.low is 500: low must be/)
   await group.ask(1, 'DELETE', 'low')
   await group.holds({ low: 1 })
-  is(refusal('low'), null)
-  is.not(refusal('isOpen'), null)
+  is(rejection('low'), null)
+  is.not(rejection('isOpen'), null)
   group.map(2).change({ 'q.isOpen': 'yes' })
   await group.holds({ isOpen: true })
-  is(refusal('isOpen'), null)
+  is(rejection('isOpen'), null)
   group.map(2).change({ 'q.isOpem': undefined, 'q.limits.openBytesMax': undefined })
-  await until(() => !problems().includes('setting-refused 2'))
+  await until(() => !problems().includes('setting-rejected 2'))
+})
+
+test('a limit of the replica that is not a setting cannot be changed', async () => {
+  await using group = await Group.open()
+  is((await group.ask(2, 'PUT', 'limits.batchCommandsMax', 3)).status, 404)
+  group.map(2).change({ 'q.limits.batchCommandsMax': 3, 'q.limits.openCommandsMax': 300 })
+  await group.logs(/^2: .*q\.limits\.batchCommandsMax .*no such setting/)
+  const limits = () => group.node(2).replica.bounds.limits
+  await until(() => limits().openCommandsMax === 300)
+  is(limits().batchCommandsMax, 512)
 })
 
 test('requests change the settings of one node, and bad ones change nothing', async () => {
   await using group = await Group.open()
-  const { value, source, node } = await group.ask(2, 'PUT', 'limits.batchCommandsMax', '3')
-  equal([value, source, node], [3, 'map', 2])
+  const { value, source, node } = await group.ask(2, 'PUT', 'limits.openCommandsMax', '300')
+  equal([value, source, node], [300, 'map', 2])
   equal(
-    nodeids.map((nodeid) => group.node(nodeid).replica.bounds.limits.batchCommandsMax),
-    [512, 3, 512],
+    nodeids.map((nodeid) => group.node(nodeid).replica.bounds.limits.openCommandsMax),
+    [16_384, 300, 16_384],
   )
-  is((await group.ask(2, 'DELETE', 'limits.batchCommandsMax')).value, 512)
+  is((await group.ask(2, 'DELETE', 'limits.openCommandsMax')).value, 16_384)
   is((await group.ask(2, 'PUT', 'tags.disk', 'ssd')).value, 'ssd')
   await group.logs(/^2: The setting tags.disk of this node has changed from nothing to 'ssd'/)
   is((await group.ask(2, 'DELETE', 'tags.disk')).value, null)
@@ -293,12 +304,12 @@ test('requests change the settings of one node, and bad ones change nothing', as
     ['tags.*', 'ssd', 400, /Replace the end/],
     ['tags.0', 'ssd', 400, /Replace the end/],
   ] as const) {
-    const answer = await group.ask(2, 'PUT', name, given)
-    is(answer.status, status, name)
-    match(`${answer.error?.message}`, message)
+    const response = await group.ask(2, 'PUT', name, given)
+    is(response.status, status, name)
+    match(`${response.error?.message}`, message)
   }
   equal(group.node(2).replica.state.changes, [])
-  not.match(group.lines.join('\n'), /refused/)
+  not.match(group.lines.join('\n'), /rejected/)
 })
 
 test('an upgraded node shows the values of the group, and writes them back after the switch', async () => {

@@ -17,11 +17,11 @@ import type { FoundProblem } from '../status/problems.ts'
 import { findConflict, formatValue, isNumber, listFields, type Values } from './fields.ts'
 import { GroupSection, type GroupValues } from './group-section.ts'
 import { NodeSection } from './node-section.ts'
-import { describeBounds } from './replica.ts'
+import { boundKinds, describeBounds, onlySettings } from './replica.ts'
 import type { Section, SettingsHost } from './section.ts'
 import { withUnits } from './units.ts'
 
-/** Each `prefix` begins the names of the settings, as in `locks.`. It is empty, or ends with a dot. */
+/** Each `prefix` starts the names of the settings, as in `locks.`. It is empty, or ends with a dot. */
 export class Settings {
   readonly #host: SettingsHost
   readonly #sections: Section[] = []
@@ -41,7 +41,7 @@ export class Settings {
     )
   }
 
-  /** Returns the refused values as items for the list of problems. */
+  /** Returns the rejected values as items for the list of problems. */
   findProblems(): FoundProblem[] {
     return this.#problems.map((problem) => {
       const { key } = problem
@@ -51,10 +51,10 @@ export class Settings {
         ? `Run "quorate config set ${name} VALUE" or "quorate config unset ${name}"`
         : `Run "corosync-cmapctl -d ${key}"`
       return {
-        code: 'setting-refused',
+        code: 'setting-rejected',
         subject: { kind: 'settings', name },
         message: `A value in Corosync's map is not used: ${describeProblems([problem])}`,
-        remedy: `${command} on this node. If corosync.conf has the value, correct it there, too`,
+        hint: `${command} on this node. If corosync.conf has the value, correct it there, too`,
       }
     })
   }
@@ -67,7 +67,7 @@ export class Settings {
     const { map } = this.#host
     // This explains a faulty schema better than `liveConfig` would.
     const fields = listFields(prefix, schema, 'node')
-    const invalid = (): void => this.#recordRefusals()
+    const invalid = (): void => this.#recordRejections()
     const config = await liveConfig({
       map: withUnits(map.source, (key) => isNumber(fields.get(key.slice(map.prefix.length + prefix.length)))),
       prefix: map.prefix + prefix,
@@ -89,10 +89,13 @@ export class Settings {
   async addForReplica(): Promise<void> {
     const { replica, map } = this.#host
     const opened = replica.bounds
-    const warning = (): void => this.#recordRefusals()
-    const tuning = await tuneReplica(replica, withUnits(map.source), { prefix: map.prefix, warning })
+    const warning = (): void => this.#recordRejections()
+    const tuning = await tuneReplica(onlySettings(replica), withUnits(map.source), {
+      prefix: map.prefix,
+      warning,
+    })
     this.#configs.push(tuning)
-    for (const kind of ['limits', 'timeouts'] as const) {
+    for (const kind of boundKinds) {
       const section = new NodeSection(this.#host, `${kind}.`, describeBounds(kind, opened[kind]), {
         read: () => ({ ...replica.bounds[kind] }),
         problems: () => tuning.problems.filter(({ key }) => key.startsWith(map.prefix + kind)),
@@ -141,10 +144,10 @@ export class Settings {
     return () => (section.isStarting ? null : (peek() as z.output<Schema>))
   }
 
-  /** Begins to exchange the group's settings with the map. Call it after all of them have been declared. */
+  /** Starts to exchange the group's settings with the map. Call it after all of them have been declared. */
   start(): void {
     this.#hasStarted = true
-    const check = (): void => this.#recordRefusals()
+    const check = (): void => this.#recordRejections()
     this.#host.map.follow([...this.#groupSections, { keys: [], started: check, changed: check }])
   }
 
@@ -153,7 +156,7 @@ export class Settings {
     const problems = this.#problems
     return this.#sections
       .flatMap((section) => section.list())
-      .map((setting) => addRefusal(setting, problems))
+      .map((setting) => addRejection(setting, problems))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
@@ -166,7 +169,7 @@ export class Settings {
 
   /** @throws {RequestError} `not-found` */
   get(name: string): Setting {
-    return addRefusal(this.#findSection(name).find(name) as Setting, this.#problems)
+    return addRejection(this.#findSection(name).find(name) as Setting, this.#problems)
   }
 
   /**
@@ -174,7 +177,7 @@ export class Settings {
    *
    * @param value `undefined` restores the default
    * @param by name of the identity
-   * @throws {RequestError} `not-found`; `bad-request`: the value is refused; `read-only`: the node's map is a file
+   * @throws {RequestError} `not-found`; `bad-request`: the value is rejected; `read-only`: the node's map is a file
    * @throws {QuorateError} the setting belongs to the group, which cannot commit
    */
   async change(name: string, value: SettingValue | undefined, by: string): Promise<Setting> {
@@ -211,15 +214,15 @@ export class Settings {
     return this.#sections.some((other) => other !== section && other.find(name) !== undefined)
   }
 
-  /** Records the problems that are new. A section of the group records the refusals of its own keys. */
-  #recordRefusals(): void {
+  /** Records the problems that are new. A section of the group records the rejections of its keys. */
+  #recordRejections(): void {
     if (!this.#hasStarted) return
     const groupKeys = this.#groupSections.flatMap(({ keys }) => keys)
     const before = this.#recorded
     this.#recorded = this.#problems.filter(({ key }) => !groupKeys.includes(key))
     for (const problem of this.#recorded) {
       if (before.some((other) => isDeepStrictEqual(other, problem))) continue
-      const message = `A value in this node's map is refused: ${describeProblems([problem])}`
+      const message = `A value in this node's map is rejected: ${describeProblems([problem])}`
       this.#host.record('warn', message, { key: problem.key })
     }
   }
@@ -229,7 +232,7 @@ export class Settings {
   }
 }
 
-function addRefusal(setting: Omit<Setting, 'refusal'>, problems: readonly ConfigProblem[]): Setting {
+function addRejection(setting: Omit<Setting, 'rejection'>, problems: readonly ConfigProblem[]): Setting {
   const problem = problems.find(({ key }) => key === setting.key)
-  return { ...setting, refusal: problem === undefined ? null : describeProblems([problem]) }
+  return { ...setting, rejection: problem === undefined ? null : describeProblems([problem]) }
 }

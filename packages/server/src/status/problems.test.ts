@@ -10,7 +10,7 @@ import { Timeline } from './timeline.ts'
 const failing = (name: string): FoundProblem => ({
   code: 'failing',
   message: `${name} fails`,
-  remedy: 'Mend it',
+  hint: 'Fix it',
   subject: { kind: 'jobs', name },
 })
 
@@ -36,7 +36,7 @@ test('a problem that lasts is recorded once at its start, and once at its end', 
   names = []
   equal(check(false), ['a fails'], 'A node without a majority has no newer state')
   equal(check(), [])
-  equal(events(), ['a fails. Mend it', 'This has ended: a fails'])
+  equal(events(), ['a fails. Fix it', 'Resolved: a fails'])
 })
 
 test('an identity with prefixes sees only the problems of its own names', () => {
@@ -57,7 +57,7 @@ test('many problems are counted, and a check that throws hides no others', () =>
   const many = () => Array.from({ length: 25 }, (_, place) => failing(`${place}`))
   const found = watch(
     fail(new Error('a bug')),
-    fail(new QuorateError('Refused', 'Other version')),
+    fail(new QuorateError('Rejected', 'Other version')),
     many,
   ).check()
   is(found.length, 12)

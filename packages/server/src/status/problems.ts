@@ -16,7 +16,7 @@ export interface FoundProblem extends Finding {
   readonly subject?: { readonly kind: string; readonly name: string }
 }
 
-/** Returns the present problems. Only the first ten are listed, and up to 100 others are counted. */
+/** Returns the current problems. Only the first ten are listed, and up to 100 others are counted. */
 export type FindProblems = () => Iterable<FoundProblem>
 
 export interface ProblemOptions {
@@ -30,19 +30,19 @@ export interface ProblemOptions {
 /**
  * Returns the problem `KIND-full` if a quota is reached, and `KIND-nearly-full` from 90 % on.
  *
- * @param title begins the message, such as `The store`
+ * @param title starts the message, such as `The store`
  */
 export function checkQuota(
   kind: string,
   title: string,
   bytes: number,
   bytesMax: number,
-  remedy: string,
+  hint: string,
 ): FoundProblem[] {
   if (bytes < 0.9 * bytesMax) return []
   const state = bytes < bytesMax ? 'nearly full' : 'full'
   const message = `${title} is ${state}, with ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
-  return [{ code: `${kind}-${state.replace(' ', '-')}`, message, remedy }]
+  return [{ code: `${kind}-${state.replace(' ', '-')}`, message, hint }]
 }
 
 const listedMax = 10
@@ -97,7 +97,7 @@ export class Problems {
     }
   }
 
-  /** Records the problems that have begun or ended since the last call. */
+  /** Records the problems that have started or ended since the last call. */
   recordChanges({ problems }: Pick<Status, 'problems'>): void {
     const ofNodes = problems.filter(
       ({ node, isCritical, code }) => (node !== null || isCritical) && !reportedOtherwise.test(code),
@@ -113,7 +113,7 @@ export class Problems {
     }
     for (const [key, { problem, checks }] of before)
       if (checks >= checksMin && !this.#known.has(key))
-        this.#record('info', `This has ended: ${problem.message}`, problem)
+        this.#record('info', `Resolved: ${problem.message}`, problem)
   }
 
   #record(level: 'info' | 'warn', message: string, { code, node, subject }: Problem): void {
@@ -130,18 +130,18 @@ function collect(find: FindProblems): FoundProblem[] {
   try {
     const all: FoundProblem[] = []
     for (const each of find()) {
-      all.push({ ...each, message: shorten(each.message), remedy: shorten(each.remedy) })
+      all.push({ ...each, message: shorten(each.message), hint: shorten(each.hint) })
       if (all.length === listedMax + countedMax) break
     }
     const [next, ...more] = all.splice(listedMax)
     if (next === undefined) return all
     const count = more.length + 1
     const message = `${count === countedMax ? 'At least ' : ''}${count} more problems of this kind are not listed`
-    return [...all, { code: next.code, message, remedy: 'Mend the listed ones first' }]
+    return [...all, { code: next.code, message, hint: 'Fix the listed ones first' }]
   } catch (error) {
     // During an upgrade, the state does not have the version that the service expects.
     if (error instanceof QuorateError) return []
     const message = shorten(`A check for problems has failed: ${error}`)
-    return [{ code: 'check-failed', message, remedy: 'Look for a bug in the function given to addProblems' }]
+    return [{ code: 'check-failed', message, hint: 'Look for a bug in the function given to addProblems' }]
   }
 }

@@ -1,4 +1,4 @@
-// Reports that the nodes of a group send each other. Reports have a process group of their own, so they arrive even
+// Reports that the nodes of a group send each other. Reports have their own process group, so they arrive even
 // without a majority, and delay no command.
 
 import type { NodeReport } from '@quorate/client'
@@ -60,12 +60,12 @@ export class Reports {
   #channel: Channel | null = null
   #view: View | null = null
   /** When this node sent its first report since Corosync last delivered anything; `null` if it has sent none. */
-  #unansweredMs: number | null = null
+  #pendingMs: number | null = null
   /** The last event that the channel has not accepted yet. */
   #unshared: NewEvent | null = null
 
   /**
-   * @param own returns the present report of this node
+   * @param own returns the current report of this node
    * @param shared receives the events that other nodes share
    */
   constructor(own: () => Omit<Report, 'reaches'>, shared: (event: NewEvent) => void = () => {}) {
@@ -84,11 +84,11 @@ export class Reports {
   }
 
   /**
-   * For about how long Corosync has delivered nothing, in milliseconds; 0 if it has answered the last report. A pause of
-   * this process before that report does not count, because Corosync had nothing to answer.
+   * For about how long Corosync has delivered nothing, in milliseconds; 0 if it has delivered the last report. A pause
+   * of this process before that report does not count, because Corosync had nothing to deliver.
    */
   get quietMs(): number {
-    return this.#unansweredMs === null ? 0 : performance.now() - this.#unansweredMs + intervalMs
+    return this.#pendingMs === null ? 0 : performance.now() - this.#pendingMs + intervalMs
   }
 
   /** URLs of the nodes that have reported. */
@@ -99,7 +99,7 @@ export class Reports {
   /** Sends the report of this node. If the queue is full, the report is dropped, because the next one follows soon. */
   send(): void {
     if (this.#channel === null) return
-    this.#unansweredMs ??= performance.now()
+    this.#pendingMs ??= performance.now()
     if (this.#unshared !== null) this.share(this.#unshared)
     this.#channel.send(encode(this.#present()))
   }
@@ -145,7 +145,7 @@ export class Reports {
   }
 
   readonly #event = (event: TransportEvent): void => {
-    this.#unansweredMs = null
+    this.#pendingMs = null
     if (event.type === 'message') this.#receive(event)
     else if (event.type === 'down') this.#view = null
     else if (event.type === 'view') {

@@ -1,12 +1,12 @@
 // Decides where a node listens, with which certificate, and which URL it advertises. All three follow the group's
-// authority as this replica knows it. So they need no restart, and no majority.
+// CA as this replica knows it. So they need no restart, and no majority.
 
 import { hostname } from 'node:os'
 import type { Replica } from '@quorate/core'
 import type { FastifyBaseLogger } from 'fastify'
 import { isWildcard, urlOf } from '../http/listen.ts'
 import type { Port } from '../http/port.ts'
-import { findAuthority, loadCertificates } from './authority.ts'
+import { findCa, loadCertificates } from './ca.ts'
 import type { Certified } from './certificates.ts'
 import type { Tls, TlsPair } from './files.ts'
 import { listNames } from './names.ts'
@@ -14,8 +14,8 @@ import { listNames } from './names.ts'
 /** Settings that say how clients reach a node. */
 export interface EndpointOptions {
   /**
-   * A certificate and a key from your own authority. Default: the node certifies itself once the group has an
-   * authority, and speaks plain HTTP until then.
+   * A certificate and a key from your own CA. Default: the node certifies itself once the group has a
+   * CA, and speaks plain HTTP until then.
    */
   readonly tls?: Tls | null
   /**
@@ -31,7 +31,7 @@ export interface EndpointOptions {
 
 interface Settings extends EndpointOptions {
   readonly allowedHosts: readonly string[]
-  /** Whether the node admits clients without a token. It then never opens its port to the network by itself. */
+  /** Whether the node admits clients without a token. It then never opens its port to the network automatically. */
   readonly insecure: boolean
   readonly log: FastifyBaseLogger
   /** Receives the URL for clients on other hosts whenever it may have changed. */
@@ -41,14 +41,14 @@ interface Settings extends EndpointOptions {
 /** How often a node looks whether its certificate is old or lacks an address, such as one that Pacemaker has moved. */
 const lookIntervalMs = 5_000
 
-/** Age at which a node replaces its certificate: a third of its lifetime. */
+/** Age at which a node replaces its certificate: a third of its TTL. */
 const renewalMs = 30 * 86_400_000
 
 const loopback = '127.0.0.1'
 
 interface Issued {
   readonly pair: Certified
-  /** The authority and the names. */
+  /** The CA and the names. */
   readonly basis: string
   readonly atMs: number
 }
@@ -96,7 +96,7 @@ export class Endpoint {
 
   /** Whether clients on other hosts must use TLS. */
   get isSecure(): boolean {
-    return this.hasOwnCertificate || findAuthority(this.#replica) !== undefined
+    return this.hasOwnCertificate || findCa(this.#replica) !== undefined
   }
 
   /** URL at which the node listens; `null` until it does. */
@@ -133,9 +133,9 @@ export class Endpoint {
   update(): Promise<void> {
     this.#updated = this.#updated.then(async () => {
       try {
-        const authority = findAuthority(this.#replica)
-        await this.#secure(authority)
-        await this.#move(this.#host ?? (authority && !this.#settings.insecure ? null : loopback))
+        const ca = findCa(this.#replica)
+        await this.#secure(ca)
+        await this.#move(this.#host ?? (ca && !this.#settings.insecure ? null : loopback))
         this.#problem = null
       } catch (error) {
         const problem = `This node cannot offer TLS to the network, and keeps trying: ${(error as Error).message}`
@@ -153,19 +153,19 @@ export class Endpoint {
     for (const end of this.#ends) end()
   }
 
-  async #secure(authority: Certified | undefined): Promise<void> {
-    const pair = this.#settings.tls?.pair ?? (authority === undefined ? null : await this.#certify(authority))
-    if (pair === this.#inUse.pair && authority?.cert === this.#inUse.ca) return
-    this.#port.secure(pair, authority?.cert)
-    this.#inUse = { pair, ca: authority?.cert }
+  async #secure(ca: Certified | undefined): Promise<void> {
+    const pair = this.#settings.tls?.pair ?? (ca === undefined ? null : await this.#certify(ca))
+    if (pair === this.#inUse.pair && ca?.cert === this.#inUse.ca) return
+    this.#port.secure(pair, ca?.cert)
+    this.#inUse = { pair, ca: ca?.cert }
   }
 
   /** Returns the node's certificate, which it first renews if necessary. Its key never leaves the process. */
-  async #certify(authority: Certified): Promise<Certified> {
+  async #certify(ca: Certified): Promise<Certified> {
     const { addresses = [], allowedHosts, advertise, log } = this.#settings
     const advertised = advertise && URL.canParse(advertise) ? [new URL(advertise).hostname] : []
     const names = listNames([...addresses, ...allowedHosts, ...advertised, this.#host ?? loopback])
-    const basis = [authority.cert, ...names].join()
+    const basis = [ca.cert, ...names].join()
     if (this.#issued?.basis === basis) {
       // The age is negative after the clock was set back.
       const ageMs = Date.now() - this.#issued.atMs
@@ -173,7 +173,7 @@ export class Endpoint {
     }
     const { certifyNode } = await loadCertificates()
     const atMs = Date.now()
-    const pair = await certifyNode(authority, this.#replica.status.self.nodeid, names)
+    const pair = await certifyNode(ca, this.#replica.status.self.nodeid, names)
     this.#issued = { pair, basis, atMs }
     log.info(`This node has a new certificate for ${names.join(', ')}`)
     return pair
@@ -190,7 +190,7 @@ export class Endpoint {
     }
     this.#bound = { host, port: old.port }
     this.#settings.log.info(
-      `This node now answers ${host === null ? 'other hosts, too' : 'only this host'}: ${this.url}`,
+      `This node now serves ${host === null ? 'other hosts, too' : 'only this host'}: ${this.url}`,
     )
   }
 

@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { confFile, hostnameOf, logFile } from './corosync-files.ts'
-import type { Namespace, ProgramOptions } from './namespace.ts'
+import type { Namespace, ProcessOptions } from './namespace.ts'
 import type { ClusterNode } from './node.ts'
 import { detach, ended, isAlive, waitFor, within } from './wait.ts'
 
@@ -22,7 +22,7 @@ export class Daemon {
     this.#namespace = namespace
   }
 
-  /** True from `start` until the process has ended. A paused daemon (SIGSTOP) counts as running. */
+  /** True from `start` until the process has exited. A paused daemon (SIGSTOP) counts as running. */
   get running(): boolean {
     return this.#process !== undefined && isAlive(this.#process)
   }
@@ -50,10 +50,10 @@ export class Daemon {
   }
 
   /**
-   * Ends Corosync with SIGTERM, as a service manager does. The other nodes are notified that this one leaves. Does
+   * Stops Corosync with SIGTERM, as a service manager does. The other nodes are notified that this one leaves. Does
    * nothing if the daemon is not running.
    *
-   * @throws {Error} the daemon does not end, for example after SIGSTOP
+   * @throws {Error} the daemon does not exit, for example after SIGSTOP
    */
   async stop(): Promise<void> {
     await this.#end('SIGTERM')
@@ -66,7 +66,7 @@ export class Daemon {
 
   /**
    * Sends a signal. SIGKILL simulates a crash, SIGSTOP a hang, and SIGCONT ends the hang. After SIGKILL, waits until
-   * the process has ended.
+   * the process has exited.
    *
    * @throws {Error} the daemon is not running
    */
@@ -89,14 +89,14 @@ export class Daemon {
   async #end(signal: NodeJS.Signals): Promise<void> {
     if (this.#process === undefined) return
     this.#process.kill(signal)
-    await within(ended(this.#process), `the ${this.#name} to end after ${signal}`)
+    await within(ended(this.#process), `the ${this.#name} to exit after ${signal}`)
   }
 
   #spawn(): ChildProcess {
     // The daemon logs to a file, because it would block on a pipe that nobody reads.
     const log = openSync(this.#node.path(logFile), 'a')
     try {
-      const options: ProgramOptions = { cwd: '/', stdio: ['ignore', log, log], detached: true }
+      const options: ProcessOptions = { cwd: '/', stdio: ['ignore', log, log], detached: true }
       const child = this.#namespace.spawn('corosync', ['-f', '-c', confFile], options)
       detach(child)
       return child
@@ -109,6 +109,6 @@ export class Daemon {
     if (readyPattern.test(this.#node.log().slice(from))) return true
     if (isAlive(child)) return undefined
     const how = child.signalCode ?? `exit code ${child.exitCode}`
-    throw new Error(`The ${this.#name} ended while starting (${how}):\n${this.#node.logTail()}`)
+    throw new Error(`The ${this.#name} exited while starting (${how}):\n${this.#node.logTail()}`)
   }
 }

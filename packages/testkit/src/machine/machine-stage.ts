@@ -32,7 +32,7 @@ export type StagedPrevious<M> = M extends AnyMachine
   : undefined
 
 export interface MachineStageOptions {
-  /** Initial cluster time, in ms since 1970. Default: the beginning of 2026. */
+  /** Initial cluster time, in ms since 1970. Default: the start of 2026. */
   readonly startMs?: number
   /** Nodeids of the initial members. Default: `[1]`. */
   readonly nodeids?: readonly number[]
@@ -151,10 +151,10 @@ export class MachineStage<M extends AnyMachine> {
    * @returns the fencing token of the attempt
    * @throws {Error} `effects` does not contain this key
    */
-  beginEffect(key: string): number {
+  startEffect(key: string): number {
     const effect = this.#replicated.effects.get(key)
     if (effect === undefined) throw new Error(`No effect with the key '${key}' has started, or it has ended`)
-    if (effect.performer === null) {
+    if (effect.worker === null) {
       const offered = { concurrency: Number.POSITIVE_INFINITY, attemptsIfLost: 0 }
       this.#offer({ [effect.name]: offered }, effect.labels)
       this.#offer({}, []) // Ends the offer.
@@ -163,7 +163,7 @@ export class MachineStage<M extends AnyMachine> {
   }
 
   /**
-   * Ends an effect with this outcome, as its performer does after the last attempt.
+   * Ends an effect with this outcome, as its worker does after the last attempt.
    *
    * ```ts
    * stage.endEffect('backup', { status: 'done', result: { exitCode: 0 } })
@@ -172,7 +172,7 @@ export class MachineStage<M extends AnyMachine> {
    * @throws {Error} `effects` does not contain this key, or the function that handles the outcome threw
    */
   endEffect(key: string, outcome: EffectOutcome): void {
-    const token = this.beginEffect(key)
+    const token = this.startEffect(key)
     this.#submit(this.#nodeids[0] as number, '$settle', { key, token, outcome, retryAfterMs: null })
   }
 
@@ -240,7 +240,7 @@ export class MachineStage<M extends AnyMachine> {
   /**
    * Advances the time. Each timer fires at its own instant.
    *
-   * @throws {Error} a timer endlessly schedules itself for the present time
+   * @throws {Error} a timer endlessly schedules itself for the current time
    */
   advance(ms: number): void {
     const untilMs = this.#nowMs + ms

@@ -108,7 +108,7 @@ export interface ReplicaSettings {
   readonly group: string
   readonly voters: readonly number[]
   readonly limits?: Partial<ReplicaLimits>
-  /** Option of the CPG transport. With 0, each message is sent by itself. */
+  /** Option of the CPG transport. With 0, each message is sent separately. */
   readonly packBytesMax?: number
   /** Folder of the replica's storage. Without it the replica has none. */
   readonly storagePath?: string
@@ -174,7 +174,7 @@ export interface OrderMessage {
   readonly asked: unknown
 }
 
-export type AnswerMessage =
-  | { readonly number: number; readonly answer: unknown }
+export type ResponseMessage =
+  | { readonly number: number; readonly response: unknown }
   | { readonly number: number; readonly error: string }
   | Report

@@ -1,61 +1,61 @@
-// Controls a replica that runs in a process of its own, on a node of a cluster.
+// Controls a replica that runs in its own process, on a node of a cluster.
 
 import type { ChildProcess } from 'node:child_process'
 import { nodeArguments } from '../cluster/namespace.ts'
 import type { ClusterNode } from '../cluster/node.ts'
 import { ended, hangLimitMs, isAlive, waitFor, within } from '../cluster/wait.ts'
 import { instantMs } from './journal.ts'
+import type { ControlledProcess } from './reconciler.ts'
 import type {
-  AnswerMessage,
   ClientInput,
   Orders,
   Outcome,
   ReplicaSettings,
   Report,
+  ResponseMessage,
   StatusSummary,
 } from './registers.ts'
-import type { ControlledProcess } from './steered.ts'
 
 const stderrCharsMax = 100_000
 
 interface Waiting {
-  resolve(answer: unknown): void
+  resolve(response: unknown): void
   reject(error: Error): void
 }
 
 export interface ReplicaProcessOptions {
-  /** A program that calls `serveReplica`. */
+  /** A script that calls `serveReplica`. */
   readonly program: string
   readonly settings: ReplicaSettings
   readonly onReport?: (report: Report) => void
   /** Called if the process ends before the order `close` or a `kill` with SIGKILL. */
   readonly onCrash?: (lastWords: string) => void
-  /** Time in ms after which an order without an answer fails. Must exceed the deadlines of all orders. */
-  readonly answerTimeoutMs?: number
+  /** Time in ms after which an order without a response fails. Must exceed the deadlines of all orders. */
+  readonly responseTimeoutMs?: number
 }
 
 export class ReplicaProcess {
   readonly nodeid: number
   readonly reports: Report[] = []
-  /** The last part of the program's stderr. */
+  /** The last part of the process's stderr. */
   stderr = ''
   readonly #child: ChildProcess
   readonly #onReport: (report: Report) => void
-  readonly #answerTimeoutMs: number
+  readonly #responseTimeoutMs: number
   readonly #waiting = new Map<number, Waiting>()
   #lastNumber = 0
   #mayEnd = false
   #hasClosed = false
 
-  /** Starts the program in `node`. The program then opens its replica. */
+  /** Starts the script in `node`. The script then opens its replica. */
   constructor(node: ClusterNode, options: ReplicaProcessOptions) {
     const { program, settings, onReport = () => {}, onCrash = () => {} } = options
     this.nodeid = node.id
     this.#onReport = onReport
-    this.#answerTimeoutMs = options.answerTimeoutMs ?? 2 * hangLimitMs
+    this.#responseTimeoutMs = options.responseTimeoutMs ?? 2 * hangLimitMs
     const args = [...nodeArguments(program), JSON.stringify(settings)]
     this.#child = node.spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] })
-    this.#child.on('message', (message) => this.#take(message as AnswerMessage))
+    this.#child.on('message', (message) => this.#take(message as ResponseMessage))
     this.#child.stderr?.on('data', (text: Buffer) => {
       this.stderr = (this.stderr + text.toString()).slice(-stderrCharsMax)
     })
@@ -71,15 +71,15 @@ export class ReplicaProcess {
     return this.#child.pid ?? 0
   }
 
-  /** True until the process has ended, even while it is paused. */
+  /** True until the process has exited, even while it is paused. */
   get alive(): boolean {
     return isAlive(this.#child)
   }
 
   /**
-   * Sends an order, and returns the answer.
+   * Sends an order, and returns the response.
    *
-   * @throws {Error} the order failed, or the process has ended or does not answer in time
+   * @throws {Error} the order failed, or the process has ended or does not respond in time
    */
   order<Kind extends keyof Orders>(
     kind: Kind,
@@ -87,13 +87,17 @@ export class ReplicaProcess {
   ): Promise<ReturnType<Orders[Kind]>> {
     const number = ++this.#lastNumber
     if (kind === 'close') this.#mayEnd = true
-    const answer = new Promise<ReturnType<Orders[Kind]>>((resolve, reject) => {
-      this.#waiting.set(number, { resolve: resolve as (answer: unknown) => void, reject })
+    const response = new Promise<ReturnType<Orders[Kind]>>((resolve, reject) => {
+      this.#waiting.set(number, { resolve: resolve as (response: unknown) => void, reject })
       // If the message cannot be sent, the process is ending. Its end then rejects all pending orders.
       if (this.#child.connected) this.#child.send({ number, kind, asked }, () => {})
       else if (this.#hasClosed) this.#failAll()
     })
-    return within(answer, `the process on node ${this.nodeid} to answer '${kind}'`, this.#answerTimeoutMs)
+    return within(
+      response,
+      `the process on node ${this.nodeid} to respond to '${kind}'`,
+      this.#responseTimeoutMs,
+    )
   }
 
   /** Performs an operation of a client. If the process ends first, the outcome of a command is unknown. */
@@ -135,14 +139,14 @@ export class ReplicaProcess {
     })
   }
 
-  /** Sends a signal. After SIGKILL, waits until the process has ended. */
+  /** Sends a signal. After SIGKILL, waits until the process has exited. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     if (signal === 'SIGKILL') this.#mayEnd = true
     this.#child.kill(signal)
     if (signal === 'SIGKILL') await ended(this.#child)
   }
 
-  #take(message: AnswerMessage): void {
+  #take(message: ResponseMessage): void {
     if ('event' in message) {
       this.reports.push(message)
       // Reports that arrive after the process was killed are outdated.
@@ -152,11 +156,11 @@ export class ReplicaProcess {
     const waiting = this.#waiting.get(message.number)
     this.#waiting.delete(message.number)
     if ('error' in message) waiting?.reject(new Error(`Node ${this.nodeid}: ${message.error}`))
-    else waiting?.resolve(message.answer)
+    else waiting?.resolve(message.response)
   }
 
   #failAll(): void {
-    const error = new Error(`The process on node ${this.nodeid} has ended. ${this.#lastWords()}`)
+    const error = new Error(`The process on node ${this.nodeid} has exited. ${this.#lastWords()}`)
     for (const { reject } of this.#waiting.values()) reject(error)
     this.#waiting.clear()
   }

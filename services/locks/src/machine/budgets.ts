@@ -16,16 +16,16 @@ import type { Draft } from './tables.ts'
 const entryBytes = 300
 
 /** V8 stores strings with characters outside Latin-1 in two bytes per character. */
-const textBytes = (...texts: readonly string[]): number =>
-  2 * texts.reduce((length, text) => length + text.length, 0)
+const textBytes = (...strings: readonly string[]): number =>
+  2 * strings.reduce((length, text) => length + text.length, 0)
 
 /** Returns the bytes of a named entry, such as a session, with its timer and the references to it. */
 export const bytesOfName = (...names: readonly string[]): number => 3 * (entryBytes + textBytes(...names))
 
 export const bytesOfSession = (
   id: string,
-  { client, program }: Pick<Session, 'client' | 'program'>,
-): number => bytesOfName(id, client) + textBytes(program ?? '')
+  { client, application }: Pick<Session, 'client' | 'application'>,
+): number => bytesOfName(id, client) + textBytes(application ?? '')
 
 export const bytesOfValue = (place: string, value: string): number => bytesOfName(place) + textBytes(value)
 

@@ -15,7 +15,7 @@ import {
 } from '../machine/state.ts'
 import { lockOf } from '../machine/tables.ts'
 
-/** Highest number of holders, and of waiters, to show for each lock in a list. */
+/** Maximum number of holders, and of waiters, to show for each lock in a list. */
 const listedMax = 10
 /** The same limit for a lock that is shown alone, and for the requests of a session. */
 const shownMax = 1_000
@@ -87,15 +87,15 @@ function* showRequests(
 ): Iterable<RequestInfo> {
   for (const [, key] of keys.prefix(lockPrefix(lock), { limit })) {
     const request = requests.get(key) as Request
-    const { program } = (sessions.get(request.session) ?? ended.get(request.session)) as Session
-    yield { ...showRequest(request, lock), program }
+    const { application } = (sessions.get(request.session) ?? ended.get(request.session)) as Session
+    yield { ...showRequest(request, lock), application }
   }
 }
 
 function showRequest(
   { session, id, owner, value, wants, tokens, sinceMs }: Request,
   lock: string,
-): Omit<RequestInfo, 'program'> {
+): Omit<RequestInfo, 'application'> {
   const place = wants.findIndex((want) => want.lock === lock)
   const want = wants[place] as Want
   const count = want.mode === 'permits' ? want.count : 1

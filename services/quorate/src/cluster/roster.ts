@@ -87,19 +87,19 @@ export function findEntry(
   entries: readonly NodeEntry[],
   { name, addresses }: Applicant,
 ): NodeEntry | undefined {
-  const refuse = (message: string): RequestError => new RequestError(409, 'conflict', message)
+  const conflict = (message: string): RequestError => new RequestError(409, 'conflict', message)
   const links = entries[0]?.addresses ?? []
   const suits = (address: string, link: number): boolean =>
     [0, isIP(address)].includes(isIP(links[link] ?? ''))
   if (addresses.length !== links.length || !addresses.every(suits) || new Set(addresses).size < links.length)
-    throw refuse(
+    throw conflict(
       `A host needs one address for each link, like ${links.join(' and ')} (got ${addresses.join(' and ')}). Give them with --address`,
     )
   const found = entries.find(
     (each) => each.name === name || each.addresses.some((it) => addresses.includes(it)),
   )
   if (found === undefined || (found.name === name && `${found.addresses}` === `${addresses}`)) return found
-  throw refuse(
+  throw conflict(
     `Node ${found.nodeid} has the name ${found.name} and the address ${found.addresses.join(' and ')}. ` +
       `This host needs another ${found.name === name ? 'name: change it with hostnamectl' : 'address'}. Only if it replaces ` +
       `that node, first run "quorate cluster remove ${found.nodeid}" on a host of the cluster`,
@@ -116,7 +116,7 @@ export function addHost(roster: Roster, listed: readonly NodeEntry[], applicant:
 /** Registers an unused join token. Does nothing if the roster has it already. */
 export function addToken(roster: Roster, added: Omit<TokenRecord, 'host' | 'node' | 'isRevoked'>): Roster {
   if (roster.tokens.some(({ token }) => token === added.token)) return roster
-  // A token expires by the clock of its own host, which may be behind.
+  // A token expires by its own host's clock, which may be behind.
   const kept = roster.tokens.filter(({ expiresAtMs }) => Date.now() < expiresAtMs + 7 * 86_400_000)
   return { ...roster, tokens: [...kept, { ...added, host: null, node: null, isRevoked: false }] }
 }

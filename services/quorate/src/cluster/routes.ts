@@ -6,7 +6,7 @@ import {
   allow,
   changeVoters,
   failures,
-  findAuthority,
+  findCa,
   RequestError,
   type Routes,
   type ServiceNode,
@@ -78,7 +78,7 @@ const credentials = strict({
 /** A host that has joined gets this long to start, before the next one may join. In milliseconds. */
 const startMs = 60_000
 
-/** Returns the token with which the nodes ask each other for the roster. It does not reveal the authority's key. */
+/** Returns the token with which the nodes ask each other for the roster. It does not reveal the CA's key. */
 export const derivePeerToken = (key: string): string =>
   createHmac('sha256', key).update('roster').digest('hex')
 
@@ -223,7 +223,7 @@ export function clusterRoutes(app: Routes, node: ServiceNode, clusterId: string,
       ...allow(null),
     },
     ({ headers: { authorization = '' } }) => {
-      const key = findAuthority(node.replica)?.key
+      const key = findCa(node.replica)?.key
       // Comparing hashes takes a time that says nothing about the token.
       if (!key || sha256(authorization) !== sha256(`Bearer ${derivePeerToken(key)}`))
         throw new RequestError(

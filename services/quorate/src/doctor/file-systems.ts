@@ -4,7 +4,7 @@ import { constants } from 'node:fs'
 import { open, readdir, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { formatBytes } from '@quorate/client/base'
-import { failed, ok, patienceMs, skipped, type Verdict, warning } from './findings.ts'
+import { checkTimeoutMs, failed, ok, skipped, type Verdict, warning } from './findings.ts'
 
 const shm = '/dev/shm'
 
@@ -19,11 +19,11 @@ export async function checkSharedMemory(): Promise<Verdict> {
     const patterns = leftovers.map((start) => `${shm}/${start}*`).join(' ')
     const clean = `Delete the files of processes that were killed: rm -r ${patterns}`
     const enlarge = `Delete files there, or enlarge it: mount -o remount,size=SIZE ${shm}`
-    const remedy = leftovers.length > 0 ? `${clean}. If that is not enough: ${enlarge}` : enlarge
+    const hint = leftovers.length > 0 ? `${clean}. If that is not enough: ${enlarge}` : enlarge
     // A tmpfs without a limit reports no blocks.
     if (blocks > 0 && bavail * bsize < shmFreeBytesMin)
-      return failed(`${room}, which is too little for new connections to Corosync`, remedy)
-    if (bavail < 0.2 * blocks) return warning(`${room}, which is less than 20 %`, remedy)
+      return failed(`${room}, which is too little for new connections to Corosync`, hint)
+    if (bavail < 0.2 * blocks) return warning(`${room}, which is less than 20 %`, hint)
     return leftovers.length > 0 ? warning(`${room}, but contains leftover qb-* files`, clean) : ok(room)
   } catch (error) {
     return failed(`${shm} cannot be read: ${(error as Error).message}`, 'Mount a tmpfs there')
@@ -43,7 +43,7 @@ function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0)
   } catch (error) {
-    // A process of another user refuses the signal.
+    // A process of another user rejects the signal.
     return (error as NodeJS.ErrnoException).code !== 'ESRCH'
   }
 }
@@ -59,15 +59,19 @@ const diskFreeBytesMin = 8 * 2 ** 20
 
 const tmpfsType = 0x01021994
 
-/** Linux's O_TMPFILE. Such a file has no name, so it neither disturbs a storage nor outlives this process. */
+/** Linux's O_TMPFILE. Such a file has no name, so it neither disturbs a data directory nor outlives this process. */
 const namelessFile = 0o20000000 | constants.O_DIRECTORY
 
 /** @param storage absolute path of the storage. If it does not exist yet, the nearest folder above it is measured */
 export async function checkDisk(storage: string): Promise<Verdict> {
   let timer: NodeJS.Timeout | undefined
   const hung = new Promise<Verdict>((resolve) => {
-    const message = `The disk of ${storage} has not answered in ${patienceMs / 1000} s`
-    timer = setTimeout(resolve, patienceMs, failed(message, 'Check the disk, and see the log of the kernel'))
+    const message = `The disk of ${storage} has not responded in ${checkTimeoutMs / 1000} s`
+    timer = setTimeout(
+      resolve,
+      checkTimeoutMs,
+      failed(message, 'Check the disk, and see the log of the kernel'),
+    )
   })
   try {
     return await Promise.race([findExisting(storage).then(measureDisk), hung])

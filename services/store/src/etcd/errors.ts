@@ -1,4 +1,4 @@
-// The errors of etcd. Its clients recognize them by their texts and codes, so these are literal.
+// The errors of etcd. Its clients recognize them by their messages and codes, so these are literal.
 
 import { QuorateError, Rejection, type Replica } from '@quorate/core'
 import { RequestError, RpcError, type RpcMetadata } from '@quorate/server'
@@ -40,14 +40,14 @@ const rejections: { readonly [Code in RejectionCode]?: keyof typeof errors } = {
   full: 'noSpace',
 }
 
-/** Returns `null` for a bug. Refusals that etcd does not have keep our own texts. */
+/** Returns `null` for a bug. Rejections that etcd does not have keep our own messages. */
 export function explain(error: unknown, metadata: RpcMetadata): RpcError | null {
   if (error instanceof RpcError) return error
   if (error instanceof Rejection) {
     const name = rejections[error.code as RejectionCode]
     return name === undefined ? new RpcError('invalidArgument', error.message) : etcdError(name)
   }
-  if (error instanceof RequestError) return explainRefusal(error, metadata)
+  if (error instanceof RequestError) return explainRejection(error, metadata)
   if (!(error instanceof QuorateError) || error.code === 'CommandFailed' || error.code === 'BadOption')
     return null
   if (error.code === 'Overloaded') return etcdError('tooManyRequests')
@@ -56,7 +56,7 @@ export function explain(error: unknown, metadata: RpcMetadata): RpcError | null 
   return etcdError(error.code === 'Closed' || error.code === 'Stopped' ? 'stopped' : 'timedOut')
 }
 
-function explainRefusal({ status, code, message }: RequestError, metadata: RpcMetadata): RpcError {
+function explainRejection({ status, code, message }: RequestError, metadata: RpcMetadata): RpcError {
   const hasToken = (metadata['token'] ?? metadata['authorization']) !== undefined
   if (status === 401) return etcdError(hasToken ? 'invalidToken' : 'noUser')
   if (code === 'forbidden') return etcdError('permissionDenied')

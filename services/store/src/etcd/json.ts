@@ -15,12 +15,12 @@ const depthMax = 64
 
 function readFields(type: Type, json: unknown, depth: number): object {
   if (typeof json !== 'object' || json === null || Array.isArray(json) || depth > depthMax)
-    refuse(type.name, json)
+    fail(type.name, json)
   const fields: Record<string, unknown> = {}
   for (const field of type.fieldsArray) {
     const given = Reflect.get(json, field.name) ?? Reflect.get(json, protobuf.util.camelCase(field.name))
     if (given === undefined || given === null) continue
-    if (field.repeated && !Array.isArray(given)) refuse(field.name, given)
+    if (field.repeated && !Array.isArray(given)) fail(field.name, given)
     const read = (value: unknown): unknown => readValue(field, value, depth)
     fields[field.name] = field.repeated ? given.map(read) : read(given)
   }
@@ -41,14 +41,14 @@ function readValue(field: Field, value: unknown, depth: number): unknown {
   if (is64Bits(field) && (Number.isSafeInteger(value) || (text !== null && fitsInto64Bits(text, type))))
     return value
   if ((type === 'bool' && typeof value === 'boolean') || (type === 'string' && text !== null)) return value
-  return refuse(name, value)
+  return fail(name, value)
 }
 
 const fitsInto64Bits = (text: string, type: string): boolean =>
   /^-?\d{1,20}$/.test(text) &&
   (type === 'int64' ? BigInt.asIntN : BigInt.asUintN)(64, BigInt(text)) === BigInt(text)
 
-function refuse(name: string, value: unknown): never {
+function fail(name: string, value: unknown): never {
   const shown = typeof value === 'object' ? typeof value : `${value}`.slice(0, 100)
   throw new RpcError('invalidArgument', `invalid value for ${name}: ${shown}`)
 }
@@ -59,7 +59,7 @@ function refuse(name: string, value: unknown): never {
  * @param objectsMax also counts nested objects. A megabyte of empty ones would stall the node for seconds
  */
 export function parseObjects(body: string, objectsMax: number): unknown[] {
-  const texts: string[] = []
+  const parts: string[] = []
   let [text, copied, depth, objects] = ['', 0, 0, 0]
   for (let at = 0; at < body.length; at++) {
     const character = body[at] as string
@@ -68,7 +68,7 @@ export function parseObjects(body: string, objectsMax: number): unknown[] {
       depth += 1
       if (++objects > objectsMax) throw etcdError('tooManyOperations')
     } else if (character === '}' && --depth === 0) {
-      texts.push(text + body.slice(copied, at + 1))
+      parts.push(text + body.slice(copied, at + 1))
       ;[text, copied] = ['', at + 1]
     } else if (character === '-' || (character >= '0' && character <= '9')) {
       const [number] = /^-?[\d.eE+]*/.exec(body.slice(at, at + 40)) as [string]
@@ -79,7 +79,7 @@ export function parseObjects(body: string, objectsMax: number): unknown[] {
   }
   const rest = (text + body.slice(copied)).trim()
   try {
-    return (rest === '' && texts.length > 0 ? texts : [...texts, rest || '{}']).map((each) =>
+    return (rest === '' && parts.length > 0 ? parts : [...parts, rest || '{}']).map((each) =>
       JSON.parse(each),
     )
   } catch (error) {

@@ -83,7 +83,7 @@ export function kvMethods(etcd: Etcd): Methods {
     return isReadOnly(request) ? run : run()
   }
   const single = (field: keyof RequestOp) => ({
-    answer(request: unknown, call: RpcCall) {
+    respond(request: unknown, call: RpcCall) {
       const operation: RequestOp = { [field]: request }
       return transact({ compare: [], success: [operation], failure: [] }, call, ({ results }) =>
         showResult(etcd, operation, results[0] as OperationResult, false),
@@ -95,7 +95,7 @@ export function kvMethods(etcd: Etcd): Methods {
     Put: single('request_put'),
     DeleteRange: single('request_delete_range'),
     Txn: {
-      answer: (request: TxnRequest, call) =>
+      respond: (request: TxnRequest, call) =>
         transact(request, call, (result) => ({
           ...showBranch(etcd, request, result),
           header: etcd.header(result.revision),
@@ -103,7 +103,7 @@ export function kvMethods(etcd: Etcd): Methods {
     },
     Compact: {
       // The store frees the memory a second later, even if the request asks to wait for that.
-      async answer(request: { readonly revision: Int64 }, call) {
+      async respond(request: { readonly revision: Int64 }, call) {
         const revision = toNumber(request.revision)
         const current = await call.asOperator({ revision }, () => store.node.submit.compact({ revision }))
         return { header: etcd.header(current) }
@@ -217,8 +217,9 @@ interface Writes {
 }
 
 /**
- * Returns what a branch may write. etcd refuses a branch that may put a key twice, or put and delete it. It overlooks two
- * cases, and clients may depend on that: a deletion without an end, and one in a later nested transaction than the put.
+ * Returns what a branch may write. etcd rejects a branch that may put a key twice, or put and delete it. It overlooks
+ * two cases, and clients may depend on that: a deletion without an end, and one in a later nested transaction than the
+ * put.
  *
  * @param budget limits the work, which grows with the puts times the deletions. Only nested transactions can use it up
  * @throws {RpcError} `duplicateKey`, `tooManyOperations`
@@ -259,7 +260,7 @@ function showBranch(etcd: Etcd, request: TxnRequest, { succeeded, results }: Tra
   return { succeeded, responses }
 }
 
-/** @param isInner whether the result is part of a transaction's answer. Its header then has only the revision */
+/** @param isInner whether the result is part of a transaction's response. Its header then has only the revision */
 function showResult(etcd: Etcd, request: RequestOp, result: OperationResult, isInner: boolean): object {
   if (result.type === 'transaction')
     return { header: {}, ...showBranch(etcd, request.request_txn as TxnRequest, result) }

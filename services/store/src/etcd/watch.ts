@@ -1,5 +1,5 @@
-// The service Watch. One stream carries many watches. The stream makes an answer only when its client can take one, so a
-// slow client holds its watches back instead of filling the node's memory.
+// The service Watch. One stream carries many watches. The stream makes a response only when its client can take one, so
+// a slow client holds its watches back instead of filling the node's memory.
 
 import { Quota, RequestError, type RpcCall, type RpcError, rpcCodes } from '@quorate/server'
 import { sizeOfChange } from '../machine/changes.ts'
@@ -16,7 +16,7 @@ import {
   toNumber,
   toRange,
 } from './messages.ts'
-import { Bell, Reader } from './waiting.ts'
+import { Reader, Wakeup } from './waiting.ts'
 
 interface CreateRequest extends RangeFields {
   readonly start_revision: Int64
@@ -42,13 +42,13 @@ interface Watcher {
   readonly wantsProgress: boolean
   readonly mayFragment: boolean
   readonly giveBack: () => void
-  /** True if it has reported nothing since the last interval of progress began. */
+  /** True if it has reported nothing since the last interval of progress started. */
   isQuiet: boolean
 }
 
 const filters = { noPut: 0, noDelete: 1 }
 
-/** The id in an answer that concerns no single watch. */
+/** The id in a response that concerns no single watch. */
 const noWatch = -1
 
 /** Time between two notices of progress for a quiet watch that has asked for them, in milliseconds. */
@@ -72,7 +72,7 @@ class WatchStream {
   readonly #etcd: Etcd
   readonly #quota: Quota
   readonly #call: RpcCall
-  readonly #bell: Bell
+  readonly #wakeup: Wakeup
   readonly #watchers = new Map<bigint, Watcher>()
   /** Watchers that may have events. They take turns. */
   readonly #due = new Set<Watcher>()
@@ -84,15 +84,15 @@ class WatchStream {
     this.#etcd = etcd
     this.#quota = quota
     this.#call = call
-    this.#bell = new Bell(call.hold())
+    this.#wakeup = new Wakeup(call.hold())
   }
 
   /** Continues after the last request, until the call ends. */
   async *run(requests: AsyncIterable<WatchRequest>): AsyncIterable<object> {
-    const reader = new Reader(requests, this.#bell, 1)
+    const reader = new Reader(requests, this.#wakeup, 1)
     const timer = setInterval(() => {
       this.#isIntervalOver = true
-      this.#bell.ring()
+      this.#wakeup.ring()
     }, progressMs)
     try {
       for (;;) {
@@ -102,7 +102,7 @@ class WatchStream {
         // `yield*` would await each step of these generators, even the last, empty one.
         if (watcher !== undefined) for (const response of this.#report(watcher)) yield response
         for (const response of this.#reportProgress()) yield response
-        if (request === undefined && watcher === undefined) await this.#bell.wait()
+        if (request === undefined && watcher === undefined) await this.#wakeup.wait()
       }
     } finally {
       clearInterval(timer)
@@ -116,7 +116,7 @@ class WatchStream {
     const watcher = cancel && this.#watchers.get(toBigInt(cancel.watch_id))
     if (!watcher) return
     this.#remove(watcher)
-    yield this.#answer(watcher.id, { canceled: true })
+    yield this.#response(watcher.id, { canceled: true })
   }
 
   async #create(request: CreateRequest): Promise<object> {
@@ -137,7 +137,7 @@ class WatchStream {
     const from = toNumber(request.start_revision) || store.watches.state.revision + 1
     const wake = (): void => {
       this.#due.add(watcher)
-      this.#bell.ring()
+      this.#wakeup.ring()
     }
     const watcher: Watcher = {
       ...{
@@ -153,11 +153,11 @@ class WatchStream {
     }
     this.#watchers.set(id, watcher)
     wake()
-    return this.#answer(id, { created: true })
+    return this.#response(id, { created: true })
   }
 
   #reject(reason: string): object {
-    return this.#answer(noWatch, { created: true, canceled: true, cancel_reason: reason })
+    return this.#response(noWatch, { created: true, canceled: true, cancel_reason: reason })
   }
 
   /** A limit rejects only the new watch. Other errors end the stream, so that its client tries another node. */
@@ -188,20 +188,20 @@ class WatchStream {
       return
     }
     if (watch.progress === null) this.#due.add(watcher)
-    const { requestBytesMax, answerBytesMax } = this.#etcd.store.watches.state.config
+    const { requestBytesMax, responseBytesMax } = this.#etcd.store.watches.state.config
     const parts = split(
       news.events.filter(watcher.isWanted),
-      watcher.mayFragment ? requestBytesMax : answerBytesMax,
+      watcher.mayFragment ? requestBytesMax : responseBytesMax,
     )
     if (parts.length > 1 && !watcher.mayFragment) {
       this.#remove(watcher)
-      const reason = `One revision has more than ${answerBytesMax} bytes of events. Watch with fragments`
-      yield this.#answer(id, { canceled: true, cancel_reason: reason })
+      const reason = `One revision has more than ${responseBytesMax} bytes of events. Watch with fragments`
+      yield this.#response(id, { canceled: true, cancel_reason: reason })
       return
     }
     for (const [place, events] of parts.entries()) {
       watcher.isQuiet = false
-      yield this.#answer(id, { events: events.map(showEvent), fragment: place < parts.length - 1 })
+      yield this.#response(id, { events: events.map(showEvent), fragment: place < parts.length - 1 })
     }
   }
 
@@ -213,17 +213,18 @@ class WatchStream {
     const isIdle = ({ watch }: Watcher): boolean => watch.progress !== null
     if (this.#owesProgress && this.#due.size === 0 && [...this.#watchers.values()].every(isIdle)) {
       this.#owesProgress = false
-      yield this.#answer(noWatch, {})
+      yield this.#response(noWatch, {})
     }
     if (!this.#isIntervalOver) return
     this.#isIntervalOver = false
     for (const watcher of this.#watchers.values()) {
-      if (watcher.wantsProgress && watcher.isQuiet && isUpToDate(watcher)) yield this.#answer(watcher.id, {})
+      if (watcher.wantsProgress && watcher.isQuiet && isUpToDate(watcher))
+        yield this.#response(watcher.id, {})
       watcher.isQuiet = true
     }
   }
 
-  #answer(id: bigint | number, fields: object): object {
+  #response(id: bigint | number, fields: object): object {
     const { header, store } = this.#etcd
     return Object.assign(fields, { header: header(store.watches.state.revision), watch_id: `${id}` })
   }
@@ -245,7 +246,7 @@ function selectEvents(given: readonly number[]): Watcher['isWanted'] {
 /** Formats an error as etcd's client in Go does, which compares this text. */
 const describe = ({ message }: RpcError): string => `rpc error: code = PermissionDenied desc = ${message}`
 
-/** Divides events into parts of at most `bytesMax`. An event that is larger by itself gets a part of its own. */
+/** Divides events into parts of at most `bytesMax`. An event that is larger on its own gets a separate part. */
 function split(events: readonly KeyEvent[], bytesMax: number): KeyEvent[][] {
   const parts: KeyEvent[][] = []
   let bytes = Number.POSITIVE_INFINITY

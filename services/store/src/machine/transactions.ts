@@ -1,19 +1,19 @@
 // Transactions: comparisons choose a branch, whose operations then run in one revision.
 //
 // The reducer reads no range, and returns no value: it only says which branches ran, and how many keys each operation
-// changed. The node that answers the client reads the rest from the history. So a large range stalls no other replica,
-// and values do not pile up in the replicated outcomes of commands.
+// changed. The node that responds to the client reads the rest from the history. So a large range stalls no other
+// replica, and values do not pile up in the replicated outcomes of commands.
 
 import type { Context } from '@quorate/core'
 import { checkRoom, findKey, Revision } from './changes.ts'
 import { checkRevision } from './compaction.ts'
 import { getLease } from './leases.ts'
 import {
+  ByteBudget,
   type KeyValue,
   type Pausable,
   type RangeQuery,
   type RangeResult,
-  Room,
   readPrevious,
   readRange,
   readVersion,
@@ -219,9 +219,9 @@ export interface TransactionResult {
 }
 
 /**
- * Returns the whole answer to a transaction, from the state after it or a later one.
+ * Returns the whole response to a transaction, from the state after it or a later one.
  *
- * @returns `null` if a compaction has dropped what the answer needs
+ * @returns `null` if a compaction has dropped what the response needs
  */
 export function* readResult(
   state: StoreState,
@@ -229,7 +229,7 @@ export function* readResult(
   outcome: TransactionOutcome,
 ): Pausable<TransactionResult | null> {
   const { base } = outcome
-  const room = new Room(state.config.answerBytesMax)
+  const budget = new ByteBudget(state.config.responseBytesMax)
   // The response to a plain put or deletion needs no history.
   let [changed, oldest] = [0, Number.POSITIVE_INFINITY]
   const revision = (): number => (changed === 0 ? base : base + 1)
@@ -239,7 +239,7 @@ export function* readResult(
     if (withPrevious) oldest = Math.min(oldest, base)
     for (const [, change] of withPrevious ? state.changes.range({ from, limit: count }) : []) {
       const previous = readPrevious(state, change)
-      if (previous !== undefined) yield room.take(previous)
+      if (previous !== undefined) yield budget.take(previous)
     }
   }
   function* readStep(step: Step, count: number): Pausable<OperationResult> {
@@ -250,7 +250,7 @@ export function* readResult(
     }
     oldest = Math.min(oldest, step.revision ?? base)
     const before = step.revision === undefined ? positionAt(base + 1, changed) : positionAt(step.revision + 1)
-    const result = yield* readRange(state, step, before, room)
+    const result = yield* readRange(state, step, before, budget)
     return { type: 'range', ...result, revision: revision() }
   }
   function* readBranch(

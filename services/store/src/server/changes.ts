@@ -7,10 +7,10 @@ import { checkRevision } from '../machine/compaction.ts'
 import type { store } from '../machine/machine.ts'
 import type { Version } from '../machine/reads.ts'
 import { encodeKey, type Key, reject, type StoreState } from '../machine/state.ts'
+import { showName, showValue } from './encoding.ts'
 import { KeyScope } from './key-scope.ts'
 import type { KeyValueStore } from './key-value-store.ts'
 import { type KeySelection, scanKeys } from './pages.ts'
-import { showName, showValue } from './texts.ts'
 import type { Watches } from './watches.ts'
 
 /** A part of the current keys gets no further key after this many bytes, or after this many entries were scanned. */
@@ -104,7 +104,7 @@ function readPart(state: StoreState, selection: KeySelection): { puts: KeyChange
   return { puts, next: null }
 }
 
-const showChange = ({ key, value, modRevision: version }: Version): KeyChange =>
+const showChange = ({ key, value, modRevision: revision }: Version): KeyChange =>
   value === null
-    ? { type: 'delete', ...showName(key), version }
-    : { type: 'put', ...showName(key), ...showValue(value), version }
+    ? { type: 'delete', ...showName(key), revision }
+    : { type: 'put', ...showName(key), ...showValue(value), revision }

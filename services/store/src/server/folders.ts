@@ -5,8 +5,8 @@ import type { FolderItem } from '@quorate/client'
 import type { PageEntry } from '@quorate/server'
 import { type KeyValue, readVersion } from '../machine/reads.ts'
 import { type Key, keyBytes, type Position, type StoreState, withPrefix } from '../machine/state.ts'
+import { showName, showValue } from './encoding.ts'
 import type { KeyScope } from './key-scope.ts'
-import { showName, showValue } from './texts.ts'
 
 const previewBytes = 100
 
@@ -53,9 +53,9 @@ function findFolder(key: Key, prefix: Key): Key | null {
 }
 
 function showItem(state: StoreState, position: Position): FolderItem {
-  const { key, value, modRevision: version } = readVersion(state, position) as KeyValue
+  const { key, value, modRevision: revision } = readVersion(state, position) as KeyValue
   let end = previewBytes
-  // A text that is cut within a character would seem binary.
+  // A string that is cut within a character would seem binary.
   while (end > previewBytes - 3 && ((value[end] ?? 0) & 0xc0) === 0x80) end -= 1
-  return { type: 'key', ...showName(key), version, preview: showValue(value.subarray(0, end)) }
+  return { type: 'key', ...showName(key), revision, preview: showValue(value.subarray(0, end)) }
 }

@@ -1,4 +1,5 @@
-// The store as all interfaces of a node use it. It checks permissions, decides what needs the log, and reads the answers.
+// The store as all interfaces of a node use it. It checks permissions, decides what needs the log, and reads the
+// responses.
 
 import { type Commands, QuorateError } from '@quorate/core'
 import { checkRole, type Identity, RequestError, type ServiceNode } from '@quorate/server'
@@ -65,13 +66,13 @@ export class KeyValueStore {
     const { node } = this
     if (!isChange) {
       const read = (state: StoreState) => this.finish(readResult(state, transaction, inspect(state, input)))
-      return (await node.look(stale, read)) ?? refuseLate(node.state)
+      return (await node.readMaybeStale(stale, read)) ?? rejectLate(node.state)
     }
     const submitted = this.#submit(isLarge, () => (submit ?? node.submit).transact(input))
     const result = await node.after(submitted, (outcome) =>
       this.finish(readResult(node.state, transaction, outcome)),
     )
-    return result ?? refuseLate(node.state)
+    return result ?? rejectLate(node.state)
   }
 
   /** Deletes the first keys of a range, as many as one request may change. */
@@ -125,7 +126,7 @@ export class KeyValueStore {
     function* pauses(): Iterable<undefined> {
       result = yield* work
     }
-    for await (const _ of this.node.givingWay(pauses()));
+    for await (const _ of this.node.yielding(pauses()));
     return result
   }
 
@@ -155,7 +156,7 @@ export function checkValue({ state }: StoreNode, value: Uint8Array): void {
     throw new RequestError(413, 'body-too-large', `The body must have at most ${requestBytesMax} bytes`)
 }
 
-/** Checks the permissions for all branches, so that a refusal tells nothing about the keys. */
+/** Checks the permissions for all branches, so that a rejection tells nothing about the keys. */
 function check(identity: Identity, transaction: Transaction): { isChange: boolean; isLarge: boolean } {
   const scope = identity.prefixes === null ? null : new KeyScope(identity)
   let [isChange, isLarge, keys] = [false, false, 0]
@@ -174,10 +175,10 @@ function check(identity: Identity, transaction: Transaction): { isChange: boolea
   return { isChange, isLarge }
 }
 
-function refuseLate(state: StoreState): never {
+function rejectLate(state: StoreState): never {
   throw new RequestError(
     504,
-    'answer-compacted',
-    `The request was applied, but a compaction up to revision ${state.compacted} has dropped what its answer needs. Read the keys again`,
+    'result-compacted',
+    `The request was applied, but a compaction up to revision ${state.compacted} has dropped what its response needs. Read the keys again`,
   )
 }

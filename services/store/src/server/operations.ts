@@ -8,6 +8,7 @@ import { keysPerRequestLimit, requestBytesLimit } from '../machine/config.ts'
 import type { store } from '../machine/machine.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
+import { readContent } from './encoding.ts'
 import { listFolder } from './folders.ts'
 import { callerOf, KeyScope } from './key-scope.ts'
 import { checkValue, type KeyValueStore, type StoreNode } from './key-value-store.ts'
@@ -33,12 +34,11 @@ import {
   keyRevision,
   keyTarget,
   keyValue,
+  modRevision,
   prefix,
   revision,
   searchText,
-  version,
 } from './schemas.ts'
-import { readContent } from './texts.ts'
 
 const define = operationsOf<typeof store, KeyValueStore>()
 
@@ -93,7 +93,7 @@ export const operations = {
     names,
     inputBytesMax,
     input: keyPut,
-    result: z.object({ version }),
+    result: z.object({ revision: modRevision }),
     run(input, { node, identity, submit }) {
       const { condition } = input
       const ttlMs = input.keepLease ? 'keep' : (input.ttlMs ?? null)
@@ -108,7 +108,7 @@ export const operations = {
     role: 'client',
     names,
     input: keyTarget,
-    result: z.object({ version: z.number().describe('Version that the key had') }),
+    result: z.object({ revision: z.number().describe('Revision that the key had') }),
     run: ({ key, condition }, { identity, submit }) =>
       submit.delete({ key: encodeKey(key), condition, caller: callerOf(identity) }),
   }),
@@ -119,12 +119,12 @@ export const operations = {
     names: 'scoped',
     inputBytesMax,
     input: strict({ keys: z.preprocess(checkLength<KeyContent>, z.array(keyContent).min(1)) }),
-    result: z.object({ version }),
+    result: z.object({ revision: modRevision }),
     async run({ keys }, { context, node, identity, submit }) {
       const puts = keys.map((each) => ({ type: 'put', lease: null, ...readContent(each) }) as const)
       checkSize(node, puts)
       const transaction = { comparisons: [], success: puts, failure: [] }
-      return { version: (await context.transact(identity, transaction, { submit })).revision }
+      return { revision: (await context.transact(identity, transaction, { submit })).revision }
     },
   }),
 

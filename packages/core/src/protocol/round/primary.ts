@@ -1,4 +1,4 @@
-// Decides whether the answers of a round make the view primary (docs/protocol.md, "When a view is primary").
+// Decides whether the responses of a round make the view primary (docs/protocol.md, "When a view is primary").
 
 import { sameBallot } from '../../model/ballot.ts'
 import {
@@ -15,9 +15,9 @@ import { type RingId, type Role, sameRing } from '../../model/identity.ts'
 import type { EpochRecord } from '../../model/storage-record.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import type { Obstacle } from '../output.ts'
-import { type Answer, memberKey, type RoundState, type State, type ViewState } from '../state.ts'
+import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
 import { absentVoters, candidatesOf, highestEpoch, isHere, isIntact, type Promised } from './choose-log.ts'
-import { mayNeverHaveBegun, namesGroup } from './strangers.ts'
+import { mayNeverHaveStarted, namesGroup } from './strangers.ts'
 
 /** Facts about the members, as the coordinator knows them when it decides. */
 export interface Attendance {
@@ -27,9 +27,9 @@ export interface Attendance {
   readonly voters: readonly Promised[]
   /** PROMISEs of all members that count, whatever their role. */
   readonly all: readonly Promised[]
-  /** Node ids of the members that have not answered. */
+  /** Node ids of the members that have not responded. */
   readonly silent: readonly number[]
-  /** True if any answer, even a stranger's, shows that a group exists (R5.23). */
+  /** True if any response, even a stranger's, shows that a group exists (R5.23). */
   readonly groupKnown: boolean
   readonly ring: RingId
   readonly nodeids: readonly number[]
@@ -37,21 +37,25 @@ export interface Attendance {
 
 /**
  * Returns the voter set that a round uses: that of the highest epoch shown, never the coordinator's own (R5.37). If no
- * epoch is shown, the round can only begin a group, or be forced.
+ * epoch is shown, the round can only start a group, or be forced.
  */
-export function votersOf(state: State, group: GroupId | null, answers: readonly Answer[]): VoterSet {
-  const ours = answers.filter(({ promise }) => group && promise.group && sameGroup(promise.group, group))
+export function votersOf(
+  state: State,
+  group: GroupId | null,
+  responses: readonly PrepareResponse[],
+): VoterSet {
+  const ours = responses.filter(({ promise }) => group && promise.group && sameGroup(promise.group, group))
   return (candidatesOf(ours)[0] ?? ours.find(namesGroup))?.promise.voters ?? state.voters
 }
 
-/** @param answers answers of the members that count */
+/** @param responses responses of the members that count */
 export function attendanceOf(
   round: RoundState,
   view: ViewState,
   voters: VoterSet,
-  answers: readonly Answer[],
+  responses: readonly PrepareResponse[],
 ): Attendance {
-  const promised = ({ from, promise }: Answer): Promised => ({ nodeid: from.nodeid, promise })
+  const promised = ({ from, promise }: PrepareResponse): Promised => ({ nodeid: from.nodeid, promise })
   const silent = view.members.filter((member) => {
     const key = memberKey(member)
     return !round.promises.has(key) && !round.refusals.has(key)
@@ -61,8 +65,8 @@ export function attendanceOf(
     [...round.refusals.values()].some((refusal) => refusal.showsGroup)
   return {
     set: voters,
-    voters: votingIn(voters, answers).map(promised),
-    all: answers.map(promised),
+    voters: votingIn(voters, responses).map(promised),
+    all: responses.map(promised),
     silent: silent.map(({ nodeid }) => nodeid),
     groupKnown,
     ring: view.ring,
@@ -71,12 +75,14 @@ export function attendanceOf(
 }
 
 /**
- * Whether a PROMISE forbids these voters to begin a new group (R5.23). A group that may never have begun does not, if
- * all of its voters must answer anyway (R5.26).
+ * Whether a PROMISE forbids these voters to start a new group (R5.23). A group that may never have started does not, if
+ * all of its voters must respond anyway (R5.26).
  */
 function showsGroup(promise: PromiseMessage, { nodeids }: VoterSet): boolean {
   if (promise.group === null) return promise.commit > 0
-  return !mayNeverHaveBegun(promise) || !allVoters(promise.voters).every((nodeid) => nodeids.includes(nodeid))
+  return (
+    !mayNeverHaveStarted(promise) || !allVoters(promise.voters).every((nodeid) => nodeids.includes(nodeid))
+  )
 }
 
 type Primary =
@@ -120,14 +126,14 @@ function absentListed(all: readonly Promised[]): number[] {
 
 const no = (obstacle: Obstacle): Primary => ({ primary: 'no', obstacle })
 
-/** Decides whether a new group may begin (R5.23). */
+/** Decides whether a new group may start (R5.23). */
 function bootstrap({ set, voters, silent, groupKnown }: Attendance, missing: readonly number[]): Primary {
   if (missing.length > 0) return no({ reason: 'bootstrap', missing })
   if (silent.length > 0) return no({ reason: 'bootstrap', missing: silent })
   if (groupKnown) return no({ reason: 'bootstrap', missing: [] })
   // The standby of an ignored group names that group's voters, and not its configuration (R5.26).
   const dissenting = voters.filter(
-    ({ promise }) => !mayNeverHaveBegun(promise) && !sameVoters(promise.voters, set),
+    ({ promise }) => !mayNeverHaveStarted(promise) && !sameVoters(promise.voters, set),
   )
   if (dissenting.length > 0)
     return no({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid) })
@@ -160,8 +166,8 @@ function nobodyElseGoesOn({ voters, all }: Attendance, epoch: EpochRecord): bool
 }
 
 /** Returns a member's role under these voters, which may differ from those in its PROMISE. */
-export const roleIn = (voters: VoterSet, { from, promise }: Answer): Role =>
+export const roleIn = (voters: VoterSet, { from, promise }: PrepareResponse): Role =>
   roleUnder(voters, from.nodeid, promise.role !== 'learner')
 
-export const votingIn = (voters: VoterSet, answers: readonly Answer[]): Answer[] =>
-  answers.filter((answer) => roleIn(voters, answer) === 'voter')
+export const votingIn = (voters: VoterSet, responses: readonly PrepareResponse[]): PrepareResponse[] =>
+  responses.filter((response) => roleIn(voters, response) === 'voter')

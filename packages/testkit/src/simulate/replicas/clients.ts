@@ -1,5 +1,5 @@
 // The clients of a user's machine. The user's function `client` decides what they submit and read. Their requests and
-// answers are recorded and checked.
+// responses are recorded and checked.
 
 import { QuorateError, type Rejection } from '@quorate/core'
 import {
@@ -44,10 +44,10 @@ type Input<Command> = Command extends (...input: infer Inputs) => unknown ? Inpu
 type Result<Command> = Command extends (...input: never) => infer Returned ? Returned : never
 
 /**
- * The answer to a command or read. It never arrives if the replica crashes first, or loses its session, or if the group
- * runs a version that refuses the request.
+ * The response to a command or read. It never arrives if the replica crashes first, or loses its session, or if the
+ * group runs a version that rejects the request.
  */
-export interface SimulatedAnswer<Value, State, Commands> {
+export interface SimulatedResponse<Value, State, Commands> {
   /**
    * Continues with the result, when the clients of the same node act next. Use the `client` that the functions receive.
    *
@@ -66,15 +66,15 @@ export interface SimulatedClient<State, Commands> {
   readonly nodeid: number
   /** Source of random numbers. Use no other, so that a seed always gives the same run. */
   readonly random: Pick<Random, 'below' | 'oneIn' | 'pick'>
-  /** Number of commands and reads at this replica that have no answer yet. */
+  /** Number of commands and reads at this replica that have no response yet. */
   readonly waiting: number
-  /** Submits a command, as `replica.submit` does. Its answer becomes part of the history. */
+  /** Submits a command, as `replica.submit` does. Its response becomes part of the history. */
   submit<Name extends keyof Commands & string>(
     name: Name,
     ...input: Input<Commands[Name]>
-  ): SimulatedAnswer<Result<Commands[Name]>, State, Commands>
+  ): SimulatedResponse<Result<Commands[Name]>, State, Commands>
   /** Reads linearizably. `name` tells the model what was read. */
-  read<Value>(name: string, select: (state: State) => Value): SimulatedAnswer<Value, State, Commands>
+  read<Value>(name: string, select: (state: State) => Value): SimulatedResponse<Value, State, Commands>
 }
 
 export interface SimulatedReplica<State> {
@@ -114,7 +114,7 @@ export type PreviousClientOptions<M> =
 export interface ClientOptions<State, Commands, Previous = undefined>
   extends VersionOptions<State, Commands, Previous> {
   /** Called before each run, also while a failure is shrunk. Reset here what `client` and `invariant` remember. */
-  readonly begin?: () => void
+  readonly beforeRun?: () => void
   /** Sequential model of the machine. At the end of a run, the history of all clients must follow it. */
   readonly model?: SimulatedModel
 }
@@ -122,7 +122,7 @@ export interface ClientOptions<State, Commands, Previous = undefined>
 export type AnyClientOptions = ClientOptions<unknown, AnyCommands, Machine>
 type AnyCommands = Record<string, (input: unknown) => unknown>
 type AnyClient = SimulatedClient<unknown, AnyCommands>
-type AnyAnswer<Value> = SimulatedAnswer<Value, unknown, AnyCommands>
+type AnyResponse<Value> = SimulatedResponse<Value, unknown, AnyCommands>
 
 /** The user's functions for one version of the machine, with what the run keeps for them. */
 interface Version extends Pick<AnyClientOptions, 'client' | 'invariant'> {
@@ -143,7 +143,7 @@ function listClients(
 
 type Invoked = Pick<Operation<SimulatedInput, unknown>, 'client' | 'input' | 'invokedAt'>
 
-type Answered = (answer: { readonly result: unknown } | { readonly rejection: Rejection }) => void
+type OnResponse = (response: { readonly result: unknown } | { readonly rejection: Rejection }) => void
 
 interface Command {
   readonly origin: Incarnation
@@ -160,14 +160,14 @@ interface Placed {
 
 const afterCommands = Number.MAX_SAFE_INTEGER
 const lastCommandsMax = 20
-/** In the faulty phase, an upgrade begins after this many commands. So `migrate` gets more than the initial state. */
+/** In the faulty phase, an upgrade starts after this many commands. So `migrate` gets more than the initial state. */
 const commandsBeforeUpgrade = 10
 /** In the calm phase, the clients of each replica act this often after the switch. */
 const turnsAfterUpgrade = 20
 
 /**
- * Lets the user's clients act, and records their requests, answers, and places in the log. Each request must see
- * everything that was confirmed before it began (I6). Finally, the model must allow the history in the log's order.
+ * Lets the user's clients act, and records their requests, responses, and places in the log. Each request must see
+ * everything that was confirmed before it started (I6). Finally, the model must allow the history in the log's order.
  */
 export class ClientsWorkload implements Workload {
   readonly guard = true
@@ -176,25 +176,25 @@ export class ClientsWorkload implements Workload {
   readonly #group: Group
   readonly #lastCommands: string[] | undefined
   readonly #commands: Command[] = []
-  /** Answered reads, in the order of their answers. */
+  /** Completed reads, in the order of their responses. */
   readonly #reads: Placed[] = []
-  /** For each node, the functions given to `andThen` whose answers have arrived. */
+  /** For each node, the functions given to `andThen` whose responses have arrived. */
   readonly #continuations = new Map<number, ((replica: Replica, random: Random) => void)[]>()
   /** Sum of the replicas' indexes when the invariant was called last. */
   #applied = 0
   /** The highest index that any replica has applied. */
   #last: Index = 0
-  /** Number of programs that had been replaced when the clients last acted in the calm phase. */
+  /** Number of builds that had been replaced when the clients last acted in the calm phase. */
   #replaced = 0
   #turnsAfterUpgrade = 0
 
-  /** @param lastCommands if given, receives the last commands with their answers, as text */
+  /** @param lastCommands if given, receives the last commands with their responses, as text */
   constructor(group: Group, options: AnyClientOptions, lastCommands?: string[]) {
     this.#model = options.model
     this.#versions = listClients(new MachineView(group.programs.newest), options)
     this.#group = group
     this.#lastCommands = lastCommands
-    options.begin?.()
+    options.beforeRun?.()
   }
 
   makeState(machine: Machine, nodeid: number): ReplicatedState {
@@ -223,7 +223,7 @@ export class ClientsWorkload implements Workload {
     const { setting, census, programs, replicas, world, instant } = this.#group
     if (!setting.upgrade) return false
     const running = [...replicas.values()].filter(({ nodeid }) => world.isRunning(nodeid))
-    const replaced = census.statistics.of('program replaced')
+    const replaced = census.statistics.of('build replaced')
     const isAfter = running.some(({ loop }) => loop.replicated.versions.machine === programs.newest.version)
     if (isAfter ? this.#turnsAfterUpgrade++ >= turnsAfterUpgrade : replaced === this.#replaced) return false
     this.#replaced = replaced
@@ -252,24 +252,28 @@ export class ClientsWorkload implements Workload {
           bad(
             `the machine has no command '${name}': define a reducer of that name, or let the client submit another`,
           )
-        return this.#await(view, nodeid, (answered) => this.#submit(view, replica, name, input, answered))
+        return this.#await(view, nodeid, (onResponse) => this.#submit(view, replica, name, input, onResponse))
       },
       read: (name, select) =>
-        this.#await(view, nodeid, (answered) => this.#read(view, replica, name, select, answered)),
+        this.#await(view, nodeid, (onResponse) => this.#read(view, replica, name, select, onResponse)),
     }
   }
 
-  /** An answer arrives while a replica is in the middle of a step. So the client continues at its next turn. */
-  #await<Value>(view: MachineView, nodeid: number, ask: (answered: Answered) => void): AnyAnswer<Value> {
-    const listeners: Parameters<AnyAnswer<Value>['andThen']>[] = []
-    ask((answer) => {
+  /** A response arrives while a replica is in the middle of a step. So the client continues at its next turn. */
+  #await<Value>(
+    view: MachineView,
+    nodeid: number,
+    ask: (onResponse: OnResponse) => void,
+  ): AnyResponse<Value> {
+    const listeners: Parameters<AnyResponse<Value>['andThen']>[] = []
+    ask((response) => {
       const continuations = this.#continuations.get(nodeid) ?? []
       this.#continuations.set(nodeid, continuations)
       continuations.push((replica, random) => {
         const client = this.#makeClient(view, replica, random)
         for (const [onResult, onRejection] of listeners)
-          if ('result' in answer) onResult(answer.result as Value, client)
-          else onRejection?.(answer.rejection, client)
+          if ('result' in response) onResult(response.result as Value, client)
+          else onRejection?.(response.rejection, client)
       })
     })
     return { andThen: (...functions) => void listeners.push(functions) }
@@ -303,7 +307,7 @@ export class ClientsWorkload implements Workload {
       .map(({ nodeid, loop: { replicated } }) => ({
         nodeid,
         index: replicated.index,
-        // Before its first entry, a replica has the initial state of its own program, which may be another version.
+        // Before its first entry, a replica has the initial state of its own build, which may be another version.
         state:
           replicated.index === 0 ? view.initial : view.select(replicated.state, replicated.versions.machine),
         nowMs: replicated.timeMs,
@@ -322,7 +326,7 @@ export class ClientsWorkload implements Workload {
       const index = this.#generation.commands.indexOf({ origin, place: number })
       return index === undefined ? [] : [{ index, number, operation }]
     })
-    // The sort is stable, so reads of one state stay in the order of their answers.
+    // The sort is stable, so reads of one state stay in the order of their responses.
     const placed = [...commands, ...this.#reads].sort((a, b) => a.index - b.index || a.number - b.number)
     const order = placed.map(({ operation }) => operation)
     const violation = violationInOrder(order, model)
@@ -330,33 +334,33 @@ export class ClientsWorkload implements Workload {
       throw new Violation('I6', `the model does not allow the history of the clients\n${violation}`)
   }
 
-  #entryApplied(nodeid: number, { index, version, body, answers, hasFiredTimers }: AppliedEntry): void {
+  #entryApplied(nodeid: number, { index, version, body, responses, hasFiredTimers }: AppliedEntry): void {
     if (body.type === 'commands')
-      for (const { number } of answers)
+      for (const { number } of responses)
         this.#generation.commands.applied(nodeid, { origin: body.origin, place: number }, index)
     // Another replica may have applied this entry before.
     if (index <= this.#last) return
     this.#last = index
     if (hasFiredTimers) this.#group.census.count('timer fired inside the machine')
     if (this.#lastCommands === undefined || body.type !== 'commands') return
-    this.#lastCommands.push(...describeCommands(index, version, body, answers))
+    this.#lastCommands.push(...describeCommands(index, version, body, responses))
     this.#lastCommands.splice(0, this.#lastCommands.length - lastCommandsMax)
   }
 
-  #submit(view: MachineView, replica: Replica, name: string, input: unknown, answered: Answered): void {
+  #submit(view: MachineView, replica: Replica, name: string, input: unknown, onResponse: OnResponse): void {
     const variants = this.#parse(view, replica, name, input)
     if (variants === undefined) return
     const invoked = this.#invoke(view, replica, { command: name, input })
     const { incarnation: origin } = replica.state.self
     const submitted = replica.submit(name, variants, (outcome) => {
-      this.#answer(replica, command, outcome)
-      if (isAnswer(outcome)) answered(outcome)
+      this.#respond(replica, command, outcome)
+      if (isStored(outcome)) onResponse(outcome)
     })
     const command: Command = { origin, submitted, operation: { ...invoked, output: unknownOutput } }
     this.#commands.push(command)
   }
 
-  /** Returns `undefined` if the group has already switched to a version that refuses the command. */
+  /** Returns `undefined` if the group has already switched to a version that rejects the command. */
   #parse(
     view: MachineView,
     { loop }: Replica,
@@ -367,7 +371,7 @@ export class ClientsWorkload implements Workload {
       return view.parse(name, input, loop.replicated.versions.machine, false).variants
     } catch (error) {
       if (!(error instanceof QuorateError && error.code === 'VersionTooNew')) throw error
-      this.#group.census.count('refused for its version')
+      this.#group.census.count('rejected for its version')
       return undefined
     }
   }
@@ -377,19 +381,19 @@ export class ClientsWorkload implements Workload {
     replica: Replica,
     name: string,
     select: (state: unknown) => unknown,
-    answered: Answered,
+    onResponse: OnResponse,
   ): void {
     const invoked = this.#invoke(view, replica, { read: name })
     replica.read(() => {
       const { index, state, versions } = replica.loop.replicated
-      if (view.readRefusal(versions.machine) !== null) {
-        this.#group.census.count('refused for its version')
+      if (view.readRejection(versions.machine) !== null) {
+        this.#group.census.count('rejected for its version')
         return
       }
       const returnedAt = this.#group.confirm(replica, 'read', index, invoked.invokedAt)
       const operation = { ...invoked, output: select(view.select(state, versions.machine)), returnedAt }
       this.#reads.push({ index, number: afterCommands, operation })
-      answered({ result: operation.output })
+      onResponse({ result: operation.output })
     })
   }
 
@@ -399,10 +403,10 @@ export class ClientsWorkload implements Workload {
     return { client: nodeid, input, invokedAt: ++this.#group.instant }
   }
 
-  #answer(replica: Replica, command: Command, outcome: Outcome): void {
-    if (!isAnswer(outcome)) {
+  #respond(replica: Replica, command: Command, outcome: Outcome): void {
+    if (!isStored(outcome)) {
       this.#group.census.count(
-        outcome.type === 'other-version' ? 'refused for its version' : 'outcome unknown',
+        outcome.type === 'other-version' ? 'rejected for its version' : 'outcome unknown',
       )
       return
     }
@@ -410,7 +414,7 @@ export class ClientsWorkload implements Workload {
     const { number } = outcome
     const index = this.#generation.commands.indexOf({ origin, place: number })
     if (index === undefined)
-      throw new Violation('I5', `command ${origin}.${number} was answered, but no replica has applied it`)
+      throw new Violation('I5', `command ${origin}.${number} has a response, but no replica has applied it`)
     const returnedAt = this.#group.confirm(replica, 'write', index, operation.invokedAt)
     if (outcome.type === 'rejected') this.#group.census.count('command rejected')
     const output =
@@ -426,9 +430,9 @@ export class ClientsWorkload implements Workload {
   }
 }
 
-type Answer = Extract<Outcome, { type: 'result' | 'rejected' }>
+type StoredOutcome = Extract<Outcome, { type: 'result' | 'rejected' }>
 
-const isAnswer = (outcome: Outcome): outcome is Answer =>
+const isStored = (outcome: Outcome): outcome is StoredOutcome =>
   outcome.type === 'result' || outcome.type === 'rejected'
 
 type CommandsBody = Extract<EntryBody, { type: 'commands' }>
@@ -437,14 +441,14 @@ function describeCommands(
   index: Index,
   version: number,
   body: CommandsBody,
-  answers: readonly Answer[],
+  responses: readonly StoredOutcome[],
 ): string[] {
   const inWords = (value: unknown): string => show(value, 200)
   return [...commandsOf(body, version)].flatMap(({ name, input }, place) => {
-    const answer = answers.find(({ number }) => number === body.first + place)
-    if (answer === undefined) return []
+    const response = responses.find(({ number }) => number === body.first + place)
+    if (response === undefined) return []
     const outcome =
-      answer.type === 'result' ? `→ ${inWords(answer.result)}` : `rejected: ${answer.rejection.code}`
+      response.type === 'result' ? `→ ${inWords(response.result)}` : `rejected: ${response.rejection.code}`
     return [`${index}: ${name}(${input === undefined ? '' : inWords(input)}) ${outcome}`]
   })
 }
@@ -454,8 +458,8 @@ export interface AppliedEntry {
   /** The version of the machine after the entry. */
   readonly version: number
   readonly body: EntryBody
-  /** Answers to the commands of this entry, except repeated ones that an earlier entry has already applied. */
-  readonly answers: readonly Answer[]
+  /** Responses to the commands of this entry, except repeated ones that an earlier entry has already applied. */
+  readonly responses: readonly StoredOutcome[]
   readonly hasFiredTimers: boolean
 }
 
@@ -473,14 +477,14 @@ export class ObservedState extends ReplicatedState {
     const origin = body.type === 'commands' ? body.origin : own
     const last = this.storedOutcomes(origin).at(-1)?.number ?? 0
     const applied = super.apply(index, body, own)
-    const answers = this.storedOutcomes(origin)
-      .filter(isAnswer)
+    const responses = this.storedOutcomes(origin)
+      .filter(isStored)
       .filter(({ number }) => number > last)
     this.#applied({
       index,
       version: this.versions.machine,
       body,
-      answers,
+      responses,
       hasFiredTimers: dueMs !== null && dueMs <= this.timeMs,
     })
     return applied

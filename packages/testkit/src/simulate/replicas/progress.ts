@@ -1,5 +1,5 @@
 // I7: once faults have stopped, the group recovers within a bounded number of steps and rounds. All replicas are then
-// in one epoch, with one log and one time of day, all requests of clients are answered, and all orders to change the
+// in one epoch, with one log and one time of day, all requests of clients have a response, and all orders to change the
 // voters are carried out or outdated.
 
 import type { State } from '@quorate/core/simulation'
@@ -9,7 +9,7 @@ import type { Generation } from './invariants/generations.ts'
 import { removeObstacle, restartOutdated } from './operators.ts'
 import type { Replica } from './replica.ts'
 import { replicaCount } from './setting.ts'
-import { isStranger, mendStrangers } from './strangers.ts'
+import { isStranger, repairStrangers } from './strangers.ts'
 import { Violation } from './violation.ts'
 
 /** Maximum number of steps in the calm phase. Most runs take up to 5,200. An upgrade of seven voters took 30,000. */
@@ -44,7 +44,7 @@ export class Progress {
     return isOver
   }
 
-  /** Returns whether the replicas agree. Each of them must also have answered a last request. */
+  /** Returns whether the replicas agree. Each of them must also have responded to a last request. */
   #hasRecovered(): boolean {
     if (!this.#isConverged()) return false
     if (this.#hasAsked) return this.#hasTimeOfDay()
@@ -53,7 +53,7 @@ export class Progress {
   }
 
   #countRounds(): void {
-    const rounds = this.#group.census.statistics.of('round begun')
+    const rounds = this.#group.census.statistics.of('round started')
     if (this.#roundsBefore < 0) this.#roundsBefore = rounds
     if (rounds - this.#roundsBefore <= calmRoundsMax) return
     throw new Violation(
@@ -66,7 +66,7 @@ export class Progress {
   #upgrade(): void {
     const { programs, census, workload } = this.#group
     if (programs.areNewest(this.#group.replicas.keys()) || workload.mayUpgrade?.('calm') === false) return
-    this.#roundsBefore = census.statistics.of('round begun')
+    this.#roundsBefore = census.statistics.of('round started')
     programs.finishOne(this.#group.replicas.keys())
   }
 
@@ -97,7 +97,7 @@ export class Progress {
     }
     if (obstacle.reason !== 'bootstrap' && obstacle.reason !== 'groups') return false
     // The cause may be a stranger: a node with a wrong configuration. So all strangers are corrected first.
-    if (mendStrangers(this.#group)) return false
+    if (repairStrangers(this.#group)) return false
     // If entries were committed and no round was forced, such an obstacle is a defect. The simulated operator then does
     // not remove it, so that the run fails (I7).
     if (!hasForced && invariants.generations.hasCommits) return false

@@ -30,9 +30,9 @@ export class Replica implements Subject, LoopListener {
   isStarted = false
   #isBeginning = false
   #version = 0
-  /** Commands without an answer, by request. */
+  /** Commands without a response, by request. */
   readonly #commands = new Map<number, Command>()
-  /** Linearizable reads without an answer. */
+  /** Linearizable reads without a response. */
   readonly #reads = new Map<number, () => void>()
   #lastRequest = 0
 
@@ -46,7 +46,7 @@ export class Replica implements Subject, LoopListener {
     watch(this.loop, this.nodeid, (step) => this.#look(step))
   }
 
-  /** Starts a replica. If the node's program is too old for its storage, the newest program is installed first. */
+  /** Starts a replica. If the node's build is too old for its storage, the newest build is installed first. */
   static start(place: Place, group: Group): Replica {
     try {
       return new Replica(place, group)
@@ -91,22 +91,22 @@ export class Replica implements Subject, LoopListener {
     if (this.isStarted) this.loop.flush()
   }
 
-  /** Number of commands and reads of the clients that have no answer yet. */
+  /** Number of commands and reads of the clients that have no response yet. */
   get waiting(): number {
     return this.#commands.size + this.#reads.size
   }
 
-  submit(name: string, variants: readonly InputVariant[], answer: (outcome: Outcome) => void): Submitted {
+  submit(name: string, variants: readonly InputVariant[], respond: (outcome: Outcome) => void): Submitted {
     const request = ++this.#lastRequest
-    const command: Command = { answer, number: undefined }
+    const command: Command = { respond, number: undefined }
     this.#commands.set(request, command)
     this.loop.input({ type: 'submit', request, command: encodeVariants(name, variants) })
     return command
   }
 
-  read(answer: () => void): void {
+  read(respond: () => void): void {
     const read = ++this.#lastRequest
-    this.#reads.set(read, answer)
+    this.#reads.set(read, respond)
     this.loop.input({ type: 'read', read })
   }
 
@@ -128,18 +128,18 @@ export class Replica implements Subject, LoopListener {
   }
 
   outcomes(outcomes: readonly CommandOutcome[]): void {
-    for (const outcome of outcomes) this.#answer(outcome.number, outcome)
+    for (const outcome of outcomes) this.#respond(outcome.number, outcome)
   }
 
   expired(numbers: readonly number[]): void {
-    for (const number of numbers) this.#answer(number, { type: 'unknown' })
+    for (const number of numbers) this.#respond(number, { type: 'unknown' })
   }
 
   readable(reads: readonly number[]): void {
     for (const read of reads) {
-      const answer = this.#reads.get(read)
+      const respond = this.#reads.get(read)
       this.#reads.delete(read)
-      answer?.()
+      respond?.()
     }
   }
 
@@ -172,7 +172,7 @@ export class Replica implements Subject, LoopListener {
     if (notice.notice === 'archived') this.#archived()
   }
 
-  /** A replica may stop only if its disk fails, or if its program is too old when it starts. */
+  /** A replica may stop only if its disk fails, or if its build is too old when it starts. */
   stopped(reason: string, cause: Error): void {
     if (cause instanceof Violation) throw cause
     if (this.#isBeginning && isTooOld(cause)) {
@@ -185,12 +185,12 @@ export class Replica implements Subject, LoopListener {
     this.#place.exit()
   }
 
-  /** Answers can be repeated. Only the first one counts. */
-  #answer(number: number, outcome: Outcome): void {
+  /** Responses can be repeated. Only the first one counts. */
+  #respond(number: number, outcome: Outcome): void {
     for (const [request, command] of this.#commands) {
       if (command.number !== number) continue
       this.#commands.delete(request)
-      command.answer(outcome)
+      command.respond(outcome)
     }
   }
 
@@ -244,7 +244,7 @@ export class Replica implements Subject, LoopListener {
   }
 }
 
-/** Returns whether `cause` says that the program is too old for the state in its storage. */
+/** Returns whether `cause` says that the build is too old for the state in its storage. */
 function isTooOld(cause: unknown): boolean {
   // Compares the code, because a copy of core with a seeded fault can have its own class `QuorateError`.
   return (cause as Partial<QuorateError>).code === 'VersionTooNew'
@@ -259,7 +259,7 @@ export interface Submitted {
 }
 
 interface Command extends Submitted {
-  readonly answer: (outcome: Outcome) => void
+  readonly respond: (outcome: Outcome) => void
   number: number | undefined
 }
 

@@ -13,7 +13,7 @@ const weights = {
   partition: 14,
   /** Connects all nodes again. */
   heal: 4,
-  /** A node forms a ring of its own although it reaches others. */
+  /** A node forms a separate ring although it reaches others. */
   ringAlone: 3,
   /**
    * Some nodes no longer receive from this node, which still receives from them. Other nodes can pass its messages on.
@@ -277,7 +277,7 @@ export class FaultInjector {
     this.#causes[kind](node)
   }
 
-  mendAll(): void {
+  repairAll(): void {
     this.#network.heal()
     this.#environment.direct.slowUntilUs.fill(0)
     for (const node of this.#nodes) {
@@ -286,7 +286,7 @@ export class FaultInjector {
       node.slowToSendUntilUs = 0
       node.slowToReceiveUntilUs = 0
       clock.drift(1)
-      disk?.mend()
+      disk?.repair()
     }
   }
 

@@ -13,13 +13,13 @@ export interface CommandName {
 export class AppliedCommands {
   readonly #commands = new Map<string, { readonly name: CommandName; readonly index: Index }>()
   readonly #lastPlace = new Map<Incarnation, number>()
-  /** For each answered command: the index at which it was applied, according to the answer. */
-  readonly #answers = new Map<string, Index>()
+  /** For each confirmed command: the index at which it was applied, according to the response. */
+  readonly #responses = new Map<string, Index>()
 
   constructor(parent?: AppliedCommands, index: Index = 0) {
     if (parent === undefined) return
     for (const each of parent.#commands.values()) if (each.index <= index) this.#record(each.name, each.index)
-    for (const [key, at] of parent.#answers) if (at <= index) this.#answers.set(key, at)
+    for (const [key, at] of parent.#responses) if (at <= index) this.#responses.set(key, at)
   }
 
   /** Called when a replica applies a command. Every replica must apply it at the same index. */
@@ -40,15 +40,15 @@ export class AppliedCommands {
   }
 
   /** Called when an origin learns that its command was applied at `index`. */
-  answered(name: CommandName, index: Index): void {
+  onResponse(name: CommandName, index: Index): void {
     const key = keyOf(name)
-    const known = this.#answers.get(key) ?? this.#commands.get(key)?.index
+    const known = this.#responses.get(key) ?? this.#commands.get(key)?.index
     if (known !== undefined && known !== index)
       throw new Violation(
         'I5',
         `command ${key} was applied at index ${known}, but its origin received the index ${index}`,
       )
-    this.#answers.set(key, index)
+    this.#responses.set(key, index)
   }
 
   #record(name: CommandName, index: Index): void {
@@ -67,7 +67,7 @@ export class AppliedCommands {
 
 const keyOf = ({ origin, place }: CommandName): string => `${origin}.${place}`
 
-/** An operation that was answered. Instants are numbers that grow during the run. */
+/** An operation that has a response. Instants are numbers that grow during the run. */
 interface Confirmation {
   readonly what: 'read' | 'write'
   /** Index at which a write was applied, or index of the state that a read returned. */
@@ -77,8 +77,8 @@ interface Confirmation {
 }
 
 /**
- * I6: histories are linearizable. A write must have a higher index than everything that was confirmed before it began.
- * A read may have the same index.
+ * I6: histories are linearizable. A write must have a higher index than everything that was confirmed before it
+ * started. A read may have the same index.
  */
 export class RealTime {
   /** Instants at which the highest confirmed index has grown, each with the new index. */
@@ -94,7 +94,7 @@ export class RealTime {
     if (what === 'write' ? index <= after : index < after)
       throw new Violation(
         'I6',
-        `a ${what} at node ${nodeid} was ordered at index ${index}, although index ${after} was confirmed before it began`,
+        `a ${what} at node ${nodeid} was ordered at index ${index}, although index ${after} was confirmed before it started`,
       )
     this.#rise(returnedAt, index)
   }

@@ -1,5 +1,5 @@
-// Waits for a cluster on a host that may be busy. The time limit counts only time in which the cluster can work:
-// Corosync has one ring of all nodes, and no process waits for a processor.
+// Waits for a cluster on a host that may be busy. The timeout counts only time in which the cluster can work:
+// Corosync has one ring of all nodes, and no process waits for a CPU.
 
 import { readFileSync } from 'node:fs'
 import { type Wait, waitFor } from '../cluster/wait.ts'
@@ -8,7 +8,7 @@ export interface Conditions {
   readonly atMs: number
   /** Id of the ring of all nodes, or `undefined` if there is none. */
   readonly ringId: string | undefined
-  /** Time in ms that each process has waited for a processor since its start, by process id. */
+  /** Time in ms that each process has waited for a CPU since its start, by process id. */
   readonly waitedMs: ReadonlyMap<number, number>
 }
 
@@ -27,7 +27,7 @@ const countedMsMax = (1 - busyShare) * overallTimeoutMs
 /** Interval in ms between two looks at the conditions. Each look starts a process on each node. */
 const lookEveryMs = 1000
 
-export class Patience {
+export class WaitBudget {
   readonly #wait: Omit<Wait<unknown>, 'look'>
   #last: Conditions | undefined
   #totalMs = 0
@@ -42,7 +42,7 @@ export class Patience {
    * Adds the time since the last call.
    *
    * @throws {NotJudged} the overall limit is reached, and the host was busy
-   * @throws {Error} the time limit is reached, or Corosync has found no ring although the host was not busy
+   * @throws {Error} the timeout is reached, or Corosync has found no ring although the host was not busy
    */
   spend(now: Conditions): void {
     if (this.#last !== undefined) this.#add(this.#last, now)
@@ -74,21 +74,21 @@ export class Patience {
   }
 }
 
-/** Returns the longest time that one process has waited for a processor. */
+/** Returns the longest time that one process has waited for a CPU. */
 function busyMsBetween(last: Conditions, now: Conditions): number {
   const waits = [...now.waitedMs].map(([pid, waitedMs]) => waitedMs - (last.waitedMs.get(pid) ?? waitedMs))
   return Math.min(now.atMs - last.atMs, Math.max(0, ...waits))
 }
 
-/** On two processors, the load of the nemesis itself lets processes wait for more than `busyShare` of the time. */
+/** On two cores, the load of the nemesis itself lets processes wait for more than `busyShare` of the time. */
 const starvedShare = 0.5
 
 /** Returns whether the host was too busy between two looks to blame the group for a lost lease. */
 export const wasBusy = (last: Conditions, now: Conditions): boolean =>
   busyMsBetween(last, now) > starvedShare * (now.atMs - last.atMs)
 
-export function waitPatiently<T>(wait: Wait<T>, observe: () => Promise<Conditions>): Promise<T> {
-  const patience = new Patience(wait)
+export function waitWithBudget<T>(wait: Wait<T>, observe: () => Promise<Conditions>): Promise<T> {
+  const budget = new WaitBudget(wait)
   let nextLookMs = performance.now() + lookEveryMs
   return waitFor({
     ...wait,
@@ -96,15 +96,15 @@ export function waitPatiently<T>(wait: Wait<T>, observe: () => Promise<Condition
     look: async () => {
       const found = await wait.look()
       if (found !== undefined || performance.now() < nextLookMs) return found
-      patience.spend(await observe())
+      budget.spend(await observe())
       nextLookMs = performance.now() + lookEveryMs
       return undefined
     },
   })
 }
 
-/** Returns how long each process has waited for a processor, in ms. Processes that have ended are left out. */
-export function processorWaits(pids: readonly (number | undefined)[]): Map<number, number> {
+/** Returns how long each process has waited for a CPU, in ms. Processes that have ended are left out. */
+export function cpuWaits(pids: readonly (number | undefined)[]): Map<number, number> {
   const waits = new Map<number, number>()
   for (const pid of pids)
     try {
