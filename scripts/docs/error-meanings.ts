@@ -21,7 +21,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
     'Missing nodes report a majority, so `force` would split the group. Restore the network instead.',
   'metadata-full': "The group's identities and certificates have reached their limit.",
   'no-ca': 'TLS is not enabled, so there is no certificate authority.',
-  'node-down': 'The node of the playground is down.',
+  'last-copies': 'The playground wipes a node only while the two others are up.',
   'no-handlers': 'This node runs no jobs with handlers, because of its `--job-kinds`.',
   'no-page': 'The web page is not built.',
   'no-quorum':

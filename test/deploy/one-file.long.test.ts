@@ -73,7 +73,7 @@ async function stop(child: ChildProcess): Promise<void> {
 test('with --dev, the bundle answers commands, and serves the page with its assets', async () => {
   const child = spawn(process.execPath, [program, '--dev', '--port', '0'], { env, cwd: '/' })
   try {
-    const url = await waitForOutput(child, /Open (http:[^#]*)\/#token/)
+    const url = await waitForOutput(child, /Node 1 listens on (http:\S+)/)
     equal(await (await fetch(`${url}/commands/add`, { method: 'POST' })).json(), { result: 1 })
     is((await fetch(`${url}/openapi.json`)).status, 200)
     const page = await (await fetch(`${url}/`)).text()

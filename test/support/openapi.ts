@@ -109,6 +109,7 @@ const samples: Readonly<Record<string, string>> = {
   publicKey: `${generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' })}`,
   keyBase64: '/w==',
   leaseOwner: 'ann',
+  memoryMb: '512MiB',
 }
 const formats: Readonly<Record<string, string>> = {
   'date-time': '2100-01-01T00:00:00Z',

@@ -82,7 +82,10 @@ function showTransaction({ comparisons, success, failure }: Fields): string {
   return join(operations.filter(Boolean).join(', '), list(comparisons).length > 0 && '(conditional)')
 }
 
-const showRequest = ({ id, session }: Fields): string => join(label('request', id), label('of', session))
+/** Clients choose long random ids. Their first digits tell sessions apart. */
+const showSession = (id: unknown): string => show(id).replace(/([\da-f]{4})[\da-f-]{12,}$/, '$1…')
+const showRequest = ({ id, session }: Fields): string =>
+  join(label('request', id), label('of', showSession(session)))
 const showJob = (input: Fields): string => join(input['name'], showAuthor(input))
 
 /** By service and name, or by kind. All other records show their fields. */
@@ -111,12 +114,13 @@ const formats = new Map<string, (input: Fields) => string>(
     'store keepAlive': (input) => join('lease', input['id'], showAuthor(input)),
     'store revoke': (input) => join('lease', input['id'], showAuthor(input)),
     'store import': (input) => join(label('keys of revision', input['revision']), showAuthor(input)),
-    'locks openSession': ({ id, ttlMs }) => join(id, showTtl(ttlMs)),
+    'locks openSession': ({ id, ttlMs }) => join(showSession(id), showTtl(ttlMs)),
     'locks acquire': ({ wants, session }) =>
       join(
         list(wants).map(({ lock, mode }) => join(lock, mode !== 'exclusive' && mode && `(${show(mode)})`)),
-        label('by', session),
+        label('by', showSession(session)),
       ),
+    'locks keepAlive': ({ session }) => showSession(session),
     'locks release': showRequest,
     'locks giveUp': showRequest,
     'locks proclaim': (input) => join(input['value'], 'for', showRequest(input)),

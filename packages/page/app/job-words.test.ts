@@ -33,7 +33,7 @@ test('a time that has passed is not a next time', () => {
 test('a schedule that is not valid is refused', () => {
   // The nodes refuse cron seconds in other time zones than UTC, and durations with fractions.
   const withSeconds = { cron: '0 0 2 * * *', timeZone: 'Europe/Berlin' }
-  for (const spec of [{ cron: '0 2 *' }, withSeconds, { every: 'soon' }, { every: '1.5h' }])
+  for (const spec of [{ cron: '0 2 *' }, withSeconds, { every: 'soon' }, { every: '1.5ms' }])
     throws(() => nextTimes(spec, 0, 1), undefined, JSON.stringify(spec))
   throws(() => nextTimes({ cron: '0 2 * * *', timeZone: 'Berlin' }, 0, 1), /^The time zone .*'Berlin'/)
 })

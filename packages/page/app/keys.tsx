@@ -48,11 +48,44 @@ function KeyView({
       <header>
         <h2>{name}</h2>
       </header>
-      {isMissing ? <p>There is no such key at present.</p> : <Problem error={error} />}
+      {isMissing ? <MissingKey name={name} onSaved={onSaved} /> : <Problem error={error} />}
       {entry && !isMissing && <Value key={name} entry={entry} onSaved={onSaved} />}
       <h3>History</h3>
       <History name={name} revision={`${entry?.revision} ${isMissing} ${saves}`} onReverted={onSaved} />
     </>
+  )
+}
+
+/** If somebody has deleted the key during an edit, the user can still create it with the edited value. */
+function MissingKey({ name, onSaved }: { readonly name: string; onSaved(): void }): JSX.Element {
+  const draft = useDraft<{ text: string }>(linkToSubject('keys', name), `key ${name}`)
+  const { run, error, isRunning } = useCommand()
+  const { text } = draft.edits
+  if (text === undefined) return <p>There is no such key at present.</p>
+  const create = async (): Promise<void> => {
+    const options = { method: 'PUT', headers: { 'if-none-match': '*' }, body: text } as const
+    if (await run(pathOf(name), options, `Created ${name}.`)) draft.discard()
+    onSaved()
+  }
+  return (
+    <EditorForm onSave={create}>
+      <p>The key was deleted before you saved this value.</p>
+      <ValueField
+        label="Value"
+        isJson={looksLikeJson(name, text)}
+        value={text}
+        onInput={(typed) => draft.edit({ text: typed })}
+      />
+      <Problem error={error} />
+      <footer>
+        <RoleButton needs="client" type="submit" class="primary" disabled={isRunning}>
+          Create
+        </RoleButton>
+        <button type="button" onClick={draft.discard}>
+          Discard
+        </button>
+      </footer>
+    </EditorForm>
   )
 }
 

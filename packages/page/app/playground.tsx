@@ -42,7 +42,9 @@ function useRequest() {
 
 export function Playground(): JSX.Element | null {
   const [state, setState] = useState<PlaygroundState | 'lost' | null>(null)
-  const [isSlow, setIsSlow] = useState(true)
+  const [choseSlow, setIsSlow] = useState<boolean>()
+  // Without a tour, this is a developer's service, whose requests should not be slow by default.
+  const isSlow = choseSlow ?? (state !== null && state !== 'lost' && state.tour.length > 0)
   const address = isShown.value ? addressOf('events', `&slow=${isSlow}`) : null
   useEffect(() => {
     if (address === null) return undefined
@@ -64,6 +66,11 @@ export function Playground(): JSX.Element | null {
   return (
     <div class="playground">
       {state.tour.length > 0 && <Tour steps={state.tour} />}
+      {state.hasDiverged && (
+        <p class="panel failure" role="alert">
+          The nodes have different states after the same entry. A reducer is not deterministic.
+        </p>
+      )}
       <div class="caption">
         <h2>One log on three nodes, {places[state.stage]}</h2>
         <span>
@@ -258,7 +265,7 @@ function Entry({
 /** Sets a key in the CMAP of one node, and shows the value that each node uses. */
 function CmapForm({ nodes: all }: Pick<PlaygroundState, 'nodes'>): JSX.Element | null {
   const { isRunning, failure, send } = useRequest()
-  const [chosen, setChosen] = useState('quorate.store.requestBytesMax')
+  const [chosen, setChosen] = useState('quorate.locks.ttlMsMax')
   const keys = Object.keys(all.find(({ report }) => report?.isPrimary)?.report?.settings ?? {})
   const key = keys.includes(chosen) ? chosen : keys[0]
   if (key === undefined) return null

@@ -27,7 +27,7 @@ const toPaths = (subjects: readonly Subject[]): string =>
   subjects.map(({ names }) => names.join('/')).join(' ')
 
 test('each problem has a link, unless the page has no place for it', () => {
-  const reporting = sources.filter((text) => text.includes('hint'))
+  const reporting = sources.filter((text) => /\bhint[:,]/.test(text))
   const codes = [
     ...findAll(reporting, /(?:code: |own\(|describeJob\()\s*'([a-z-]+)'/g),
     ...findAll(reporting, /checkQuota\(\s*'(\w+)'/g).flatMap((kind) => [

@@ -38,6 +38,16 @@ test('Save and Revert keep a key on its lease', async ({ group, show }) => {
   }
 })
 
+test('an edit survives the deletion of its key', async ({ group, show }) => {
+  await putKey(group.node(1).replica.part('store'), 'doomed', '1')
+  const page = await show('keys/doomed')
+  await findValue(page).fill('typed')
+  await group.node(1).app.inject({ method: 'DELETE', url: '/keys/doomed' })
+  await press(page, 'Create')
+  await page.getByText('Created doomed.').waitFor()
+  is((await group.node(1).app.inject('/keys/doomed')).json().value, 'typed')
+})
+
 test('a saved job stays paused', async ({ group, show }) => {
   const jobs = group.node(1).replica.part('jobs')
   const spec = { every: '1h', handler: 'mail' }

@@ -11,7 +11,7 @@ test('--once prints the tour as text and exits with 0', async () => {
   match(stdout, /node 3 is stuck at entry \d+/)
   match(stdout, /formed ring \S+ of nodes 1, 2, 3\n.* round: .* transfer: Node 3 .* from node [12]/s)
   match(stdout, /all three have the digest [\da-f]{8}\./)
-  match(stdout, /settings: .*store\.requestBytesMax.*\n.* on all three nodes\.\n\n$/)
+  match(stdout, /settings: .*locks\.ttlMsMax.*\n.* on all three nodes\.\n\n$/)
 })
 
 test('unknown options, invalid ports, and --json without a tour are refused', async () => {

@@ -56,7 +56,7 @@ export async function runSampleLoad(
 }
 
 async function print(client: LockClient, name: string, signal: AbortSignal): Promise<void> {
-  await using session = await client.openSession({ application: name })
+  await using session = await client.openSession({ application: name, ttlMs: 30_000 })
   while (!signal.aborted) {
     await using lock = await session.acquire('printer', { signal })
     await pause(4_000, AbortSignal.any([signal, lock.signal]))

@@ -1,12 +1,14 @@
 // The guided tour of the playground, which `npm start -- --once` prints. Visitors may cause faults between the steps,
 // so each step first restores what it needs.
 
+import { addAbortListener } from 'node:events'
 import { StoreClient } from '@quorate/client'
 import { formatBytes } from '@quorate/client/base'
 import type { Playground, TourStep } from '@quorate/server/playground'
 
-async function put({ stage }: Playground, key: string, value: string): Promise<void> {
+async function put({ stage, signal }: Playground, key: string, value: string): Promise<void> {
   await using client = new StoreClient({ urls: [stage.url(1)], deadlineMs: 60_000 })
+  using _ = addAbortListener(signal, () => void client.close(signal))
   await client.put(key, value)
 }
 
@@ -73,7 +75,7 @@ async function restart(playground: Playground): Promise<string> {
 
 async function configure(playground: Playground): Promise<string> {
   await playground.recover()
-  const key = 'quorate.store.requestBytesMax'
+  const key = 'quorate.locks.ttlMsMax'
   const before = await playground.until('node 2 reports', ([, second]) => second?.settings[key])
   const value = before === 500_000 ? 1_000_000 : 500_000
   await playground.setKey(2, key, value)

@@ -8,8 +8,8 @@ const units = [
   { ms: 1_000, symbol: 's', short: 's', word: 'second' },
 ] as const
 
-/** Matches a duration such as `90s`, `0.5s` or `1h 30m`, or a bare number of seconds. It is always whole milliseconds. */
-export const durationForm: RegExp = /^\s*(\d+(\.\d{1,3})?\s*|(\d+\s*(ms|m|h|d)\s*|\d+(\.\d{1,3})?\s*s\s*)+)$/
+/** Matches a duration such as `90s`, `1.5h` or `1h 30m`, or a bare number of seconds. It is always whole milliseconds. */
+export const durationForm: RegExp = /^\s*(\d+(\.\d{1,3})?\s*|(\d+\s*ms\s*|\d+(\.\d{1,3})?\s*[smhd]\s*)+)$/
 
 /** Returns the milliseconds of a string that matches `durationForm`. */
 export const parseDuration = (text: string): number =>

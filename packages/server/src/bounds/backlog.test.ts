@@ -20,6 +20,13 @@ test('the client with the most bytes loses the connections that have made no pro
   equal([lost, backlog.bytes], [['a2'], 660_000])
 })
 
+test('a new gRPC call survives a flood of long requests from its address', () => {
+  const { backlog, lost, holder } = open()
+  backlog.set(holder('a call'), 8_500)
+  for (const name of ['a1', 'a2', 'a3', 'a4']) backlog.set(holder(name), 200_000)
+  equal(lost, ['a1'])
+})
+
 test('an answer that many connections share counts once, until the last has sent it', () => {
   const { backlog, lost, holder } = open()
   const response = Buffer.alloc(100_000)

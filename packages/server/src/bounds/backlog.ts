@@ -10,6 +10,9 @@ export const backlogBytesMax = 32 * 1024 * 1024
 /** Fewer bytes than this take less memory than the connection itself, so they do not count. */
 const shortBytes = 4 * 1024
 
+/** Holders with fewer bytes than this are disconnected last. A new gRPC call is among them. */
+const smallBytes = 16 * 1024
+
 /** A connection, as the backlog sees it. */
 export interface Holder {
   readonly client: string
@@ -42,7 +45,7 @@ export class Backlog {
   /**
    * Records what the node keeps for a connection from now on. This can disconnect any connection, also this one.
    *
-   * @param answer a response that other connections may share. `bytes` does not include it
+   * @param response a response that other connections may share. `bytes` does not include it
    */
   set(holder: Holder, bytes: number, response: Buffer | null = null): void {
     this.delete(holder)
@@ -95,9 +98,9 @@ export class Backlog {
       client.holders.push([holder, bytes + share])
       clients.set(holder.client, client)
     }
-    // Connections that share a response with many others come last: they free almost nothing.
+    // Small holders free almost nothing. One may also be another client at this address that is not authenticated yet.
     for (const { holders } of clients.values())
-      holders.sort(([, a], [, b]) => Number(a < shortBytes) - Number(b < shortBytes))
+      holders.sort(([, a], [, b]) => Number(a < smallBytes) - Number(b < smallBytes))
     while (this.#bytes > (this.#bytesMax * 7) / 8) {
       const largest = [...clients.values()].reduce((a, b) => (b.bytes > a.bytes ? b : a))
       const [holder, bytes] = largest.holders.shift() as [Holder, number]

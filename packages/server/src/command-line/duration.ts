@@ -3,10 +3,13 @@
 import { durationForm, parseDuration } from '@quorate/client/base'
 import { InvalidArgumentError } from './index.ts'
 
-const daysMax = 36_500
+/** Like {@link duration}, but rejects more than `daysMax` days. */
+export const durationUpTo =
+  (daysMax: number) =>
+  (text: string): number => {
+    if (durationForm.test(text) && parseDuration(text) <= daysMax * 86_400_000) return parseDuration(text)
+    throw new InvalidArgumentError(`It must be a duration such as 90s, 10m or 1h 30m, up to ${daysMax}d.`)
+  }
 
 /** Parses a duration such as `30s` or `1h 30m`. A bare number is seconds. Returns milliseconds. */
-export function duration(text: string): number {
-  if (durationForm.test(text) && parseDuration(text) <= daysMax * 86_400_000) return parseDuration(text)
-  throw new InvalidArgumentError(`It must be a duration such as 90s, 10m, 1h 30m or 7d, up to ${daysMax}d.`)
-}
+export const duration: (text: string) => number = durationUpTo(36_500)

@@ -104,7 +104,7 @@ export class DevGroup<M extends Machine> {
    * Starts a node that has crashed. `open` also uses it for the first start.
    *
    * @param service another version of the service, to play an upgrade. `node` keeps the types of the first version
-   * @throws {Error} `service` cannot run the version of the group, so its node could never join
+   * @throws {Error} `service` cannot run the version of the group, so its node could never join. Or the port is in use
    */
   async restart<Other extends Machine = M>(nodeid: number, service?: Service<Other>): Promise<void> {
     const {
@@ -130,11 +130,13 @@ export class DevGroup<M extends Machine> {
     })
     this.#open.set(nodeid, node)
     const before = this.#urls.get(nodeid)
-    const port = first === 0 ? 0 : first + nodeid - 1
-    this.#urls.set(
-      nodeid,
-      await node.listen(before === undefined ? port : Number(new URL(before).port), host),
-    )
+    const port = before === undefined ? first && first + nodeid - 1 : Number(new URL(before).port)
+    try {
+      this.#urls.set(nodeid, await node.listen(port, host))
+    } catch (error) {
+      await this.crash(nodeid)
+      throw error
+    }
   }
 
   async close(): Promise<void> {

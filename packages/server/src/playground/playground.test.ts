@@ -1,5 +1,7 @@
 // The playground of a user's service, through its HTTP routes.
 
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import type { PlaygroundState } from '@quorate/page'
 import { pino } from 'pino'
 import { suite } from 'uvu'
@@ -108,6 +110,17 @@ test('the state survives a crash of all nodes, and a second disk cannot be wiped
   const { nodes } = await until(({ agreement }) => agreement)
   ok(nodes[2]?.report?.events.some(({ kind }) => kind === 'transfer'))
   equal(await (await fetch(`${urls[2]}/value`)).json(), before)
+})
+
+test('a node whose port is taken stays crashed, and starts once the port is free', async () => {
+  await act('crash', 3)
+  const other = createServer().listen(Number(new URL(`${urls[2]}`).port), '127.0.0.1')
+  await once(other, 'listening')
+  const { status } = await fetch(`${pageUrl}/playground/nodes/3/restart?token=${token}`, json({}))
+  await once(other.close(), 'close')
+  is(status, 500)
+  await act('restart', 3)
+  await until(({ agreement }) => agreement)
 })
 
 test.run()

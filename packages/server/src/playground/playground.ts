@@ -26,12 +26,14 @@ const timeoutMs = 120_000
 
 export class Playground {
   readonly stage: Stage
+  /** Fires when the playground stops. */
+  readonly signal: AbortSignal
   readonly #steps: readonly TourStep[]
-  readonly #signal: AbortSignal
   readonly #processes = new Map<number, PlaygroundNode['process']>()
   readonly #isolated = new Set<number>()
   #outcomes: string[] = []
   #agreement: PlaygroundState['agreement'] = null
+  #hasDiverged = false
   #lastAction: Promise<unknown> = Promise.resolve()
   #isTouring = false
 
@@ -39,12 +41,12 @@ export class Playground {
   constructor(stage: Stage, steps: readonly TourStep[], signal: AbortSignal) {
     this.stage = stage
     this.#steps = steps
-    this.#signal = signal
+    this.signal = signal
   }
 
   /** Yields the state again and again. @param isSlow true keeps the nodes in slow motion meanwhile */
   async *follow(isSlow = false): AsyncGenerator<PlaygroundState> {
-    for (; !this.#signal.aborted; await sleep(pollMs)) yield await this.#read(isSlow)
+    for (; !this.signal.aborted; await sleep(pollMs)) yield await this.#read(isSlow)
   }
 
   /**
@@ -66,7 +68,7 @@ export class Playground {
       if (found) return found as NonNullable<Exclude<T, false>>
       if (performance.now() > endMs) throw new Error(`Waited ${timeoutMs / 1000} s in vain until ${what}`)
     }
-    throw this.#signal.reason
+    throw this.signal.reason
   }
 
   /**
@@ -121,7 +123,7 @@ export class Playground {
   }
 
   async #act(action: Action, node: number): Promise<void> {
-    this.#signal.throwIfAborted()
+    this.signal.throwIfAborted()
     if (action === 'isolate' || action === 'reconnect') return this.#setIsolated(node, action === 'isolate')
     if (action === 'restart') return this.#restart(node)
     if (action === 'wipe') await this.#checkCopies(node)
@@ -179,7 +181,7 @@ export class Playground {
     })
     this.#compareDigests(nodes)
     const tour = this.#steps.map(({ title }, place) => ({ title, outcome: this.#outcomes[place] ?? null }))
-    return { stage: this.stage.kind, nodes, agreement: this.#agreement, tour }
+    return { stage: this.stage.kind, nodes, agreement: this.#agreement, hasDiverged: this.#hasDiverged, tour }
   }
 
   /** Nodes apply an entry at slightly different times. Between these, the last agreement stays. */
@@ -190,6 +192,7 @@ export class Playground {
     if (!first || others.includes(null)) this.#agreement = null
     else if (others.every((each) => each?.applied === first.applied)) {
       const isEqual = others.every((each) => each?.digest === first.digest)
+      this.#hasDiverged = !isEqual
       this.#agreement = isEqual ? { index: first.applied, digest: first.digest } : null
     }
   }

@@ -8,7 +8,7 @@ import { tlsCommands } from '../tls/commands.ts'
 
 export { generateToken, hashToken } from '../access/tokens.ts'
 export { addConventions, findCommand } from '../command-line/conventions.ts'
-export { duration } from '../command-line/duration.ts'
+export { duration, durationUpTo } from '../command-line/duration.ts'
 export { listSettings } from '../settings/commands.ts'
 export { showStatus, stateText, statusCommand } from '../status/commands.ts'
 export type { Shell }

@@ -55,7 +55,10 @@ export function configCommands(cli: Command, shell: Shell): void {
     .command('set')
     .description('change a setting')
     .argument('<name>', nameHelp)
-    .argument('<value>', 'a number, a duration such as 10m, a size such as 2GiB, yes or no, or a string')
+    .argument(
+      '<value>',
+      'a duration such as 10m, a size such as 2GiB, a number in the unit of the name, yes or no, or a string',
+    )
     .option('--json', 'print the setting as JSON')
     .addHelpText('after', notes)
     .action((name, value, { json }, self) =>

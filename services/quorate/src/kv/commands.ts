@@ -2,7 +2,7 @@
 
 import { decodeValue, type KeyChange, type KeyValue, StoreClient } from '@quorate/client'
 import { CliError, type Command, Option, plain, UsageError, wholeNumber } from '@quorate/server/command-line'
-import { duration } from '@quorate/server/commands'
+import { durationUpTo } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { followCommand } from './follow.ts'
@@ -32,7 +32,7 @@ export function kvCommands(cli: Command, io: Io): void {
   command('put', 'set a key to a value, or to the standard input')
     .argument('<key>')
     .argument('[value]', 'default: the standard input, which may be any file')
-    .option('--ttl <duration>', 'delete the key after this time, such as 5m', duration)
+    .option('--ttl <duration>', 'delete the key after this time, such as 5m; at most 1d', durationUpTo(1))
     .option(...ifRevision)
     .addOption(new Option('--if-absent', 'only if the key does not exist').conflicts('ifRevision'))
     .action(async (key, given, { json, ttl: ttlMs, ifRevision: revision, ifAbsent }, self) => {

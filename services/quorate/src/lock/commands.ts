@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { LockClient, permits, shared, type Want } from '@quorate/client'
 import { type Command, UsageError, wholeNumber } from '@quorate/server/command-line'
 import { readNodeOptions } from '@quorate/server/command-line/nodes'
-import { duration } from '@quorate/server/commands'
+import { duration, durationUpTo } from '@quorate/server/commands'
 import { addConnectionOptions, withClient } from '../connection.ts'
 import type { Io } from '../io.ts'
 import { detailsOf, leaderText, lineOf } from './output.ts'
@@ -47,7 +47,7 @@ export function lockCommands(cli: Command, io: Io): void {
   const timeout = [
     '--timeout <duration>',
     'give up after waiting this long; 0 does not wait; default: no limit',
-    duration,
+    durationUpTo(365),
   ] as const
 
   group

@@ -161,8 +161,11 @@ test('a text reaches its route exactly, or is refused', async () => {
       )
         continue
       for (const text of texts) {
-        const rejection = await denialOf(argsOf(field, text, stage.newName()), text)
-        faults.judge(`${field.title}, ${way},`, field.names, text, rejection, stage.received.includes(text))
+        // `config set` sends no value for a setting that does not exist.
+        const name = field.title === 'config set <value>' ? 'locks.ttlMsMax' : stage.newName()
+        const rejection = await denialOf(argsOf(field, text, name), text)
+        const names = field.title === 'config set <value>' ? [name] : field.names
+        faults.judge(`${field.title}, ${way},`, names, text, rejection, stage.received.includes(text))
       }
     }
   }
