@@ -1,4 +1,4 @@
-// The answers that a real etcd gave to one seed, so that `npm test` needs no etcd.
+// The responses that a real etcd gave to one seed, so that `npm test` needs no etcd.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { gunzipSync, gzipSync } from 'node:zlib'

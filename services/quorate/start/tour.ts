@@ -8,7 +8,7 @@ import type { Playground, TourStep } from '@quorate/server/playground'
 
 async function put({ stage, signal }: Playground, key: string, value: string): Promise<void> {
   await using client = new StoreClient({ urls: [stage.url(1)], deadlineMs: 60_000 })
-  using _ = addAbortListener(signal, () => void client.close(signal))
+  using _ = addAbortListener(signal, () => void client.close())
   await client.put(key, value)
 }
 

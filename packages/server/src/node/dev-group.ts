@@ -134,7 +134,8 @@ export class DevGroup<M extends Machine> {
     try {
       this.#urls.set(nodeid, await node.listen(port, host))
     } catch (error) {
-      await this.crash(nodeid)
+      // After a failed first start, `open` closes all nodes.
+      if (before !== undefined) await this.crash(nodeid)
       throw error
     }
   }
