@@ -6,7 +6,7 @@ import type { LeaveReason } from '@quorate/core/ports'
 import type { CorosyncCluster } from '@quorate/testkit'
 import type { Outcome, ReplicaProcess } from '@quorate/testkit/nemesis'
 import { equal, is, ok } from 'uvu/assert'
-import { clusterTest, isThorough, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
+import { clusterTest, sharedCluster, shortTokenMs } from '../support/cluster-test.ts'
 import { allUpToDate, digests, startReplica } from '../support/replicas.ts'
 import { hangLimitMs } from '../support/wait-until.ts'
 
@@ -91,43 +91,41 @@ test('a minority in a partition neither writes nor reads, and catches up when th
   await converged(value)
 })
 
-if (isThorough) {
-  test('a replica survives the restart of a daemon that was killed', async () => {
-    await cluster.node(2).daemon.kill()
-    const value = await confirmed(1)
-    await cluster.node(2).daemon.start()
-    await converged(value)
-  })
+test('a replica survives the restart of a daemon that was killed', async () => {
+  await cluster.node(2).daemon.kill()
+  const value = await confirmed(1)
+  await cluster.node(2).daemon.start()
+  await converged(value)
+})
 
-  test('a replica survives a normal shutdown and restart of its daemon', async () => {
-    const { daemon } = cluster.node(2)
-    is((await cluster.node(2).exec('corosync-cfgtool', ['-H', '--force'])).code, 0)
-    while (daemon.running) await sleep(20)
-    const value = await confirmed(1)
-    is((await write(2, 'a/y', 500)).code, 'DeadlineExceeded')
-    await daemon.start()
-    await converged(value)
-    is(replica(2).alive, true)
-  })
+test('a replica survives a normal shutdown and restart of its daemon', async () => {
+  const { daemon } = cluster.node(2)
+  is((await cluster.node(2).exec('corosync-cfgtool', ['-H', '--force'])).code, 0)
+  while (daemon.running) await sleep(20)
+  const value = await confirmed(1)
+  is((await write(2, 'a/y', 500)).code, 'DeadlineExceeded')
+  await daemon.start()
+  await converged(value)
+  is(replica(2).alive, true)
+})
 
-  test('a node catches up after its process and its daemon were killed and restarted', async () => {
-    await Promise.all([replica(3).kill(), cluster.node(3).daemon.kill()])
-    const value = await confirmed(1)
-    restartProcess(3)
-    await replica(3).waitForReport('open-failed')
-    await cluster.node(3).daemon.start()
-    await converged(value)
-  })
+test('a node catches up after its process and its daemon were killed and restarted', async () => {
+  await Promise.all([replica(3).kill(), cluster.node(3).daemon.kill()])
+  const value = await confirmed(1)
+  restartProcess(3)
+  await replica(3).waitForReport('open-failed')
+  await cluster.node(3).daemon.start()
+  await converged(value)
+})
 
-  test('the replicas keep their state and go on if all daemons are killed and restarted', async () => {
-    const value = await confirmed(3)
-    await Promise.all(cluster.nodes.map(({ daemon }) => daemon.kill()))
-    await Promise.all(replicas.map((each) => each.waitForStatus('alone', (s) => s.members.length === 0)))
-    await Promise.all(cluster.nodes.map(({ daemon }) => daemon.start()))
-    await converged(value)
-    await confirmed(1)
-  })
-}
+test('the replicas keep their state and go on if all daemons are killed and restarted', async () => {
+  const value = await confirmed(3)
+  await Promise.all(cluster.nodes.map(({ daemon }) => daemon.kill()))
+  await Promise.all(replicas.map((each) => each.waitForStatus('alone', (s) => s.members.length === 0)))
+  await Promise.all(cluster.nodes.map(({ daemon }) => daemon.start()))
+  await converged(value)
+  await confirmed(1)
+})
 
 test('the replicas close, and none has printed an error', async () => {
   await replica(1).order('close', null)

@@ -1,4 +1,4 @@
-// The program that program.test.ts runs: a counter as a service, with the additional option `--greeting`.
+// The program that program.long.test.ts runs: a counter as a service, with the additional option `--greeting`.
 
 import { allow } from '../access/rules.ts'
 import { main } from '../command-line/index.ts'

@@ -1,10 +1,11 @@
-// Tests that simulated runs reach every kind of event.
+// Tests that simulated runs reach every kind of event, and that a failing run is shrunk.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { importFaulty } from '../../../../core/seeded-faults/faulty-copy.ts'
 import { Statistics } from '../world/statistics.ts'
 import { type ReplicaEventKind, replicaEventKinds } from './census.ts'
-import { playProtocol } from './protocol-run.ts'
+import { playProtocol, shrinkProtocol } from './protocol-run.ts'
 
 const seeds = 500
 const steps = 1500
@@ -45,6 +46,22 @@ test(`${seeds} seeds reach every kind of event`, () => {
   const untried = events.holes().filter((kind) => !unreachable.includes(kind) && !rare.includes(kind))
   assert.equal(untried, [])
   assert.ok(tunedRuns > seeds / 3, `only ${tunedRuns} runs tuned a replica's limits or timeouts`)
+})
+
+test('a seeded fault is noticed, and the run that shows it is shrunk', async () => {
+  const { Loop } = await importFaulty('commit-on-own-delivery', 'replica/loop.ts')
+  const options = { nodes: 3, steps: 1500, Loop }
+  const seed = Array.from({ length: 50 }, (_, place) => place + 1).find(
+    (each) => playProtocol({ ...options, seed: each }).violation !== undefined,
+  )
+  assert.is.not(seed, undefined)
+  const failing = { ...options, seed: seed as number }
+  const { invariant } = playProtocol(failing)
+  const { plan, isMinimal } = shrinkProtocol(failing, 100)
+  assert.not(isMinimal)
+  assert.ok(plan.steps.length < 1000)
+  assert.is(playProtocol({ ...failing, plan }).invariant, invariant)
+  assert.is(playProtocol({ ...failing, Loop: undefined, plan }).violation, undefined)
 })
 
 test.run()
