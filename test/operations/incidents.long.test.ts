@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { CorosyncCluster } from '@quorate/testkit'
 import { equal, is, match, not } from 'uvu/assert'
 import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { Clock } from '../nemesis/jobs/clocks.ts'
 import { NodeService } from '../nemesis/jobs/node-service.ts'
 import { listFiringAlerts, promtoolProblem } from '../support/alerts.ts'
 import { clusterTest } from '../support/cluster-test.ts'
@@ -20,6 +21,9 @@ const services = new Map<number, NodeService>()
 /** The messages in the log of each node, since the last incident. */
 const logs = new Map<number, string[]>(nodeids.map((nodeid) => [nodeid, []]))
 const crashes: string[] = []
+const rightClock = new Clock(join(temporaryFolder('incidents'), 'clock'))
+/** The clock of node 2. */
+const wrongClock = new Clock(join(temporaryFolder('incidents'), 'clock'))
 
 const service = (nodeid: number): NodeService => services.get(nodeid) as NodeService
 
@@ -27,7 +31,7 @@ const service = (nodeid: number): NodeService => services.get(nodeid) as NodeSer
 function startBlank(nodeid: number): void {
   const started = new NodeService(cluster.node(nodeid), {
     folder: join(temporaryFolder('incidents'), 'node'),
-    aheadMs: 0,
+    clock: nodeid === 2 ? wrongClock : rightClock,
     note: (line) => logs.get(nodeid)?.push(line.startsWith('{') ? JSON.parse(line).msg : line),
     onCrash: (how) => crashes.push(`node ${nodeid}: ${how}`),
   })
@@ -193,11 +197,11 @@ test('a setting that differs', async () => {
 })
 
 test('a wrong clock', async () => {
-  service(2).setClock(3_600_000)
+  wrongClock.set(3_600_000)
   await untilReported(1, 'Node 2: The clock of this host differs', 'NTP')
   await untilLogged(2, /The clock of node 2 is 3600 s ahead/)
   await assertAlerts('WrongClock')
-  service(2).setClock(0)
+  wrongClock.set(0)
 })
 
 test('no service has ended by itself', () => {

@@ -2,12 +2,13 @@
 
 import type { Findings, Nemesis, Workload } from '@quorate/testkit'
 import type { ServiceProcess } from '../../support/service-process.ts'
+import type { Clocks } from '../jobs/clocks.ts'
 import { JobWorkload, jobs } from '../jobs/workload.ts'
 import { LockWorkload, locks } from '../locks/workload.ts'
 import { StoreWorkload } from '../store/workload.ts'
 import type { Setting, WorkloadKind } from '../workload.ts'
 
-export type RoundFigures = Readonly<Record<'responded' | 'events' | 'grants' | 'attempts', number>>
+export type RoundFigures = Readonly<Record<'responded' | 'events' | 'leases' | 'grants' | 'attempts', number>>
 
 /** The store's clients pause ten times as long as when they are alone, which leaves processor time for the others. */
 const pauseMsMax = 500
@@ -27,13 +28,19 @@ export class Round implements Workload<RoundFigures> {
    * @param sockets path of the operator's socket of each node
    * @param first present revision of the store, which has no keys
    */
-  constructor(setting: Setting, nemesis: Nemesis<ServiceProcess>, sockets: readonly string[], first: number) {
+  constructor(
+    setting: Setting,
+    nemesis: Nemesis<ServiceProcess>,
+    sockets: readonly string[],
+    first: number,
+    clocks: Clocks,
+  ) {
     const urls = sockets.map((socket) => `unix:${socket}`)
     this.nemesis = nemesis
     this.parts = {
       store: new StoreWorkload(setting, nemesis, { sockets, first, pauseMsMax }),
       locks: new LockWorkload({ ...setting, seededFault: findFault(locks, setting) }, nemesis),
-      jobs: new JobWorkload({ ...setting, seededFault: findFault(jobs, setting) }, nemesis, urls),
+      jobs: new JobWorkload({ ...setting, seededFault: findFault(jobs, setting) }, nemesis, urls, clocks),
     }
   }
 
@@ -61,10 +68,10 @@ export class Round implements Workload<RoundFigures> {
   }
 
   findings(): Findings<RoundFigures> {
-    const { responded, events } = this.parts.store.findings().stats
+    const { responded, events, leases } = this.parts.store.findings().stats
     const { stats, faults = {} } = this.parts.locks.findings()
     const { attempts } = this.parts.jobs.findings().stats
-    return { stats: { responded, events, grants: stats.grants, attempts }, summary: {}, faults }
+    return { stats: { responded, events, leases, grants: stats.grants, attempts }, summary: {}, faults }
   }
 
   evidence(): Record<string, string> {

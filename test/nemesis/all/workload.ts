@@ -6,6 +6,7 @@ import { JobClient, type JobSpec, StoreClient } from '@quorate/client'
 import { type ClusterNode, type Findings, Nemesis, type Workload } from '@quorate/testkit'
 import { type Fault, killsReplica, mixSeeds } from '@quorate/testkit/nemesis'
 import { reportTo, ServiceProcess } from '../../support/service-process.ts'
+import { Clocks } from '../jobs/clocks.ts'
 import { jobNames } from '../jobs/jobs.ts'
 import { jobs, longFaultMs } from '../jobs/workload.ts'
 import { locks } from '../locks/workload.ts'
@@ -63,6 +64,7 @@ class AllWorkload implements Workload<AllStats> {
   readonly nemesis: Nemesis<ServiceProcess>
   readonly #setting: Setting
   readonly #sockets: readonly string[]
+  readonly #clocks: Clocks
   readonly #operator: Operator
   readonly #resources = new Resources()
   /** `null` between two rounds. */
@@ -70,13 +72,14 @@ class AllWorkload implements Workload<AllStats> {
   #rounds = 0
   #roundEndMs = 0
   /** Sums of the rounds that have ended. */
-  #stats: RoundFigures = { responded: 0, events: 0, grants: 0, attempts: 0 }
+  #stats: RoundFigures = { responded: 0, events: 0, leases: 0, grants: 0, attempts: 0 }
   #faults: Counts = {}
   #plot = ''
 
   constructor(setting: Setting) {
     const { cluster, journal, seed, folder } = setting
     this.#setting = setting
+    this.#clocks = new Clocks(setting, 0)
     this.#sockets = cluster.nodes.map(({ id }) => join(folder, `${id}.socket`))
     const serviceOn = (node: ClusterNode): ServiceProcess => this.#startService(node)
     this.nemesis = new Nemesis(cluster, {
@@ -131,8 +134,8 @@ class AllWorkload implements Workload<AllStats> {
 
   findings(): Findings<AllStats> {
     const { stats, faults } = this.#sum()
-    const { responded, events, grants, attempts } = stats
-    const work = `${responded} requests, ${events} events, ${grants} locks, ${attempts} attempts of jobs`
+    const { responded, events, leases, grants, attempts } = stats
+    const work = `${responded} requests, ${events} events, ${leases} leases, ${grants} locks, ${attempts} attempts of jobs`
     return {
       stats: { ...stats, rounds: this.#rounds, heapMbPerMinute: this.#resources.heapMbPerMinute },
       summary: {
@@ -161,6 +164,7 @@ class AllWorkload implements Workload<AllStats> {
     const storage = join(folder, `${node.id}`)
     const { preloaded = [], env } = seedFault(findFault(store, this.#setting))
     const { note, onCrash } = reportTo(journal, node)
+    const clock = this.#clocks.of(node.id).options
     return new ServiceProcess(node, {
       storage,
       // Some commands end within the drain before a restart, and others are aborted.
@@ -172,8 +176,8 @@ class AllWorkload implements Workload<AllStats> {
         '--drain-timeout',
         '10',
       ],
-      preloaded: [...preloaded, new URL('./probe.ts', import.meta.url)],
-      env: { ...env, [probeVariable]: '' },
+      preloaded: [...preloaded, ...clock.preloaded, new URL('./probe.ts', import.meta.url)],
+      env: { ...env, ...clock.env, [probeVariable]: '' },
       onCrash,
       note: (line) => {
         const report = parseReport(line)
@@ -208,6 +212,7 @@ class AllWorkload implements Workload<AllStats> {
       this.nemesis,
       this.#sockets,
       first,
+      this.#clocks,
     )
     await this.#round.start()
     this.#roundEndMs = journal.nowMs + Math.min(roundMsMax, durationMs / 10)

@@ -1,19 +1,18 @@
 // Runs `quorate serve` on a node, with a clock that the nemesis can change.
 
-import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterNode } from '@quorate/testkit'
 import { type ServiceOptions, ServiceProcess } from '../../support/service-process.ts'
-import { clockVariable } from './clock.ts'
+import type { Clock } from './clocks.ts'
 import { nodeTag } from './long-jobs.ts'
 import type { Suspension } from './verdict.ts'
 
 export interface NodeOptions extends Pick<ServiceOptions, 'note' | 'onCrash'> {
   /** Folder of the node's files. */
   readonly folder: string
-  /** Milliseconds by which the node's clock is ahead at first. `setClock` changes this. */
-  readonly aheadMs: number
+  readonly clock: Clock
 }
 
 export class NodeService extends ServiceProcess {
@@ -21,27 +20,18 @@ export class NodeService extends ServiceProcess {
   readonly url: string
   readonly suspensions: Suspension[] = []
   readonly #node: ClusterNode
-  readonly #clock: string
 
-  constructor(node: ClusterNode, { folder, aheadMs, ...options }: NodeOptions) {
-    const [socket, clock] = [join(folder, 'operator'), join(folder, 'clock')]
+  constructor(node: ClusterNode, { folder, clock, ...options }: NodeOptions) {
+    const socket = join(folder, 'operator')
     mkdirSync(folder)
-    writeFileSync(clock, `${aheadMs}`)
     super(node, {
       ...options,
       storage: join(folder, 'storage'),
       options: ['--operator', socket, '--job-kinds', 'command', '--job-tags', nodeTag(node.id)],
-      preloaded: [new URL('./clock.ts', import.meta.url)],
-      env: { [clockVariable]: clock },
+      ...clock.options,
     })
     this.url = `unix:${socket}`
     this.#node = node
-    this.#clock = clock
-  }
-
-  setClock(aheadMs: number): void {
-    writeFileSync(`${this.#clock}.new`, `${aheadMs}`)
-    renameSync(`${this.#clock}.new`, this.#clock)
   }
 
   /** Pauses (SIGSTOP) everything that runs on the node, as if its host was suspended. */

@@ -15,10 +15,11 @@ import { listCounts } from '@quorate/testkit/nemesis'
 import { reportTo } from '../../support/service-process.ts'
 import { FreshReads } from '../fresh-reads.ts'
 import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
+import { Clocks, hourMs } from './clocks.ts'
 import { attemptsIn, plannedJobs, type RecordedAttempt, withoutLease } from './jobs.ts'
 import { LongJobs } from './long-jobs.ts'
 import { NodeService } from './node-service.ts'
-import { judge, judgeTimes, type PlannedJob, type Suspension, setBackMs } from './verdict.ts'
+import { judge, judgeTimes, type PlannedJob, type Suspension } from './verdict.ts'
 
 /**
  * Each seeded fault changes the jobs before the service receives them. `judge` gets the original jobs, and must
@@ -47,12 +48,11 @@ export const jobs: WorkloadKind<SeededFault> = {
   // The token timeout is long, because the processes of the jobs keep the host busy.
   cluster: { tokenMs: 2000 },
   seededFaults: Object.keys(seededFaults) as SeededFault[],
-  create: (setting) => new WithWrongClocks(setting),
+  create: (setting) => new WithOwnServices(setting),
 }
 
 /** Length of faults that outlast the leases of nodes. With this token timeout, a lease lasts 18 s. */
 export const longFaultMs = 24_000
-const hourMs = 3_600_000
 /** An attempt that begins at most this long after its due time is punctual. */
 const punctualMs = 2000
 /** Interval of the small clock changes during the faults: back by `setBackMs`, forward again, and so on. */
@@ -62,8 +62,8 @@ export class JobWorkload implements Workload<JobStats> {
   readonly nemesis: Nemesis<ControlledProcess>
   /** One client for each node. */
   protected readonly clients: readonly JobClient[]
-  /** Milliseconds by which the clocks are ahead of the right time. */
-  protected aheadMs = 0
+  readonly #clocks: Clocks
+  #nudges: NodeJS.Timeout | undefined
   readonly #setting: Setting<SeededFault>
   readonly #record: string
   #scheduled: readonly Omit<PlannedJob, 'untilMs'>[] = []
@@ -72,7 +72,13 @@ export class JobWorkload implements Workload<JobStats> {
   #history: readonly RunInfo[] = []
 
   /** @param urls URL of the operator's socket of each node */
-  constructor(setting: Setting<SeededFault>, nemesis: Nemesis<ControlledProcess>, urls: readonly string[]) {
+  constructor(
+    setting: Setting<SeededFault>,
+    nemesis: Nemesis<ControlledProcess>,
+    urls: readonly string[],
+    clocks: Clocks,
+  ) {
+    this.#clocks = clocks
     this.nemesis = nemesis
     this.#setting = setting
     this.#record = join(setting.folder, 'record')
@@ -82,13 +88,20 @@ export class JobWorkload implements Workload<JobStats> {
 
   async start(): Promise<void> {
     this.#scheduled = await this.#scheduleJobs()
+    // If the clocks start an hour behind, the jobs now miss that hour.
+    if (this.#clocks.aheadMs <= -hourMs) await this.#turnClocks(hourMs)
+    await this.beforeFaults()
+    this.#nudges = setInterval(() => this.#clocks.nudge(), turnEveryMs)
   }
 
-  beforeEpisode(_episode: number): Promise<void> {
-    return this.untilPunctual()
+  async beforeEpisode(episode: number): Promise<void> {
+    await this.untilPunctual()
+    // Set the clocks back by an hour, and then forward again. In between, only jobs with `every` are due.
+    if (episode % 4 === 1) for (const byMs of [-hourMs, hourMs]) await this.#turnClocks(byMs)
   }
 
   async recover(): Promise<void> {
+    clearInterval(this.#nudges)
     await this.untilPunctual()
     this.#ended = await this.#endJobs(this.#scheduled)
   }
@@ -103,6 +116,7 @@ export class JobWorkload implements Workload<JobStats> {
   }
 
   async close(): Promise<void> {
+    clearInterval(this.#nudges)
     for (const client of this.clients) await client.close()
   }
 
@@ -132,10 +146,18 @@ export class JobWorkload implements Workload<JobStats> {
     return []
   }
 
+  protected async beforeFaults(): Promise<void> {}
+
+  /** Changes the clocks of all nodes, and waits until the jobs run at the new time. */
+  async #turnClocks(byMs: number): Promise<void> {
+    this.#clocks.turn(byMs)
+    await this.untilPunctual()
+  }
+
   /** Waits until a job runs on time, because faults test more if they hit a working group. */
   protected async untilPunctual(): Promise<void> {
     const isPunctual = ({ dueMs }: RecordedAttempt): boolean =>
-      Math.abs(Date.now() + this.aheadMs - dueMs) < punctualMs
+      Math.abs(Date.now() + this.#clocks.aheadMs - dueMs) < punctualMs
     await this.nemesis.untilWorking(`a run to begin less than ${punctualMs} ms late`, () =>
       this.#attempts.some(isPunctual),
     )
@@ -155,7 +177,7 @@ export class JobWorkload implements Workload<JobStats> {
     // So let the search finish first.
     await this.nemesis.ask('a run for each time at which a job was due', async () => {
       const runs = await this.#readHistory(this.clients[0] as JobClient)
-      const untilMs = Date.now() + this.aheadMs - punctualMs
+      const untilMs = Date.now() + this.#clocks.aheadMs - punctualMs
       for (const job of jobs)
         for (const problem of judgeTimes({ ...job, untilMs }, runs)) throw new Error(problem)
       return true
@@ -199,63 +221,39 @@ export class JobWorkload implements Workload<JobStats> {
   }
 }
 
-/** The clock of one node is always an hour ahead of the others, which outvote it. */
-const skewMs = ({ seed, cluster }: Setting, nodeid: number): number =>
-  nodeid === 1 + (seed % cluster.nodes.length) ? hourMs : 0
-
-/** Runs on services of its own, and adds wrong clocks, suspended hosts, single faults and reads. */
-class WithWrongClocks extends JobWorkload {
+/** Runs on dedicated services, and adds suspended hosts, single faults and reads. */
+class WithOwnServices extends JobWorkload {
   declare readonly nemesis: Nemesis<NodeService>
   readonly #setting: Setting<SeededFault>
   readonly #reads: FreshReads
-  #turns: NodeJS.Timeout | undefined
 
   constructor(setting: Setting<SeededFault>) {
     const { cluster, journal, seed, folder } = setting
-    const aheadMs = -hourMs
+    const clocks = new Clocks(setting, -hourMs)
     const serviceOn = (node: ClusterNode): NodeService =>
       new NodeService(node, {
         folder: join(folder, `node-${node.id}`),
-        aheadMs: aheadMs + skewMs(setting, node.id),
+        clock: clocks.of(node.id),
         ...reportTo(journal, node),
       })
     const nemesis = new Nemesis(cluster, { seed, journal, durable: true, longMs: longFaultMs, serviceOn })
     const urls = nemesis.services.map(({ url }) => url)
-    super(setting, nemesis, urls)
+    super(setting, nemesis, urls, clocks)
     this.#reads = new FreshReads(urls, journal)
-    this.aheadMs = aheadMs
     this.#setting = setting
   }
 
-  override async start(): Promise<void> {
-    await super.start()
-    await this.#setClocks(0)
-    await this.#playSingleFault()
-    // The small changes set the clocks back and forward in turn. While a node is cut off, the group does not notice
-    // that the node's clock changes. If each change set the clocks back, the changes would add up. When the node
-    // returned, the group's time of day could then jump by more than `judge` allows for.
-    let byMs = setBackMs
-    this.#turns = setInterval(() => {
-      byMs = -byMs
-      this.#turnClocks(byMs)
-    }, turnEveryMs)
+  protected override beforeFaults(): Promise<void> {
+    return this.#playSingleFault()
   }
 
   override async beforeEpisode(episode: number): Promise<void> {
-    await this.untilPunctual()
+    await super.beforeEpisode(episode)
     if (episode % 4 === 2) await this.#suspendHost()
     if (episode % 4 === 0) await this.#playSingleFault()
-    // Set the clocks back by an hour, and then forward again. In between, only jobs with `every` are due.
-    if (episode % 4 === 1) for (const byMs of [-hourMs, hourMs]) await this.#setClocks(this.aheadMs + byMs)
-  }
-
-  override recover(): Promise<void> {
-    clearInterval(this.#turns)
-    return super.recover()
   }
 
   override async close(): Promise<void> {
-    clearInterval(this.#turns)
     await this.#reads.close()
     await super.close()
   }
@@ -268,19 +266,6 @@ class WithWrongClocks extends JobWorkload {
 
   protected override get suspensions(): readonly Suspension[] {
     return this.nemesis.services.flatMap(({ suspensions }) => suspensions)
-  }
-
-  /** Sets the clocks of all nodes, and waits until the jobs run at the new time. */
-  async #setClocks(aheadMs: number): Promise<void> {
-    this.#turnClocks(aheadMs - this.aheadMs)
-    await this.untilPunctual()
-  }
-
-  #turnClocks(byMs: number): void {
-    this.aheadMs += byMs
-    for (const [place, service] of this.nemesis.services.entries())
-      service.setClock(this.aheadMs + skewMs(this.#setting, place + 1))
-    this.#setting.journal.note(`the clocks are ahead by ${this.aheadMs} ms`)
   }
 
   async #playSingleFault(): Promise<void> {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { instantMs, Random } from '@quorate/testkit'
 import { mixSeeds } from '@quorate/testkit/nemesis'
 import type { Connection, WatchCall } from './connection.ts'
-import type { Request, StoreResponse } from './model.ts'
+import { leasedPrefix, type SentRequest, type StoreResponse } from './model.ts'
 import type { Recorded, RecordedWatch } from './verdict.ts'
 
 /** All keys have this prefix. */
@@ -19,6 +19,9 @@ const failedPauseMs = 40
 /** A watcher moves to another node after this time at the latest. */
 const watchMsMax = 6000
 const progressEveryMs = 100
+const leaseSeconds = 4
+/** gRPC's code for a put whose lease has expired. */
+const notFound = 5
 
 /** gRPC's codes `CANCELLED`, `DEADLINE_EXCEEDED`, `INTERNAL` (a reset stream) and `UNAVAILABLE`. Faults cause these. */
 const isOutage = (error: unknown): boolean => [1, 4, 13, 14].includes((error as { code: number }).code)
@@ -59,6 +62,7 @@ export class Clients {
       ...clients.map((node, place) =>
         this.#work(`${node}.${place}`, node, new Random(mixSeeds(seed, place))),
       ),
+      ...connections.map((_, place) => this.#holdLeases(place + 1, new Random(mixSeeds(seed + 1, place)))),
       ...prefixes.map((prefix, place) =>
         this.#follow(`watcher ${place}`, prefix, new Random(mixSeeds(~seed, place))),
       ),
@@ -71,7 +75,7 @@ export class Clients {
   }
 
   /** Sends a request, and records it. Returns `undefined` if there is no answer. */
-  async send(client: string, node: number, request: Request): Promise<StoreResponse | undefined> {
+  async send(client: string, node: number, request: SentRequest): Promise<StoreResponse | undefined> {
     const recorded: Recorded = { client, request, invokedAt: instantMs(), outcome: null }
     this.operations.push(recorded)
     try {
@@ -80,7 +84,8 @@ export class Clients {
       this.revision = Math.max(this.revision, response.revision)
       return response
     } catch (error) {
-      if (isOutage(error)) return undefined
+      if (isOutage(error) || ('lease' in request && (error as { code: number }).code === notFound))
+        return undefined
       throw new Error(`Node ${node} has refused ${JSON.stringify(request)}: ${(error as Error).message}`)
     }
   }
@@ -140,7 +145,37 @@ export class Clients {
     }
   }
 
-  #draw(random: Random, seen: ReadonlyMap<string, number>): Request {
+  /**
+   * Puts keys with leases, renews each a few times, and abandons it. The expiry enters the history as an operation that
+   * starts one TTL after the last confirmed renewal was sent. So an early expiry is not linearizable.
+   */
+  async #holdLeases(node: number, random: Random): Promise<void> {
+    const [client, { signal }] = [`${node}.leases`, this.#stopping]
+    const ask = async (request: Parameters<Connection['lease']>[0]) => {
+      const sentAt = instantMs()
+      const lease = await this.#at(node)
+        .lease(request)
+        .catch((error) => (isOutage(error) ? undefined : Promise.reject(error)))
+      return lease?.TTL ? { ID: lease.ID, endsAt: sentAt + lease.TTL * 1000 } : undefined
+    }
+    for (; !signal.aborted; await sleep(500)) {
+      // The client chooses the id, so that it fits into a number.
+      const wanted = { ID: `${Date.now()}${node}`, TTL: leaseSeconds }
+      let lease = this.resting.includes(node) ? undefined : await ask(wanted)
+      if (lease === undefined) continue
+      const id = ++this.#lastId
+      const key = `${leasedPrefix}${id}.`
+      await this.send(client, node, { type: 'put', id, key, lease: lease.ID })
+      for (let renewals = random.below(4); renewals > 0 && !signal.aborted; renewals--) {
+        await sleep(random.below(leaseSeconds * 500))
+        lease = (await ask({ ID: lease.ID })) ?? lease
+      }
+      const request = { type: 'expire', id: -id, key } as const
+      this.operations.push({ client: `lease ${lease.ID}`, request, invokedAt: lease.endsAt, outcome: null })
+    }
+  }
+
+  #draw(random: Random, seen: ReadonlyMap<string, number>): SentRequest {
     const chance = random.below(10)
     const prefix = random.pick([root, ...folders])
     if (chance < 3) return { type: 'range', prefix }

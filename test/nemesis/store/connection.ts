@@ -2,7 +2,7 @@
 
 import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js'
 import { readEtcdProtocol } from '@quorate/store'
-import type { Event, KeyValue, Request, StoreResponse } from './model.ts'
+import type { Event, KeyValue, SentRequest, StoreResponse } from './model.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: messages have many shapes.
 type Message = any
@@ -24,19 +24,33 @@ export class Connection {
   }
 
   /** @throws {ServiceError} there is no answer. A change may take effect anyway */
-  async send(request: Request): Promise<StoreResponse> {
+  async send(request: SentRequest): Promise<StoreResponse> {
     const [method, message] = formatRequest(request)
-    const response = await new Promise<Message>((resolve, reject) =>
+    const response = await this.#call('KV', method, message)
+    const hasChanged = method === 'Put' || response.succeeded === true
+    return { revision: response.header.revision, hasChanged, keys: listKeys(response).map(readKey) }
+  }
+
+  /** Grants a lease, or renews it if no TTL is given. Returns its TTL in seconds, which is 0 if it has expired. */
+  async lease(request: { readonly ID: string; readonly TTL?: number }): Promise<{ ID: string; TTL: number }> {
+    const { ID, TTL = 0 } = await this.#call(
+      'Lease',
+      'TTL' in request ? 'LeaseGrant' : 'LeaseKeepAlive',
+      request,
+    )
+    return { ID: `${ID}`, TTL }
+  }
+
+  #call(service: string, method: string, message: Message): Promise<Message> {
+    return new Promise((resolve, reject) =>
       this.#client.makeUnaryRequest(
-        `/etcdserverpb.KV/${method}`,
+        `/etcdserverpb.${service}/${method}`,
         ...codec(method),
         message,
         { deadline: Date.now() + deadlineMs },
         (error, response) => (error === null ? resolve(response) : reject(error)),
       ),
     )
-    const hasChanged = method === 'Put' || response.succeeded === true
-    return { revision: response.header.revision, hasChanged, keys: listKeys(response).map(readKey) }
   }
 
   /** Opens a watch with previous values. */
@@ -95,11 +109,11 @@ function codec(method: string): [(message: Message) => Buffer, (bytes: Buffer) =
 
 const formatPrefix = (prefix: string) => ({ key: Buffer.from(prefix), range_end: Buffer.from(`${prefix}~`) })
 
-function formatRequest(request: Request): [method: string, message: Message] {
+function formatRequest(request: SentRequest): [method: string, message: Message] {
   if (request.type === 'range')
     return ['Range', { ...formatPrefix(request.prefix), revision: request.revision }]
   const put = (key: string) => ({ key: Buffer.from(key), value: Buffer.from(`${request.id}`), prev_kv: true })
-  if (request.type === 'put') return ['Put', put(request.key)]
+  if (request.type === 'put') return ['Put', { ...put(request.key), lease: request.lease }]
   const key = Buffer.from(request.key)
   const removal = { request_delete_range: { ...formatPrefix(request.deletedPrefix), prev_kv: true } }
   const compare = [{ key, target: 'MOD', mod_revision: request.modRevision }]

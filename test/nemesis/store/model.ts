@@ -9,11 +9,19 @@ export interface KeyValue {
   readonly version: number
 }
 
+/** Prefix of the keys that have a lease. Only its expiry deletes them. */
+export const leasedPrefix = 'k/leased/'
+
+/** A request that a client can send. */
+export type SentRequest = Exclude<Request, { readonly type: 'expire' }>
+
 /** Each request that changes the store puts its `id`, which is unique. So each revision names its request. */
 export type Request =
   /** Reads all keys with a prefix, at present or at a past revision. */
   | { readonly type: 'range'; readonly prefix: string; readonly revision?: number }
-  | { readonly type: 'put'; readonly id: number; readonly key: string }
+  | { readonly type: 'put'; readonly id: number; readonly key: string; readonly lease?: string }
+  /** No client sends this: the lease of the put `-id` expires, which deletes its key. */
+  | { readonly type: 'expire'; readonly id: number; readonly key: string }
   /** If `key` has this `modRevision`, deletes a prefix, and puts keys outside of it. Otherwise reads `key`. */
   | {
       readonly type: 'transaction'
@@ -94,11 +102,10 @@ export class Timeline {
       }
     }
     if (request.type === 'put') return [put(request.key)]
+    const remove = (prefix: string): Event[] =>
+      this.#read(prefix, present).map((before) => ({ revision, key: before.key, after: null, before }))
+    if (request.type === 'expire') return remove(request.key)
     if ((this.#read(request.key, present)[0]?.modRevision ?? 0) !== request.modRevision) return []
-    const deleted = this.#read(request.deletedPrefix, present)
-    return [
-      ...deleted.map((before) => ({ revision, key: before.key, after: null, before })),
-      ...request.puts.map(put),
-    ]
+    return [...remove(request.deletedPrefix), ...request.puts.map(put)]
   }
 }

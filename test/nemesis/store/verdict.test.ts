@@ -92,4 +92,17 @@ test('an answer that is not linearizable is a violation', () => {
     match(judge([...history, wrong], [complete]).join(), message)
 })
 
+test('a lease that expires before its time is noticed', () => {
+  const leased = { ...a1, key: 'k/leased/1.' }
+  const { key } = leased
+  const expiringAt = (endsAt: number): Recorded[] => [
+    record(10, { type: 'put', id: 1, key, lease: '7' }, { revision: 2, hasChanged: true, keys: [] }),
+    record(endsAt, { type: 'expire', id: -1, key }),
+    read(50, 3, []),
+  ]
+  const seen = watch(3, [{ revision: 3, key, after: null, before: leased }])
+  equal(judge(expiringAt(40), [seen]), [])
+  match(judge(expiringAt(60), [seen]).join(), 'expire')
+})
+
 test.run()

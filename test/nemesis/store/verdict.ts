@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type Model, type Operation, unknownOutput } from '@quorate/testkit'
 import { violationInOrder } from '@quorate/testkit/nemesis'
-import { type Event, type Request, type StoreResponse, Timeline } from './model.ts'
+import { type Event, leasedPrefix, type Request, type StoreResponse, Timeline } from './model.ts'
 
 export interface Recorded {
   readonly client: string
@@ -60,6 +60,10 @@ export function judge(
 const describeWriter = ({ client, request }: Recorded): string =>
   `${JSON.stringify(request)} of client ${client}`
 
+/** Returns the id of the request that has caused an event, as `value`. A transaction is known by its puts. */
+const findCause = ({ key, revision, before, after }: Event) =>
+  after ?? (before && key.startsWith(leasedPrefix) ? { value: -before.value, modRevision: revision } : [])
+
 /** Returns the request of each revision, or a violation. Only watches show the revisions of requests without an answer. */
 function findWriters(
   operations: readonly Recorded[],
@@ -72,9 +76,7 @@ function findWriters(
     outcome?.response.hasChanged ? [{ value: id, modRevision: outcome.response.revision }] : [],
   )
   const watched = watches.flatMap(({ responses }) =>
-    responses.flatMap((response) =>
-      typeof response === 'number' ? [] : response.flatMap(({ after }) => after ?? []),
-    ),
+    responses.flatMap((response) => (typeof response === 'number' ? [] : response.flatMap(findCause))),
   )
   const writers = new Map<number, Recorded>()
   for (const { value, modRevision } of [...confirmed, ...watched]) {

@@ -18,6 +18,7 @@ import { reportTo, type ServiceOptions, ServiceProcess } from '../../support/ser
 import { formatHistory, formatLines, type Setting, type WorkloadKind } from '../workload.ts'
 import { type ClientOptions, Clients, root } from './clients.ts'
 import { Connection } from './connection.ts'
+import { leasedPrefix } from './model.ts'
 import { judge, type Recorded } from './verdict.ts'
 
 export interface StoreStats {
@@ -27,6 +28,8 @@ export interface StoreStats {
   /** Number of watches that have received an answer. All but the first one of each watcher were resumed. */
   readonly watches: number
   readonly events: number
+  /** Number of keys whose lease has expired. */
+  readonly leases: number
   /** Number of notices of progress. */
   readonly notices: number
 }
@@ -124,6 +127,10 @@ export class StoreWorkload implements Workload<StoreStats> {
     const clients = this.#clients
     await clients.stop()
     await this.#untilAllRespond()
+    await this.nemesis.ask('all leases to expire', async () => {
+      const response = await clients.send('of the nemesis', 1, { type: 'range', prefix: leasedPrefix })
+      return response?.keys.length === 0 || undefined
+    })
     const hasAll = (next: number): boolean => next > clients.revision
     for (const { id } of this.#setting.cluster.nodes) {
       let from = this.#first + 1
@@ -148,17 +155,22 @@ export class StoreWorkload implements Workload<StoreStats> {
   }
 
   findings(): Findings<StoreStats> {
-    const { operations, revision } = this.#clients
+    const { revision } = this.#clients
+    const operations = this.#clients.operations.filter(({ request }) => request.type !== 'expire')
     const responded = operations.filter(({ outcome }) => outcome !== null).length
     const pending = operations.length - responded
     const watches = this.#clients.watches.filter(({ responses }) => responses.length > 0)
     const responses = watches.flatMap((watch) => watch.responses).flat()
     const notices = responses.filter((each) => typeof each === 'number').length
     const events = responses.length - notices
+    const expired = responses.flatMap((each) =>
+      typeof each !== 'number' && each.after === null && each.key.startsWith(leasedPrefix) ? each.key : [],
+    )
+    const leases = new Set(expired).size
     return {
-      stats: { responded, pending, revision, watches: watches.length, events, notices },
+      stats: { responded, pending, revision, watches: watches.length, events, leases, notices },
       summary: {
-        Operations: `${responded} answered, ${pending} not; ${revision} revisions`,
+        Operations: `${responded} answered, ${pending} not; ${revision} revisions; ${leases} leases expired`,
         Watches: `${watches.length}, with ${events} events and ${notices} notices of progress`,
       },
     }
