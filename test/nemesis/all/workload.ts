@@ -6,7 +6,7 @@ import { JobClient, type JobSpec, StoreClient } from '@quorate/client'
 import { type ClusterNode, type Findings, Nemesis, type Workload } from '@quorate/testkit'
 import { type Fault, killsReplica, mixSeeds } from '@quorate/testkit/nemesis'
 import { reportTo, ServiceProcess } from '../../support/service-process.ts'
-import { Clocks } from '../jobs/clocks.ts'
+import { Clocks, hourMs } from '../jobs/clocks.ts'
 import { jobNames } from '../jobs/jobs.ts'
 import { jobs, longFaultMs } from '../jobs/workload.ts'
 import { locks } from '../locks/workload.ts'
@@ -79,7 +79,8 @@ class AllWorkload implements Workload<AllStats> {
   constructor(setting: Setting) {
     const { cluster, journal, seed, folder } = setting
     this.#setting = setting
-    this.#clocks = new Clocks(setting, 0)
+    // One clock is behind. If it were ahead, it would win while the operator leaves only two voters (R11.4).
+    this.#clocks = new Clocks(setting, 0, -hourMs)
     this.#sockets = cluster.nodes.map(({ id }) => join(folder, `${id}.socket`))
     const serviceOn = (node: ClusterNode): ServiceProcess => this.#startService(node)
     this.nemesis = new Nemesis(cluster, {

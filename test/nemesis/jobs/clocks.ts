@@ -28,14 +28,17 @@ export class Clock {
 }
 
 export class Clocks {
-  /** Milliseconds by which the clocks are ahead of the right time. One node's is always an hour further ahead. */
+  /** Milliseconds by which the clocks are ahead of the right time, except for that of one node. */
   aheadMs = 0
   readonly #setting: Setting
   readonly #clocks: readonly Clock[]
+  readonly #skewMs: number
   #nudgeMs = setBackMs
 
-  constructor(setting: Setting, aheadMs: number) {
+  /** @param skewMs how far the clock of one node is always ahead of the others, which outvote it */
+  constructor(setting: Setting, aheadMs: number, skewMs: number) {
     this.#setting = setting
+    this.#skewMs = skewMs
     this.#clocks = setting.cluster.nodes.map(({ id }) => new Clock(join(setting.folder, `${id}.clock`)))
     this.turn(aheadMs)
   }
@@ -48,7 +51,7 @@ export class Clocks {
     const { seed, journal } = this.#setting
     this.aheadMs += byMs
     for (const [place, clock] of this.#clocks.entries())
-      clock.set(this.aheadMs + (place === seed % this.#clocks.length ? hourMs : 0))
+      clock.set(this.aheadMs + (place === seed % this.#clocks.length ? this.#skewMs : 0))
     journal.note(`the clocks are ahead by ${this.aheadMs} ms`)
   }
 

@@ -229,7 +229,7 @@ class WithOwnServices extends JobWorkload {
 
   constructor(setting: Setting<SeededFault>) {
     const { cluster, journal, seed, folder } = setting
-    const clocks = new Clocks(setting, -hourMs)
+    const clocks = new Clocks(setting, -hourMs, hourMs)
     const serviceOn = (node: ClusterNode): NodeService =>
       new NodeService(node, {
         folder: join(folder, `node-${node.id}`),
