@@ -6,8 +6,6 @@ import { root } from '../root.ts'
 
 /** Folders in the order in which their tests start. `test` is first: while its tests wait for daemons, others run. */
 const folders = ['test', 'scripts', 'examples', 'services', 'packages', 'bench']
-/** These files take longest, so they start before all others. */
-const slowest = /sweeps\/overload\.long/
 const notSearched = new Set(['node_modules', 'dist', 'fixtures'])
 
 function testsBelow(folder: string): string[] {
@@ -29,7 +27,6 @@ export interface Selection {
 export function selectTests({ patterns = [], long = false }: Selection): string[] {
   return folders
     .flatMap((folder) => testsBelow(join(root, folder)).sort())
-    .sort((a, b) => Number(slowest.test(b)) - Number(slowest.test(a)))
     .filter((path) => long || !path.endsWith('.long.test.ts'))
     .filter((path) => patterns.length === 0 || patterns.some((pattern) => path.includes(pattern)))
 }

@@ -92,7 +92,10 @@ async function takeTour(page: Page): Promise<void> {
   await step('3. Crash and wipe it', /lost its process and its disk/)
   await third.getByText('Its disk is empty').waitFor()
   await step('4. Bring it back', /node [12] sent .* the digest [\da-f]{8}/)
-  await third.getByText(/Node 3 has caught up/).waitFor()
+  await third
+    .getByText(/Node 3 has caught up/)
+    .first()
+    .waitFor()
   await step('5. Change a CMAP key', /is now 500000 on all three nodes/)
 
   await page.getByLabel('Value').fill('600000')

@@ -1,19 +1,18 @@
 // Attacks every route in the OpenAPI document, and every method of etcd: without a token, many at once, without reading,
-// and slowly. It also floods the node with frames of HTTP/2. A well-behaved client must get its answers meanwhile.
+// and slowly. It also floods the node with frames of HTTP/2. A well-behaved client must get its responses meanwhile.
 // `npm run bench -- overload` shows how long it waits.
 
 import { suite } from 'uvu'
 import { equal, ok } from 'uvu/assert'
-import { fronts, OverloadTest } from '../../../../test/support/overload/overload.ts'
+import { type Front, OverloadTest } from '../../../../test/support/overload/overload.ts'
 import { until } from '../program.test-support.ts'
 
 /** Node.js copies each byte that passes through HTTP/2, so uploads leave more garbage. */
 const growthMbMax = { routes: 200, gateway: 200, http2: 200, uploads: 250 }
 const roundsMin = { routes: 280, gateway: 100, http2: 100, uploads: 3 }
 
-const test = suite('sweep of attacks')
-
-for (const front of fronts)
+export function sweepAttacks(front: Front): void {
+  const test = suite(`sweep of attacks on ${front}`)
   test(`${front}: a node grows by less than ${growthMbMax[front]} MB, and keeps nothing once the attackers have gone`, async () => {
     await using overload = await OverloadTest.open()
     const refused: string[] = []
@@ -36,5 +35,5 @@ for (const front of fronts)
       return ['backlog_bytes', 'polls'].every((name) => metrics.includes(`\nquorate_${name} 0\n`))
     })
   })
-
-test.run()
+  test.run()
+}

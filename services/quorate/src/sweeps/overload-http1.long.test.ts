@@ -1,0 +1,4 @@
+import { sweepAttacks } from './overload.test-support.ts'
+
+sweepAttacks('routes')
+sweepAttacks('gateway')
