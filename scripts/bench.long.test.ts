@@ -31,7 +31,7 @@ test('an unknown option is refused', () => {
 
 for (const [arguments_, message] of [
   [['memory', '--minutes=0'], 'It must be a number above 0.'],
-  [['core', '--minutes=1'], 'The bench "core" measures as long as it needs'],
+  [['core', '--minutes=1'], 'The benchmark "core" measures as long as it needs'],
   [['compare', '--only', 'raed'], 'has no part "raed"'],
 ] as const)
   test(`${arguments_.join(' ')} is refused before anything is measured`, () => {

@@ -61,7 +61,7 @@ test('an effect shows its last error, also on a phone', async (context) => {
   await submit.allocate({ pool: 'lab', owner: 'ann', forMs: 100 })
   const page = await show(context, `${group.url(1)}/#/state/ipam/effects`, 390)
   await page.getByRole('option', { name: 'notify' }).click()
-  await page.locator('.facts').getByText('answered 404').waitFor()
+  await page.locator('.facts').getByText('responded with 404').waitFor()
   is(await page.evaluate('document.querySelector("main").scrollWidth'), 390)
 })
 

@@ -367,7 +367,7 @@ test('a bug of the machine is logged with its stack', async () => {
   for await (const line of createInterface(logged)) {
     const { event, err } = JSON.parse(line)
     if (event?.notice !== 'machine-failed') continue
-    match(err.stack, /a bug\n +at .*node\.test/)
+    match(err.stack, /a bug\n +at .*node\.long\.test/)
     break
   }
   await node.close()

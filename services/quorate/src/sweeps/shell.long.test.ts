@@ -164,7 +164,7 @@ test('a text reaches its route exactly, or is refused', async () => {
         // `config set` sends no value for a setting that does not exist.
         const name = field.title === 'config set <value>' ? 'locks.ttlMsMax' : stage.newName()
         const rejection = await denialOf(argsOf(field, text, name), text)
-        const names = field.title === 'config set <value>' ? [name] : field.names
+        const names = field.title === 'config set <value>' ? [name, ...field.names] : field.names
         faults.judge(`${field.title}, ${way},`, names, text, rejection, stage.received.includes(text))
       }
     }
