@@ -10,7 +10,7 @@ import { membersKey, numbered, patterned, type Scenes, type Stage, type Witness 
 
 const loadMessages = 2000
 const floodMessages = 20
-/** To fill a transport's queue, messages must be large: small ones may be delivered as fast as they are sent. */
+/** Size of a flood's first messages. It doubles in each round, because a fast host delivers them as they are sent. */
 const floodMessageBytes = 256 * 1024
 const floodBytesMax = 512 * 1024 * 1024
 const largeBytes = 5_000_000
@@ -56,12 +56,12 @@ export const orderScenes: Scenes = {
   async 'a full queue rejects messages, drains, and delivers exactly those it has accepted'(stage) {
     const three = await stage.joinThree()
     const [sender] = three
-    let round = 0
-    let accepted = floodMessages
-    while (accepted === floodMessages) {
-      assert.ok(round * floodMessages * floodMessageBytes < floodBytesMax, 'The queue must have a limit')
-      accepted = await sender.offer(numbered(`flood ${round}`, floodMessages, floodMessageBytes))
-      round += 1
+    for (let round = 0, floodBytes = 0; ; round++) {
+      const bytes = Math.min(floodMessageBytes * 2 ** round, sender.member.messageBytesMax)
+      floodBytes += floodMessages * bytes
+      assert.ok(floodBytes < floodBytesMax, 'The queue must have a limit')
+      const accepted = await sender.offer(numbered(`flood ${round}`, floodMessages, bytes))
+      if (accepted < floodMessages) break
     }
     await sender.until('drain after the rejection', () => sender.has('drain'))
     await sender.sendAll([patterned('after the flood', 0)])
