@@ -101,6 +101,7 @@ test('history shows each change, and rollback returns to any of them until they 
     rows.map(([, , by, value]) => `${by} ${value}`),
     ['BY VALUE', 'anybody b', 'anybody a', 'anybody (deleted)', 'anybody a'],
   )
+  equal(rows[0], ['REVISION', 'TIME', 'BY', 'VALUE'])
   const first = `${rows[4]?.[0]}`
   await done('rollback', 'old', '--to', first)
   equal(await done('get', 'old'), ['a'])

@@ -22,7 +22,7 @@ export function historyCommands(group: Command, io: Io): void {
         if (changes.length === 0) rejectUnknown(key)
         const lines = json
           ? changes.map((change) => JSON.stringify(change))
-          : table([['VERSION', 'TIME', 'BY', 'VALUE'], ...changes.map(showChange)]).split('\n')
+          : table([['REVISION', 'TIME', 'BY', 'VALUE'], ...changes.map(showChange)]).split('\n')
         for (const line of lines) await io.out(line)
       }),
     )
