@@ -1,5 +1,5 @@
 // Shows whether the memory of replicas on three real nodes grows under full load.
-// docs/performance.md explains the figures.
+// docs/performance.md explains the results.
 
 import { defaultReplicaLimits } from '@quorate/core'
 import { CorosyncCluster } from '@quorate/testkit'

@@ -1,5 +1,5 @@
 // Measures replicas on three real nodes: commits, the interruption after a crash, the transfer of state to a joiner,
-// and reads. docs/performance.md explains the figures.
+// and reads. docs/performance.md explains the results.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ClusterNode, CorosyncCluster } from '@quorate/testkit'

@@ -1,4 +1,4 @@
-// Compares the CPG transport with a C program on libcpg. docs/performance.md explains the figures.
+// Compares the CPG transport with a C program on libcpg. docs/performance.md explains the results.
 
 import { readFileSync } from 'node:fs'
 import { CorosyncCluster } from '@quorate/testkit'

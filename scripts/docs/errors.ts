@@ -140,5 +140,5 @@ function explain(codes: readonly string[], meanings: Readonly<Record<string, str
   for (const code in meanings)
     if (!codes.includes(code))
       throw new Error(`Nothing uses the error code '${code}'. Remove it from ${file}.`)
-  return Object.entries(meanings)
+  return Object.entries(meanings).sort(([a], [b]) => (a < b ? -1 : 1))
 }

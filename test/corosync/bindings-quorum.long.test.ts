@@ -66,7 +66,7 @@ test('a handle reports nothing before quorum_trackstart', async () => {
   equal(transcript(program, 'q'), [])
 })
 
-test('quorum_trackstart reports the present state and its ring at once', async () => {
+test('quorum_trackstart reports the current state and its ring at once', async () => {
   await program.call('track', 'q')
   await waitForLines(program, 'q', ['quorum 1 no', 'nodelist'])
   equal(eventsOf(program, 'quorum', 'q')[0]?.ring.nodeid, 1)

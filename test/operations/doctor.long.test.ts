@@ -52,7 +52,7 @@ interface Way {
   readonly through?: readonly string[]
 }
 
-/** Returns each finding as `RESULT: MESSAGE. REMEDY`, by its check. Verifies what holds for all results. */
+/** Returns each finding as `RESULT: MESSAGE. FIX`, by its check. Verifies what holds for all results. */
 async function diagnose({ nodeid = 1, through = ['env'] }: Way = {}): Promise<(check: string) => string> {
   const [command = '', ...args] = [...through, process.execPath, ...process.execArgv, program]
   const { code, stdout, stderr } = await cluster
@@ -169,7 +169,7 @@ test('a hung daemon is reported, and does not hang the command', async () => {
   match(finding('links'), /^skipped: /)
 })
 
-test('a killed daemon is reported, and the remedy deletes the files that it has left', async () => {
+test('a killed daemon is reported, and the fix deletes the files that it has left', async () => {
   await cluster.node(1).daemon.kill('SIGKILL')
   const finding = await diagnose()
   match(finding('daemon'), /^failed: Corosync does not run.*systemctl start corosync/)

@@ -1,5 +1,5 @@
 // Incidents on real daemons with Corosync's default timeouts. For each, `quorate status` and the log must name the
-// cause and the remedy, and the shipped alert rules must fire for the metrics of the nodes.
+// cause and the fix, and the shipped alert rules must fire for the metrics of the nodes.
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -79,7 +79,7 @@ const scrape = (): Promise<(string | null)[]> =>
 
 let calmMetrics: (string | null)[]
 
-/** Checks which alerts would fire if the present state lasted. */
+/** Checks which alerts would fire if the current state lasted. */
 async function assertAlerts(...expected: readonly string[]): Promise<void> {
   equal(
     await listFiringAlerts(calmMetrics, await scrape()),

@@ -98,7 +98,7 @@ test(
 )
 
 test(
-  'the drain of an operator outlasts a restart, and effects wait for its end',
+  'the drain of an operator survives a restart, and effects wait for its end',
   onGroup(async (group) => {
     await group.replica(2).drain()
     await Promise.all([group.cluster.closeService(2), group.pass(7_000)])
@@ -232,7 +232,7 @@ async function stall(group: Group, ms: number): Promise<void> {
 
 for (const detectionMs of [8_030, 23_430])
   test(
-    `effects and leadership outlast a standstill of ${detectionMs} ms, whenever it begins after a reload`,
+    `effects and leadership survive a stall of ${detectionMs} ms, whenever it begins after a reload`,
     onGroup(async (group) => {
       group.perform(2)
       group.replica(2).whileLeading(() => {})

@@ -326,7 +326,7 @@ test(
 )
 
 test(
-  'a shorter default does not shorten the lease of a performer',
+  'a shorter default does not shorten the lease of a worker',
   onGroup(async (group) => {
     const { network, clock } = group.cluster
     network.setFailureDetection(3, 24_000)

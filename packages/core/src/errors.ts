@@ -15,7 +15,7 @@ export type QuorateErrorCode =
   | 'SessionExpired'
   /** This replica has no quorum, or is still catching up. So it cannot serve linearizable reads. */
   | 'NoQuorum'
-  /** `changeVoters` or `force` would do harm, or cannot succeed in the group's present state. The message says why. */
+  /** `changeVoters` or `force` would do harm, or cannot succeed in the group's current state. The message says why. */
   | 'Rejected'
   /** The call's deadline passed. */
   | 'DeadlineExceeded'

@@ -37,7 +37,7 @@ test('the hint says what to do, and is part of the message', () => {
   match(failure(statuses.CS_ERR_NO_RESOURCES).message, '/dev/shm')
 })
 
-test('an error without a known remedy has no hint', () => {
+test('an error without a known fix has no hint', () => {
   const error = failure(statuses.CS_ERR_BAD_HANDLE)
   is(error.hint, undefined)
   is(error.message, 'cpg_join: CS_ERR_BAD_HANDLE')

@@ -246,7 +246,7 @@ test('counters cause alerts when they grow: lost and missed runs, new rings, and
 
 // The following tests judge what the ones above have collected.
 
-test('each rule has fired, and has a severity, a summary, a remedy, and a place in docs/deploy.md', () => {
+test('each rule has fired, and has a severity, a summary, a fix, and a place in docs/deploy.md', () => {
   equal([...fired].sort(), rules.map(({ alert }) => alert).sort())
   const page = readFileSync(new URL('../../../docs/deploy.md', import.meta.url), 'utf8')
   for (const { alert, labels, annotations } of rules) {

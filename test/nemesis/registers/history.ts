@@ -39,7 +39,7 @@ export class History {
   lastCommitAt: number
   readonly beginMs: number
 
-  /** @param beginMs instant from which standstills count */
+  /** @param beginMs instant from which stalls count */
   constructor(beginMs: number) {
     this.beginMs = beginMs
     this.lastCommitAt = beginMs
@@ -66,7 +66,7 @@ export class History {
     return { ok, failed, unknown: this.operations.length - ok - failed }
   }
 
-  /** Returns the longest standstill so far. Its `beginMs` counts from the beginning of the history. */
+  /** Returns the longest stall so far. Its `beginMs` counts from the beginning of the history. */
   longestStall(nowMs: number): Stall {
     const successes = this.operations.flatMap(({ outcome }) =>
       outcome?.became === 'ok' ? [outcome.returnedAt] : [],

@@ -4,7 +4,7 @@ import type { Condition } from '../types.ts'
 import { ServiceError } from './errors.ts'
 
 export interface ChangeOptions {
-  /** Condition for the change: `present`, `absent`, or the version or revision that is expected. Default: `any`. */
+  /** Condition for the change: `present`, `absent`, or the expected revision. Default: `any`. */
   readonly condition?: Condition | undefined
 }
 

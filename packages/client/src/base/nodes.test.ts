@@ -61,7 +61,7 @@ test('an answer may take longer than `responseTimeoutMs`, as long as parts of it
   server.close()
 })
 
-test('a standstill and its handshake extend the deadline, but a node that hangs or has no majority does not', async () => {
+test('a stall and its handshake extend the deadline, but a node that hangs or has no majority does not', async () => {
   /** Plays a node that gives these answers in turn. `null` is silence. Returns the number of requests. */
   const countRequests = async (
     ...responses: (readonly [status: number, code: string] | null)[]
@@ -86,7 +86,7 @@ test('a standstill and its handshake extend the deadline, but a node that hangs 
     countRequests(null),
   ])
   equal(counts, [5, 1, 2])
-  ok(inMinority < 20, 'The client has waited for a node that lost its majority in the standstill')
+  ok(inMinority < 20, 'The client has waited for a node that lost its majority in the stall')
 })
 
 test('the client closes an idle connection before the server does', async () => {

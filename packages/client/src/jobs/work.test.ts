@@ -91,7 +91,7 @@ test('an application waits for its first lease as long as the node answers', asy
     responseTimeoutMs: 60_000,
     greet: () => void calls++,
     respond(_, response) {
-      // The group stands still for a minute.
+      // The group stalls for a minute.
       const passedMs = Math.min(++requests, 12) * 5_000
       performance.now = () => now.call(performance) + passedMs
       response.end(formatLease(requests <= 12 ? 0 : 60_000))

@@ -142,7 +142,7 @@ export type Output =
   | { readonly type: 'restore'; readonly index: Index }
   /** Delete the received chunks: the snapshot will not be completed. */
   | { readonly type: 'drop-restore' }
-  /** Keep the machine's present state for joiners, instead of the previous one. Then report the input `snapshot`. */
+  /** Keep the machine's current state for joiners, instead of the previous one. Then report the input `snapshot`. */
   | { readonly type: 'take-snapshot' }
   /** Encode the next chunk of the kept state: `bytes` bytes, or the rest. Report it with the input `encoded-chunk`. */
   | { readonly type: 'encode-chunk'; readonly bytes: number }

@@ -1,5 +1,5 @@
 // Keeps clients from exhausting a node, whatever they send and however slowly they read. Each step of a request waits
-// for its client's turn (turns.ts): parsing (connection.ts), the handler, the selection from the state (`ServiceNode`),
+// for its client's turn (fair-scheduler.ts): parsing (connection.ts), the handler, the selection from the state (`ServiceNode`),
 // the encoding, and each part of the response (parts.ts). backlog.ts limits the bytes that wait between these steps.
 //
 // All hooks are synchronous, so that they add almost nothing to a request while the node is not busy.

@@ -102,7 +102,7 @@ test('without the previous service, the node sends its callers to others', async
     is(await status(group, 2, path), 503, path)
 })
 
-test('with it, the node answers as the old service, and a key outlasts the switch', async ({ group }) => {
+test('with it, the node answers as the old service, and a key survives the switch', async ({ group }) => {
   await using client = connect<typeof withPrevious>(group.url(1), { responseTimeoutMs: 60_000 })
   equal([await status(group, 1, '/commands/reset'), await status(group, 1, '/commands/double')], [200, 503])
   const add = () => client.submit.add(5, { idempotencyKey: 'k' })

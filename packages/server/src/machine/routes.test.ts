@@ -1,4 +1,4 @@
-// The present state of a machine over HTTP, for a service of two parts.
+// The current state of a machine over HTTP, for a service of two parts.
 
 import type { EffectInfo, MachineList, TableRow, TimerInfo } from '@quorate/client'
 import { combine, defineMachine, type EffectOutcome, Table } from '@quorate/core'
@@ -41,7 +41,7 @@ interface Context {
   group: DevGroup<typeof machine>
 }
 
-const test = suite<Context>('the present state')
+const test = suite<Context>('the current state')
 
 test.before(async (context) => {
   const limits = { deadlineMs: 60_000 }

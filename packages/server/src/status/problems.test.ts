@@ -100,7 +100,7 @@ test('a check costs little, however many problems there are', () => {
   is(count, 110)
 })
 
-test('a problem without a remedy does not end the node', () => {
+test('a problem without a fix does not end the node', () => {
   match(`${watch(() => [{ code: 'odd', message: 'It is odd' } as FoundProblem]).check()}`, /check .* failed/)
 })
 

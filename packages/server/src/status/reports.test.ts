@@ -118,7 +118,7 @@ test('an event from before the join reaches the other nodes', async () => {
   await Promise.all([first.close(), second.close()])
 })
 
-test('a pause of this process does not count as a standstill of Corosync', async ({ reports }) => {
+test('a pause of this process does not count as a stall of Corosync', async ({ reports }) => {
   while (reports.view === null || reports.quietMs > 0) await sleep(5)
   await sleep(100)
   is(reports.quietMs, 0)

@@ -107,7 +107,7 @@ test('a group reports its worst problem, and where it is', () => {
   equal(standingOf([{}, differs]).message, 'Node 2: It differs. Look for a bug')
 })
 
-test('the remedy for a silent voter depends on whether Corosync runs on its node', () => {
+test('the fix for a silent voter depends on whether Corosync runs on its node', () => {
   const silent: Partial<NodeReport> = { state: 'silent', heardMs: 12_000 }
   match(standingOf([{}, silent]).message, /^Node 2 has not reported for 12 s\. Corosync runs there/)
   match(standingOf([{}, {}, silent]).message, /^Node 3 has not reported for 12 s\. Start the node/)

@@ -1,4 +1,4 @@
-// Tests `Steered`. When faults begin or end, it moves a part of the cluster, such as a daemon, into another condition.
+// Tests `Reconciler`. When faults begin or end, it moves a part of the cluster, such as a daemon, into another condition.
 
 import { test } from 'uvu'
 import { equal, is } from 'uvu/assert'

@@ -24,7 +24,7 @@ export const timersPerEntryMax = 1_000
 
 export const config = z
   .object({
-    ttlMsMin: milliseconds(2_000, 'Shortest TTL that a session may have without a renewal').meta(advanced),
+    ttlMsMin: milliseconds(2_000, 'Shortest TTL of a session').meta(advanced),
     ttlMsMax: milliseconds(
       300_000,
       'Longest TTL of a session. A client that dies keeps its locks for this long',

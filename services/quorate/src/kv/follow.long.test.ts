@@ -22,7 +22,7 @@ test.after(async ({ nodes, client }) => {
 const putAll = (client: StoreClient, values: Record<string, string>): Promise<number> =>
   client.putAll(Object.entries(values).map(([key, value]) => ({ key, value })))
 
-test('the command sees whole transactions, and the files outlast the absence of the node', async ({
+test('the command sees whole transactions, and the files survive the absence of the node', async ({
   nodes,
   client,
 }) => {

@@ -260,7 +260,7 @@ test('a command whose input is empty, as from a failed program, fails and change
   faults.assertNone(15)
 })
 
-test('each command outlasts a standstill of the group, and the handshake after it', async () => {
+test('each command survives a stall of the group, and the handshake after it', async () => {
   // Longer than the default deadline of the clients.
   const endMs = performance.now() + 12_000
   const asked = new Set<string>()

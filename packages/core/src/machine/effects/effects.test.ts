@@ -97,7 +97,7 @@ class Group {
     this.submit(nodeid, '$offer', offer)
   }
 
-  /** Reports the outcome of an effect as its performer does. */
+  /** Reports the outcome of an effect as its worker does. */
   settle(effect: Effect, outcome: EffectOutcome | null, retryAfterMs: number | null = null): Applied {
     const settlement: Settlement = { key: effect.key, token: effect.token, outcome, retryAfterMs }
     return this.submit(effect.worker as number, '$settle', settlement)
@@ -133,7 +133,7 @@ class Group {
 
 const done = (result: number): EffectOutcome => ({ status: 'done', result })
 
-test('an effect waits for a performer, and `done` receives its result once', () => {
+test('an effect waits for a worker, and `done` receives its result once', () => {
   const group = new Group()
   group.submit(1, 'run', 'a')
   assert.equal(group.workers(), { a: null })
@@ -154,7 +154,7 @@ test('an effect whose key is in use does not start', () => {
   )
 })
 
-test('an effect goes to the performer with the fewest effects, and waits while none has room', () => {
+test('an effect goes to the worker with the fewest effects, and waits while none has room', () => {
   const group = new Group()
   group.offer(3, 1)
   group.offer(2, 2)
@@ -195,7 +195,7 @@ test('each attempt has a higher token, and a report with an old token changes no
   assert.equal(group.outcomes, ['a failed'])
 })
 
-test('a report changes nothing if it comes from a process that is not the performer', () => {
+test('a report changes nothing if it comes from a process that is not the worker', () => {
   const group = new Group()
   group.offer(2)
   group.submit(1, 'run', 'a')
@@ -203,7 +203,7 @@ test('a report changes nothing if it comes from a process that is not the perfor
   assert.equal([group.outcomes, group.workers()], [[], { a: 2 }])
 })
 
-test('the next attempt goes to another performer if possible', () => {
+test('the next attempt goes to another worker if possible', () => {
   const group = new Group()
   group.offer(2)
   group.offer(3, 2)
@@ -227,7 +227,7 @@ test('an effect tries every node before it returns to one, even if that one is l
   }
 })
 
-test('idle performers take turns, also if one of them has an endless effect of another name', () => {
+test('idle workers take turns, also if one of them has an endless effect of another name', () => {
   const group = new Group()
   group.offerAll(1, 2, 3)
   group.submit(1, 'print', 'endless')
@@ -255,7 +255,7 @@ test('an effect goes to a node that it avoids only if it avoids all, and then to
     assert.match(String(group.submit(1, 'copy', avoid).failures[0]?.error), /effects.copy.avoid/)
 })
 
-test('an effect waits for a performer with all its labels, and delays no other effects', () => {
+test('an effect waits for a worker with all its labels, and delays no other effects', () => {
   const group = new Group()
   group.offerBuilds(2, 2, 'linux', 'ssd')
   group.offerBuilds(3, 2, 'linux')
@@ -278,7 +278,7 @@ test('effects with different labels are served in the order in which they were s
   }
 })
 
-test('a performer that loses a label keeps its effects', () => {
+test('a worker that loses a label keeps its effects', () => {
   const group = new Group()
   group.offerBuilds(2, 2, 'x')
   for (const job of ['a', 'b']) {
@@ -303,7 +303,7 @@ test('the input of an effect can be nested 499 levels deep: the limit is 500, an
   assert.equal(failures, [0, 1])
 })
 
-test('a performer that does not renew its lease loses all its effects, and its offer', () => {
+test('a worker that does not renew its lease loses all its effects, and its offer', () => {
   const group = new Group()
   group.offer(2, 2)
   group.submit(1, 'run', 'a')
@@ -320,7 +320,7 @@ test('a performer that does not renew its lease loses all its effects, and its o
   assert.equal(group.workers(), { a: 3, c: 3 })
 })
 
-test('an idle performer does not have to renew its lease', () => {
+test('an idle worker does not have to renew its lease', () => {
   const group = new Group()
   group.offer(2)
   assert.is(group.replicated.nextTimerMs, null)
@@ -341,7 +341,7 @@ test('an effect ends with the outcome `lost` if its last attempt is lost', () =>
   assert.equal(group.outcomes, ['a lost'])
 })
 
-test('an attempt does not count if its performer gives the effect back', () => {
+test('an attempt does not count if its worker gives the effect back', () => {
   const group = new Group()
   group.offer(2, 1, 1)
   group.offer(3, 1, 1)
@@ -352,7 +352,7 @@ test('an attempt does not count if its performer gives the effect back', () => {
   }
 })
 
-test('a performer that leaves keeps its effects until its lease expires, and gets no new ones', () => {
+test('a worker that leaves keeps its effects until its lease expires, and gets no new ones', () => {
   const group = new Group()
   group.offer(2, 2)
   group.offer(3, 2)
@@ -368,7 +368,7 @@ test('a performer that leaves keeps its effects until its lease expires, and get
   assert.equal(group.workers(), { a: null, b: null })
 })
 
-test('a stopped effect ends at once if it waits, and otherwise when its performer has reported', () => {
+test('a stopped effect ends at once if it waits, and otherwise when its worker has reported', () => {
   const group = new Group()
   group.submit(1, 'run', 'a')
   group.submit(1, 'stop', 'a')
@@ -428,7 +428,7 @@ test('a failed command changes no effects', () => {
   assert.equal(group.workers(), { b: 2 })
 })
 
-test('leadership is an effect that never ends, and moves when its performer gives it up', () => {
+test('leadership is an effect that never ends, and moves when its worker gives it up', () => {
   const group = new Group()
   const offer: Offer = {
     leaseMs,

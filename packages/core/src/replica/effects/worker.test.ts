@@ -17,7 +17,7 @@ const rules = {
 } as const
 const self = { nodeid: 1, incarnation: 7 as Incarnation }
 
-/** Returns a performer that is cut off from its group. */
+/** Returns a worker that is cut off from its group. */
 const workerOf = (effects: Effects, options: object = {}): EffectWorker =>
   new EffectWorker({
     failed: () => {},
@@ -66,7 +66,7 @@ test('a new lease of a process does not extend an attempt that was lost with the
   worker.applied()
   await Promise.resolve()
   ok(seen.lease.expiresAtNs() > 0n)
-  // The state changes, but the performer is not notified yet.
+  // The state changes, but the worker is not notified yet.
   effects.endLeases(leaseMs)
   assign(leaseMs)
   is(token, 2)
@@ -85,7 +85,7 @@ test('a lease is renewed even if the renewal becomes due during a check', () => 
   const work = new Map([['run', { handler: () => new Promise(() => {}), rules, concurrency: 1 }]])
   for (let beginMs = 0; beginMs < 200; beginMs++) {
     let [nowMs, timers, offers] = [beginMs, 0, 0]
-    // The lease of the attempt has a timer of its own, which is set before the performer decides about a renewal.
+    // The lease of the attempt has a timer of its own, which is set before the worker decides about a renewal.
     const setTimer = () => {
       timers++
       return () => timers--
@@ -116,7 +116,7 @@ test('the handler of an effect that is already stopped is not called', async () 
   effects.start({ key: 'a', name: 'run', input: encode('a'), labels: [], avoid: [] }, 0)
   effects.assign(0, () => 1)
   effects.stop('a')
-  // The performer sees the changes of a batch of entries at once.
+  // The worker sees the changes of a batch of entries at once.
   worker.applied()
   await new Promise(setImmediate)
   is(calls, 0)
