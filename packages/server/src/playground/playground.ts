@@ -127,13 +127,17 @@ export class Playground {
     if (action === 'isolate' || action === 'reconnect') return this.#setIsolated(node, action === 'isolate')
     if (action === 'restart') return this.#restart(node)
     if (action === 'wipe') await this.#checkCopies(node)
-    if (this.#processOf(node) === 'running') {
+    const isRunning = this.#processOf(node) === 'running'
+    if (action === 'crash' && !isRunning) return
+    // Show the outcome immediately, because a node that is cut off needs seconds to close.
+    this.#processes.set(node, action === 'wipe' ? 'wiped' : 'crashed')
+    try {
+      if (isRunning) await this.stage.crash(node)
+      if (action === 'wipe') await this.stage.wipe(node)
+    } catch (error) {
       this.#processes.set(node, 'crashed')
-      await this.stage.crash(node)
+      throw error
     }
-    if (action === 'crash') return
-    await this.stage.wipe(node)
-    this.#processes.set(node, 'wiped')
   }
 
   async #restart(node: number): Promise<void> {
