@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '@quorate/client'
 import { equal, is, match, not } from 'uvu/assert'
+import { home } from '../../support/deploy/host.ts'
 import {
   countProcesses,
   freshCluster,
@@ -79,8 +80,7 @@ test('a job can drain its own node and reinstall the package, which restarts the
   await host(2).run('echo root >>/etc/quorate/job-users')
   await until('the user root', async () => (await runJob('true', { user: 'root' }))[0] === 0)
   const before = await pidOf(2)
-  const command =
-    'quorate node drain && apt-get install --reinstall /root/quorate_0.1.0_amd64.deb && quorate node resume'
+  const command = `quorate node drain && apt-get install --reinstall ${home}/quorate_0.1.0_amd64.deb && quorate node resume`
   const [code, output] = await runJob(command, { user: 'root', whenLost: 'fail' })
   is(code, 0, output)
   match(await host(2).run('dpkg-query --status quorate'), /^Status: install ok installed$/m)

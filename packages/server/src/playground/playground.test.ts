@@ -4,7 +4,6 @@ import { Playground } from './playground.ts'
 import type { Stage } from './stage.ts'
 
 test('a node shows as wiped while it still closes, and as crashed if the wipe fails', async () => {
-  const stopping = new AbortController()
   const readProcess = () => playground.until('a state', (_, { nodes }) => nodes[2]?.process)
   let whileClosing: string | undefined
   const stage = {
@@ -14,11 +13,10 @@ test('a node shows as wiped while it still closes, and as crashed if the wipe fa
     },
     wipe: () => Promise.reject(new Error('The disk is busy')),
   } as unknown as Stage
-  const playground: Playground = new Playground(stage, [], stopping.signal)
+  const playground: Playground = new Playground(stage, [], new AbortController().signal)
   is(await playground.act('wipe', 3).catch(({ message }: Error) => message), 'The disk is busy')
   is(whileClosing, 'wiped')
   is(await readProcess(), 'crashed')
-  stopping.abort()
 })
 
 test.run()
