@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { is, match, ok } from 'uvu/assert'
+import { equal, is, match, ok } from 'uvu/assert'
 import { temporaryFolder } from '../../../scripts/temporary-folder.ts'
 import { run } from '../../../scripts/tools.ts'
 import { home } from '../../support/deploy/host.ts'
@@ -120,6 +120,18 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
   await host(2).run('quorate cluster resume')
   await until('a run', async () => (await readLastSuccess()) > before)
   await untilReady()
+})
+
+test('`restore` takes its node and at most five voters from the node list', async () => {
+  const nodes = [11, 12, 13, 14, 15, 16].map(
+    (id) => `node {\n nodeid: ${id}\n ring0_addr: 10.0.0.${id === 16 ? 1 : id}\n}`,
+  )
+  host(1).write(`${home}/six.conf`, `nodelist {\n${nodes.join('\n')}\n}\n`)
+  const { owner, voters } = JSON.parse(
+    await host(1).run(`unshare --mount sh -ec 'mount --bind six.conf /etc/corosync/corosync.conf
+      quorate backup - | quorate restore - /tmp/six --json'`),
+  )
+  equal([owner.nodeid, voters.nodeids], [16, [11, 12, 13, 14, 16]])
 })
 
 test('purging the package empties a dedicated disk', async () => {

@@ -260,7 +260,7 @@ test('a command whose input is empty, as from a failed program, fails and change
   faults.assertNone(15)
 })
 
-test('each command survives a stall of the group, and the handshake after it', async () => {
+test('each command survives a stall of the group and the handshake after it, and says that it waits', async () => {
   // Longer than the default deadline of the clients.
   const endMs = performance.now() + 12_000
   const asked = new Set<string>()
@@ -277,17 +277,17 @@ test('each command survives a stall of the group, and the handshake after it', a
   const all = [...fields()].filter(
     ({ title, words }) => title.endsWith('--url <url>') && words[0] !== 'doctor',
   )
-  const impatient = await Promise.all(
+  const faulty = await Promise.all(
     all.map(async (field, at) => {
       const { code, problems } = start(argsOf(field, `${base}/${at}`, '1'), { input: '1' })
       await code
       // Some commands refuse these arguments without a request.
-      return asked.has(`${at}`) && !problems.join().includes('forbidden')
+      return asked.has(`${at}`) && !/Waiting for .*forbidden/s.test(problems.join())
         ? [`${field.title}: ${problems}`]
         : []
     }),
   ).finally(() => node.close())
-  equal(impatient.flat(), [])
+  equal(faulty.flat(), [])
   ok(asked.size >= 45, `Only ${asked.size} of ${all.length} commands have asked`)
 })
 
