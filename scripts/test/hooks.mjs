@@ -1,5 +1,5 @@
 // Module hooks for the processes of a test run. They load the files that `compile.mjs` has compiled, and
-// `strict-uvu.mjs` in place of `uvu`.
+// `strict-uvu.js` in place of `uvu`.
 // https://nodejs.org/api/module.html#customization-hooks
 
 import { readFile } from 'node:fs/promises'
@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 const root = new URL('../../', import.meta.url)
 const compiled = new URL('node_modules/.cache/quorate-tests/sources/', root)
 const bundles = new URL('node_modules/.cache/quorate-tests/packages/', root)
-const strictUvu = new URL('strict-uvu.mjs', import.meta.url).href
+const strictUvu = new URL('strict-uvu.js', import.meta.url).href
 
 /** Contains the JavaScript of each source file, under the same path. */
 export const compiledFolder = fileURLToPath(compiled)
@@ -22,7 +22,7 @@ export const testArguments = [
 ]
 
 export async function resolve(specifier, context, next) {
-  if (specifier === 'uvu' && context.parentURL !== strictUvu) return { url: strictUvu, shortCircuit: true }
+  if (specifier === 'uvu') return { url: strictUvu, shortCircuit: true }
   const resolved = await next(specifier, context) // Fails if the package has no such export.
   // Coverage is recorded for source files, so it needs them unbundled.
   const isBundled = /^(@quorate\/|quorate$)/.test(specifier) && !process.env['NODE_V8_COVERAGE']

@@ -1,4 +1,5 @@
-// The suites that kill and isolate replicas on real Corosync daemons. They share one cluster.
+// More suites on real Corosync daemons: the details of the bindings, and restarts of replicas. They share one cluster.
 
-import './replica-faults.ts'
+import './cpg.ts'
+import './cmap-tracking.ts'
 import './replica-restart.ts'

@@ -1,4 +1,4 @@
-// The storage contract on plain files. Here, a crash only closes the storage. kill.long.test.ts kills processes, and
+// The storage contract on plain files. Here, a crash only closes the storage. kill.test.ts kills processes, and
 // power-loss.test.ts simulates power losses.
 
 import { mkdtempSync, rmSync } from 'node:fs'

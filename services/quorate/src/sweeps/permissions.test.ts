@@ -21,6 +21,8 @@ let routes: readonly Route[]
 const tokens = {} as Record<Role, string>
 /** Fencing token of the foreign run 1. */
 let runToken: number
+/** Index of the last entry that `plantOwn` has caused. */
+let plantedIndex = 0
 /** All answers of the present test. Streams stay open, and their texts grow. */
 let responses: HttpResponse[] = []
 
@@ -93,12 +95,15 @@ const isOpenTo = ({ role: needed, prefixes, template }: Route, role: Role): bool
     roles.indexOf(role) >= roles.indexOf(needed as Role) &&
     prefixes !== 'unrestricted')
 
-/** Restores the things of `app/`, which the previous route may have changed. */
+/** Restores the things of `app/`, if the previous route may have changed them. */
 async function plantOwn(): Promise<void> {
+  const { replica } = group.nodes.node(1)
+  if (replica.status.applied === plantedIndex) return
   for (const role of ['client', 'operator'] as const)
     await group.call(tokens[role], 'commands/locks/closeSession', { session: `${role}:${names.own}` })
   await group.plant(tokens.operator, names.own, 'plain')
   await group.hold(tokens.client, names.own, 'plain')
+  plantedIndex = replica.status.applied
 }
 
 /** Calls `act` for each route. It must leave the foreign state alone, and no answer may contain the secret. */
@@ -204,6 +209,9 @@ const plainTexts = new Set([
   'body',
 ])
 
+/** `npm test` tries the fields only with the role that reaches the most routes. */
+const fieldRoles = process.env['QUORATE_TEST_ALL'] === '1' ? roles : (['operator'] as const)
+
 test('each field refuses a foreign name, in the same words whether it exists or not', async () => {
   await sweep(async (route, fault) => {
     for (const field of fieldsOf(route.schema)) {
@@ -212,7 +220,7 @@ test('each field refuses a foreign name, in the same words whether it exists or 
       if (field.kind !== 'text' || route.template === '/batch') continue
       const isSession = place.endsWith('.session')
       const isPlain = plainTexts.has(place) || (route.isRead && plainTexts.has(`read ${field.place[1]}`))
-      for (const role of roles)
+      for (const role of fieldRoles)
         for (const namesIn of place.startsWith('path.') ? [undefined, 'query' as const] : [undefined]) {
           const askFor = async (name: string): Promise<HttpResponse> => {
             const parts = complete(route, field.fill(isSession ? `rival:${name}` : name, names.own), role)

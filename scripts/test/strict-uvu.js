@@ -1,8 +1,10 @@
-// Replaces `uvu` in a test run. uvu itself reports success if a suite is never run, if a hook throws, or if a test
+// Replaces `uvu` in all tests. uvu itself reports success if a suite is never run, if a hook throws, or if a test
 // throws an error that uvu cannot print. Here, each of these makes the test file fail. After a failure, the process
 // ends with its last test, even if the failed test has left something open.
+//
+// `hooks.mjs` resolves `uvu` to this file in a test run. `paths` in tsconfig.json does so for a file that runs directly.
 
-import * as uvu from 'uvu'
+import * as uvu from '../../node_modules/uvu/dist/index.mjs'
 
 const problems = []
 /** Names of the suites that still need a call of `run()`. */

@@ -1,4 +1,4 @@
-// Runs the tour of `npm start -- --once` as users do. main.long.test.ts has the slower cases.
+// Runs the tour of `npm start -- --once` as users do. main.long.test.ts has more cases.
 
 import { test } from 'uvu'
 import { is, match } from 'uvu/assert'

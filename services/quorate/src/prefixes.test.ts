@@ -1,4 +1,4 @@
-// Permissions in situations that the sweep of all routes (sweeps/permissions.long.test.ts) does not reach.
+// Permissions in situations that the sweep of all routes (sweeps/permissions.test.ts) does not reach.
 
 import type { HandlerRun, RunInfo } from '@quorate/client'
 import { DevGroup } from '@quorate/server'
@@ -67,6 +67,13 @@ test('the report of a cycle of jobs leaves out foreign jobs', async () => {
   const { body, text } = await putJob('ann', 'app/first', { handler: 'app/h', after: 'app/last' })
   is(body.error.code, 'cycle')
   not.match(text, 'secret')
+})
+
+test('only an operator without prefixes may create a job that runs a command or sends a request', async () => {
+  for (const spec of [{ command: 'true' }, { request: { url: 'http://127.0.0.1:1/' } }]) {
+    is((await putJob('ann', 'app/reach', spec)).status, 403)
+    is((await putJob('root', 'reach', spec)).status, 200)
+  }
 })
 
 test('a job may follow all others only if its author sees them all', async () => {

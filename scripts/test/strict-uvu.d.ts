@@ -1,0 +1,1 @@
+export { type Callback, suite, type Test, test } from '../../node_modules/uvu/index.js'
