@@ -33,6 +33,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'no-such-node': 'There is no node with this id.',
   'no-such-route': 'There is no such path. `/openapi.json` lists all paths.',
   'no-voter': '`quorate fenced`: the node does not vote, so the report is needless.',
+  'no-witness': '`quorate fenced`: the fenced node may have changes that the others lack. Start it again.',
   'node-down': 'This node of the playground is down. Restart it first.',
   'not-found': 'The key, job, run, identity, join token, setting or table does not exist.',
   'not-ready': '`/readyz`: the node has no majority, or is still catching up.',

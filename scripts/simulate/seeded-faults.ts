@@ -89,7 +89,7 @@ const testOf = (fault: SeededFault): string | null =>
 
 /** Some faults show only with certain settings. Each pattern matches the names of such faults. */
 const settings: readonly (readonly [RegExp, SettingChoice])[] = [
-  [/^(quorum|alone)-/, { policy: 'votequorum' }],
+  [/^(quorum|alone|fencing|hand-over)-/, { policy: 'votequorum' }],
   [/generation|^archived/, { operator: 'hasty' }],
   [/^unable|trial/, { upgrade: true }],
   [/stranger/, { strangers: 2 }],

@@ -16,6 +16,7 @@ import './hosts/maintenance.ts'
 import './hosts/diagnosis.ts'
 import './hosts/recovery.ts'
 import './hosts/pcs.ts'
+import './hosts/two-hosts.ts'
 import './hosts/quorums.ts'
 import { casesNotRun, hostSuite } from './hosts/set-up.ts'
 

@@ -26,12 +26,16 @@ async function verify(
   return (await promisify(execFile)('spin', args, { cwd })).stdout
 }
 
-const harms = { 'protocol.pml': 'loses a committed entry', 'reads.pml': 'serves a stale read' }
+const harms = {
+  'protocol.pml': 'loses a committed entry',
+  'reads.pml': 'serves a stale read',
+  'votequorum.pml': 'splits the group',
+}
 
 for (const [model, harm] of Object.entries(harms)) {
   copyFileSync(join(root, 'docs', model), join(cwd, model))
 
-  test(`no schedule of three voters ${harm}`, async () => {
+  test(`no schedule of ${model} ${harm}`, async () => {
     const report = await verify(model, [], ['-safety', '-O2', '-m10000000'])
     match(report, 'errors: 0')
     // Spin also reports no errors if it has left out states.

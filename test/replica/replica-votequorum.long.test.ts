@@ -100,13 +100,12 @@ test('two_node: a fencing report about a node in the view is refused and has no 
   await replica(1).waitForGroup([1, 2])
 })
 
-test('two_node: a fencing report about a crashed replica has no effect while its node is in the ring', async () => {
+test('two_node: a fencing report about a crashed replica helps, although its node is in the ring', async () => {
   await replica(2).crash()
   equal(await replica(1).refusalsIn([1]), refused)
   await replica(1).reportFenced(2)
-  equal(await replica(1).refusalsIn([1]), refused)
-  await replica(2).open()
   await replica(1).add('again')
+  await replica(2).open()
   await agree([1, 2], 'one two alone together again')
 })
 

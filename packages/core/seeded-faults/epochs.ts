@@ -228,8 +228,8 @@ export const faultsInEpochs = {
     becomes: 'wallAheadMs: wallAhead(state), ...state.epochsToWrite.splice(0, 1, { epoch, blank })[0],',
     also: {
       file: 'protocol/state.ts',
-      text: 'readonly fenced: Set<Incarnation> = new Set()',
-      becomes: `readonly fenced: Set<Incarnation> = new Set()
+      text: 'readonly fenced: Set<number> = new Set()',
+      becomes: `readonly fenced: Set<number> = new Set()
   readonly epochsToWrite = [{ epoch: { ballot: noBallot, participants: [] } as EpochRecord, blank: true }]`,
     },
   },

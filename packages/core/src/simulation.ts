@@ -36,6 +36,7 @@ export { type Incarnation, type StoreId, sameMember } from './model/identity.ts'
 export type { Input } from './protocol/input.ts'
 export type { Log } from './protocol/log.ts'
 export type { Notice, Output } from './protocol/output.ts'
+export { awaitsVote, handOverOf } from './protocol/round/votequorum.ts'
 export type { State } from './protocol/state.ts'
 export { commandFailed } from './replica/call-errors.ts'
 export {

@@ -10,8 +10,9 @@ import { GroupClient } from './status.ts'
 
 const notes = `
 Only for a group with the policy votequorum. Run it on the surviving host, once the other one was switched
-off or reset. IF THAT HOST STILL RUNS, CONFIRMED CHANGES CAN BE LOST. Pacemaker's alert agent
-/usr/share/quorate/alert_fenced runs this command automatically.`
+off or reset, or its service has failed. IF THE SERVICE STILL RUNS THERE, CONFIRMED CHANGES CAN BE LOST.
+Pacemaker's alert agent /usr/share/quorate/alert_fenced runs this command automatically. A service that
+stops cleanly hands over, and needs no report.`
 
 /** Fencing can be faster than Corosync, which excludes a dead node after 7 s by default. */
 const exclusionMsMax = 60_000

@@ -1,7 +1,7 @@
 // The package on a cluster that pcs has made. Such a cluster does not start at boot, unless its operator asks for that.
 
 import { equal, is, match } from 'uvu/assert'
-import { bootFresh, greeting, host, hostSuite, hosts, until, untilReady } from './set-up.ts'
+import { bootPcsCluster, greeting, host, hostSuite, hosts, untilReady } from './set-up.ts'
 
 const test = hostSuite('pcs')
 
@@ -13,19 +13,7 @@ const readStates = async (): Promise<string> =>
 /** Starts all units that a boot would start. */
 const startAsAtBoot = (): Promise<unknown> => onBoth('systemctl start multi-user.target')
 
-test('pcs makes a cluster of two hosts', async () => {
-  await bootFresh([1, 2])
-  await onBoth(
-    'apt install --no-install-recommends pcs pacemaker; echo hacluster:secret | chpasswd; pcs cluster destroy',
-  )
-  await until('pcsd', async () => {
-    const { code } = await host(1).exec(
-      'pcs host auth a addr=10.0.0.1 b addr=10.0.0.2 -u hacluster -p secret',
-    )
-    return code === 0
-  })
-  await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2')
-})
+test('pcs makes a cluster of two hosts', bootPcsCluster)
 
 test('neither installing the package nor a boot starts Corosync', async () => {
   await onBoth('apt install ./quorate_0.1.0_amd64.deb')

@@ -73,6 +73,21 @@ export async function bootFresh(ids: readonly number[]): Promise<void> {
   await Promise.all(ids.map(boot))
 }
 
+/** Lets pcs make a cluster of two fresh hosts. It does not run yet. */
+export async function bootPcsCluster(): Promise<void> {
+  await bootFresh([1, 2])
+  const install =
+    'apt install --no-install-recommends pcs pacemaker; echo hacluster:secret | chpasswd; pcs cluster destroy'
+  await Promise.all(hosts.map((each) => each.run(install)))
+  await until('pcsd', async () => {
+    const { code } = await host(1).exec(
+      'pcs host auth a addr=10.0.0.1 b addr=10.0.0.2 -u hacluster -p secret',
+    )
+    return code === 0
+  })
+  await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2')
+}
+
 /** Follows section 1 of deploy.md on three fresh hosts. */
 export async function installCluster(): Promise<void> {
   await bootFresh([1, 2, 3])

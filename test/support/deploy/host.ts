@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterNode } from '@quorate/testkit'
 import { afterDeath } from '../../../scripts/temporary-folder.ts'
+import { waitUntil } from '../wait-until.ts'
 
 /** Home directory of root on each host. */
 export const home = '/root'
@@ -26,8 +27,10 @@ const bootScript = `
   echo "$name" >/run/system/etc/hostname
   mount -t tmpfs tmpfs /tmp
   for group do echo $$ >"$group/cgroup.procs"; done
-  exec systemd-nspawn --directory=/run/system --boot --register=no --keep-unit --capability=all --console=pipe \\
-    --resolv-conf=delete`
+  # systemd-nspawn exits with 133 if the host reboots.
+  until systemd-nspawn --directory=/run/system --boot --register=no --keep-unit --capability=all --console=pipe \\
+    --resolv-conf=delete
+  do [ $? = 133 ]; done`
 
 export class Host {
   readonly #node: ClusterNode
@@ -50,11 +53,25 @@ export class Host {
     const args = ['--mount', 'sh', '-euc', bootScript, 'boot', system, name, ...groups]
     const stdio = ['ignore', 'ignore', 'inherit'] as const
     const host = new Host(node, node.spawn('unshare', args, { cwd: '/', stdio: [...stdio] }))
+    await host.#untilRunning()
+    return host
+  }
+
+  /** Shuts the host down cleanly, boots it with the same files, and waits until its services run. */
+  async reboot(): Promise<void> {
+    const before = this.#init
+    // The shutdown may kill this shell, so its exit code says nothing.
+    await this.exec('systemctl reboot')
+    await waitUntil(async () => this.#init !== before)
+    await this.#untilRunning()
+  }
+
+  async #untilRunning(): Promise<void> {
     for (;;) {
-      const { stdout: state } = await host.exec('systemctl is-system-running --wait')
-      if (state === 'running\n') return host
+      const { stdout: state } = await this.exec('systemctl is-system-running --wait')
+      if (state === 'running\n') return
       if (state === 'degraded\n')
-        throw new Error(`Host ${node.id} has failed units:\n${await host.run('systemctl --failed')}`)
+        throw new Error(`Host ${this.#node.id} has failed units:\n${await this.run('systemctl --failed')}`)
       await sleep(100)
     }
   }
@@ -89,16 +106,24 @@ export class Host {
     await ended
   }
 
-  /** Process id of the container's systemd. */
+  /** Process id of the container's systemd, or `NaN` between two boots. */
   get #init(): number {
-    const { pid } = this.#container
+    return firstChild(firstChild(this.#container.pid as number))
+  }
+}
+
+function firstChild(pid: number): number {
+  try {
     return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10)
+  } catch (error) {
+    if (['ENOENT', 'ESRCH'].includes(`${(error as NodeJS.ErrnoException).code}`)) return Number.NaN
+    throw error
   }
 }
 
 /**
- * Ends all processes of a control group, and removes it. If the test dies, systemd-nspawn dies with it, but the
- * container's systemd continues.
+ * Ends all processes of a control group, and removes it. If the test dies, the boot script dies with it, but
+ * the container continues.
  */
 const endGroup = `while [ -e "$1" ]; do
   find "$1" -name cgroup.procs -exec cat {} + | xargs -r kill -KILL

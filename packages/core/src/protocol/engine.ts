@@ -28,7 +28,7 @@ import {
   onStall,
   refetchIfDisconnected,
 } from './joiner.ts'
-import { notify, type Output, stop } from './output.ts'
+import { type Output, stop } from './output.ts'
 import { noteSession, onSubmit, onWithdraw, sendProposals } from './proposals.ts'
 import { onAsk, onIndex, onProbe, onRead, onReadsLate, onSeen, readsDueMs, sendReads } from './reads.ts'
 import { dropOutdatedChange, isChangeDue, onChange } from './round/change.ts'
@@ -41,6 +41,7 @@ import { mayTakeOver, rankOf, resetTakeover } from './round/takeover.ts'
 import { onTrial, onTried, requestTrial } from './round/trial.ts'
 import { isUpgradeRoundDue } from './round/upgrade.ts'
 import { onDown, onQuorum, onUp, onView } from './round/view.ts'
+import { isRoleChangeDue, noteFenced } from './round/votequorum.ts'
 import { type EngineOptions, type InstalledState, State } from './state.ts'
 import { noteAppliedTime, onWall, tickDueMs } from './time.ts'
 import { BrokenInvariant } from './transitions.ts'
@@ -119,6 +120,9 @@ const handlers: { readonly [Type in Input['type']]: (state: State, input: InputO
   withdraw: onWithdraw,
   read: onRead,
   fenced: onFenced,
+  leave(state) {
+    state.isLeaving = true
+  },
   force(state, { force }) {
     state.force = force
     startRound(state)
@@ -203,19 +207,9 @@ function onApplied(state: State, applied: AppliedInput): void {
   forgetOld(state)
 }
 
-/**
- * Notes that the processes of a fenced node have ended (R5.22). With policy `votequorum`, the group may now continue
- * without that node. So if this replica is not in an epoch, a new round follows.
- */
-function onFenced(state: State, { nodeid, agoMs }: InputOf<'fenced'>): void {
-  const isOutdated = state.nowMs - agoMs < (state.epochKnownMs ?? state.nowMs)
-  if (isOutdated || state.view?.members.some((member) => member.nodeid === nodeid)) {
-    notify(state, { notice: 'fencing-rejected', fenced: nodeid })
-    return
-  }
-  for (const participant of state.epoch.participants) {
-    if (participant.nodeid === nodeid) state.fenced.add(participant.incarnation)
-  }
+/** With policy `votequorum`, the group may continue without a fenced node. So a new round follows (R5.22). */
+function onFenced(state: State, report: InputOf<'fenced'>): void {
+  if (!noteFenced(state, report)) return
   if (state.active || state.view === null || state.voters.policy !== 'votequorum') return
   if (rankOf(state) === 0) state.roundWanted = true
   else if (state.promise !== null) refuse(state, state.promised, 'quorum')
@@ -235,6 +229,7 @@ function flush(state: State): void {
   leaveIfDiskLags(state)
   dropOutdatedChange(state)
   if (isChangeDue(state) || isUpgradeRoundDue(state)) startRound(state)
+  if (isRoleChangeDue(state)) startRound(state)
   sendReads(state)
   sendProposals(state)
   persist(state)

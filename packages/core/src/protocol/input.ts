@@ -58,6 +58,8 @@ export type Input =
   | { readonly type: 'read'; readonly read: number; readonly viaRing?: boolean }
   /** A fencing report: all processes that ran on node `nodeid` until `agoMs` ago have ended (R5.22). */
   | { readonly type: 'fenced'; readonly nodeid: number; readonly agoMs: number }
+  /** The process is about to stop. With policy `votequorum`, it hands over to the other voters (R5.44). */
+  | { readonly type: 'leave' }
   | { readonly type: 'force'; readonly force: Force }
   /** An order to change the voters. It replaces the previous order. `null` only withdraws that one (R5.39). */
   | { readonly type: 'change'; readonly change: VoterChange | null }

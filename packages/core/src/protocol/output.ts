@@ -52,9 +52,9 @@ export type Obstacle =
   /**
    * Too few intact voters participate. These nodes are missing. A voter is intact if it remembers everything that it
    * ever acked (R2.2). If `missing` is empty, the quorum service of at least one voter does not report a quorum for
-   * this ring (R5.21).
+   * this ring (R5.21). With policy `votequorum` and a quorum, `awaitsFencing` says whether fencing reports can help.
    */
-  | { readonly reason: 'no-quorum'; readonly missing: readonly number[] }
+  | { readonly reason: 'no-quorum'; readonly missing: readonly number[]; readonly awaitsFencing?: boolean }
   /** This node does not vote, and reaches too few of the voters. They may well have a quorum among themselves. */
   | { readonly reason: 'cut-off'; readonly missing: readonly number[] }
   /**

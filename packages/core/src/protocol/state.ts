@@ -59,6 +59,8 @@ export interface PrepareResponse {
   readonly promise: PromiseMessage
   /** When the PROMISE was delivered here. */
   readonly atMs: number
+  /** True if the sender does not vote in the new epoch, even if its node is in the voter set (R5.44, R5.45). */
+  readonly isStandby?: boolean
 }
 
 /** A round that this replica coordinates. */
@@ -348,10 +350,14 @@ export class State {
   readonly adoptedHere: Ballot = noBallot
   /** Time by which all participants of `epoch` had started; `null` before the first step (R5.22). */
   epochKnownMs: number | null = null
-  /** The last epoch of which this process has seen an entry committed. */
+  /** The last epoch of which this process has seen an entry committed, unless it has lost Corosync since (R5.21). */
   sawCommit: Ballot = noBallot
-  /** Incarnations that were reported as fenced (R5.22). */
-  readonly fenced: Set<Incarnation> = new Set()
+  /** Voter nodes of `epoch` that were reported as fenced since it started (R5.22). */
+  readonly fenced: Set<number> = new Set()
+  /** True once this process is about to stop. It never becomes false again (R5.44). */
+  isLeaving = false
+  /** By node id: the last process with that node's vote whose PROMISE has said that it is leaving. */
+  readonly leaving: Map<number, Incarnation> = new Map()
   /** Why there is no epoch, as last reported. */
   obstacle: Obstacle | null = null
 

@@ -52,6 +52,7 @@ export function enterEpoch(state: State, { ballot, voters, participants, base }:
   writable.voters = voters
   writable.adoptedHere = ballot
   state.epochKnownMs = state.nowMs
+  state.fenced.clear() // R5.22
   writable.blank = false
   writable.active = true
   writable.adoptions += 1

@@ -104,6 +104,9 @@ const warningTexts: WarningTexts = {
     `The disk is ${entries} entries (${bytes} bytes) behind the group. This replica takes no part until the disk has caught up.`,
   'fencing-rejected': ({ fenced }) =>
     `Node ${fenced} was reported as fenced, but it is in the view, or an epoch has started since the fencing. The report was late or wrong, and is ignored.`,
+  'hand-over-failed': () =>
+    'This replica stops without a hand-over, because no other voter has taken over in time. Voters that still run may wait ' +
+    'for it: start it again, or follow the advice of the status on their nodes.',
   diverged: ({ after, index }) =>
     `The state of this replica has differed from that of a majority since an entry between ${after + 1} and ${index}, so the replica ` +
     `gives it up. ${impureReducer}`,

@@ -31,6 +31,8 @@ export interface Leader {
 /** Something that an operator should look at. The replica continues. */
 export type Warning =
   | Exclude<Notice, { readonly notice: 'adopted' | 'left' | 'obstacle' | 'catching-up' | 'restored' }>
+  /** With the policy `votequorum`, this replica has closed although other voters may wait for it (R5.44). */
+  | { readonly notice: 'hand-over-failed' }
   | VotersDiffer
   | VoteHeld
   | SlowConsumer

@@ -48,7 +48,7 @@ function setUp() {
   const participation = new Participation({
     clock,
     timeouts: () => ({ noQuorumMs: 1000 }),
-    isUpgrading: () => false,
+    isTransitional: () => false,
     fetched: () => ({ bytes: 0, donor: null }),
     publish(name, event) {
       published.push(name)

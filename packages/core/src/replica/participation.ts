@@ -17,8 +17,8 @@ interface ParticipationOptions {
   publish<Name extends ReplicaEventName>(name: Name, event: ReplicaEventMap[Name]): void
   /** Returns what donors have sent since the engine was created. */
   fetched(): Fetched
-  /** Returns whether the epoch prepares an upgrade of the machine, so that another epoch follows soon (R5.43). */
-  isUpgrading(): boolean
+  /** Returns whether another epoch follows soon, which upgrades the machine (R5.43) or lets this replica vote (R5.45). */
+  isTransitional(): boolean
   /** Called when reads must fail, because the replica has not been `primary` for `noQuorumMs`. */
   quorumLost(): void
   /** Called when the replica takes part in an epoch and is up to date. */
@@ -59,9 +59,9 @@ export class Participation {
     this.#beginGrace()
   }
 
-  /** The callers of `ready` expect the new version if this is the last build to be upgraded. */
+  /** The callers of `ready` expect that a voter votes, and the new version if this is the last build to be upgraded. */
   get isReady(): boolean {
-    return this.primary && !this.#options.isUpgrading()
+    return this.primary && !this.#options.isTransitional()
   }
 
   /** Waits until the replica takes part. The caller has checked the options. */

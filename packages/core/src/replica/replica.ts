@@ -596,6 +596,9 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
    *
    * First, the replica aborts its effects and gives them back to the group. This takes up to six seconds if a handler
    * does not end, or if the group does not respond. To let the effects finish instead, call `drain` first.
+   *
+   * With the policy `votequorum`, it then hands over, so that the other voters continue without it (R5.44). If that
+   * has not succeeded after eight seconds, it closes with the warning `hand-over-failed`.
    */
   close(): Promise<void> {
     return this.#runtime.close()

@@ -27,6 +27,7 @@ import type { HeldVote } from '../ports/vote-lock.ts'
 import type { Notice } from '../protocol/output.ts'
 import { rankOf } from '../protocol/round/takeover.ts'
 import { isUpgradeImminent } from '../protocol/round/upgrade.ts'
+import { awaitsVote } from '../protocol/round/votequorum.ts'
 import {
   copyOf,
   describeMachineFailure,
@@ -42,6 +43,7 @@ import { Drains } from './drains.ts'
 import { Leadership, leaderIn } from './effects/leadership.ts'
 import { EffectWorker } from './effects/worker.ts'
 import { type Leader, MachineEvents, ReplicaEvents, StateSubscriptions, type Warning } from './events.ts'
+import { handOver } from './hand-over.ts'
 import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop.ts'
 import { Metadata } from './metadata.ts'
 import { type CompleteOptions, completeForce, type ForceOrder } from './options.ts'
@@ -213,7 +215,7 @@ export class ReplicaRuntime {
       timeouts: () => this.bounds.timeouts,
       publish: (name, event) => this.events.publish(name, event),
       fetched: () => this.loop.engine.state.fetched,
-      isUpgrading: () => isUpgradeImminent(this.loop.engine.state),
+      isTransitional: () => isUpgradeImminent(this.loop.engine.state) || awaitsVote(this.loop.engine.state),
       quorumLost: () => {
         this.reads.fail(noQuorum(this.participation))
         this.#cancelOutageWarning()
@@ -340,6 +342,9 @@ export class ReplicaRuntime {
 
   async #close(): Promise<void> {
     if (this.ended === null && this.worker.isActive) await this.worker.leave()
+    const mustHandOver = this.ended === null && this.loop.engine.state.voters.policy === 'votequorum'
+    if (mustHandOver && !(await handOver(this, this.options.clock)))
+      this.events.publish('warning', { notice: 'hand-over-failed' })
     try {
       this.loop.save()
     } catch {

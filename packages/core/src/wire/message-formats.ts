@@ -11,6 +11,7 @@ import {
   nullable,
   oneOf,
   struct,
+  uint32,
   where,
 } from './codec.ts'
 import { decodeBody } from './entry-bytes.ts'
@@ -116,7 +117,8 @@ const formats: { readonly [T in Message['type']]: Format<Extract<Message, { read
     epoch: field.epoch,
     adoptedHere: flag,
     sawCommit: flag,
-    fenced: list(field.incarnation),
+    isLeaving: flag,
+    fenced: list(uint32),
     certain: field.index,
     possible: field.index,
     commit: field.index,

@@ -60,9 +60,12 @@ export interface PromiseMessage {
   readonly epoch: EpochRecord
   /** True if the sender has not restarted since it adopted `epoch`. */
   readonly adoptedHere: boolean
-  /** True if the sender has seen an entry of `epoch` committed, and has not restarted since. */
+  /** True if the sender has seen an entry of `epoch` committed, and has neither restarted nor lost Corosync since. */
   readonly sawCommit: boolean
-  readonly fenced: readonly Incarnation[]
+  /** True if the sender is about to stop (R5.44). */
+  readonly isLeaving: boolean
+  /** Voter nodes of `epoch` that were reported to the sender as fenced (R5.22). */
+  readonly fenced: readonly number[]
   /** The ack bounds, `certain` and `possible` (docs/protocol.md, section 7). */
   readonly certain: Index
   readonly possible: Index

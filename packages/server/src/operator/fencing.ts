@@ -63,6 +63,14 @@ export function fencingRoute(app: Routes, { replica }: ServiceNode): void {
           'outdated',
           `The report is ignored, because node ${node} may have started again since this fencing`,
         )
+      const { obstacle } = replica.status
+      if (obstacle?.reason === 'no-quorum' && obstacle.awaitsFencing === false)
+        throw new RequestError(
+          409,
+          'no-witness',
+          `The group cannot continue here, because node ${node} may have confirmed changes that this node lacks. ` +
+            `Start node ${node}. Only if it is lost for good, see \`quorate force --help\``,
+        )
       return { node }
     },
   )

@@ -16,7 +16,7 @@ export const describeFinding = ({ message, hint }: Finding): string => `${messag
  * have timed out.
  */
 export function explainOutage(status: ReplicaStatus): Finding {
-  const { ended, primary, members, catchingUp, obstacle, voters } = status
+  const { ended, primary, members, catchingUp, obstacle } = status
   if (ended !== null)
     return {
       code: ended.code,
@@ -44,8 +44,10 @@ export function explainOutage(status: ReplicaStatus): Finding {
   if (obstacle === null) return explainRound(status)
   const [cause, ...rest] = describeObstacle(obstacle).split(': ')
   const hint = rest.join(': ').replace(/^./, (first) => first.toUpperCase())
-  const awaitsFencing = obstacle.reason === 'no-quorum' && voters.policy === 'votequorum'
-  const advice = awaitsFencing ? '. If a missing node is switched off, `quorate fenced` may be enough' : ''
+  const awaitsFencing = obstacle.reason === 'no-quorum' && obstacle.awaitsFencing
+  const advice = awaitsFencing
+    ? '. Once a missing node is switched off, or its service has stopped, `quorate fenced` lets the group continue'
+    : ''
   return {
     code: obstacle.reason,
     message: `Nothing can be committed here: ${cause}`,

@@ -104,6 +104,9 @@ function mayBeQuorum(
 ): boolean {
   const voting = participants.filter(({ role }) => role === 'voter')
   const unknown = voting.filter((each) => !isHere(each, voters)).map(({ nodeid }) => nodeid)
+  // With policy `votequorum`, a node of the voter set can be a standby in an epoch (R5.44, R5.45).
+  const standbys = participants.filter(({ role }) => role === 'standby').map(({ nodeid }) => nodeid)
+  const counted = ackers.filter((nodeid) => !standbys.includes(nodeid))
   const everybodyIsHere = absentVoters(set, voters).length === 0
   return electorates(set).every((electorate) => {
     const count = (nodeids: readonly number[]): number =>
@@ -112,7 +115,7 @@ function mayBeQuorum(
     // but waiting does not bring lost stores back. So R6.4 limits the count to N − majority.
     const unknownMax = electorate.length - (everybodyIsHere ? majorityOf(electorate) : 0)
     const needed = set.policy === 'majority' ? majorityOf(electorate) : voting.length
-    return count(ackers) + Math.min(count(unknown), unknownMax) >= needed
+    return count(counted) + Math.min(count(unknown), unknownMax) >= needed
   })
 }
 

@@ -20,6 +20,7 @@ import { claimantsOf, countable, groupOf, isStranger, mayNeverHaveStarted } from
 import { raiseCollectionTimeout } from './takeover.ts'
 import { nextVersions } from './upgrade.ts'
 import { agreedAt, canRun, commonNames, commonVersion, unableFor } from './versions.ts'
+import { markStandbys } from './votequorum.ts'
 
 /** Minimum number of collection timeouts between an INSTALL and a postponed round (R5.7). */
 const causedRoundCollections = 10
@@ -68,6 +69,7 @@ export function onPromise(state: State, from: Process, promise: PromiseMessage):
   state.highestBallotNumber = Math.max(state.highestBallotNumber, promise.ballot.number)
   if (state.promise !== null && sameBallot(state.promise.ballot, promise.ballot)) {
     state.promise.delivered.add(memberKey(from))
+    if (promise.isLeaving && promise.role === 'voter') state.leaving.set(from.nodeid, from.incarnation)
     learnUncounted(state, state.promise, from, promise)
   }
   const { round } = state
@@ -175,7 +177,7 @@ function install(
   // A change starts only if the old voters are known to have all committed entries (R5.39).
   const change = verdict.isComplete ? state.change : null
   const next = verdict.bootstrap ? firstVoters(voters, state.votersMax) : nextVoters(attendance, change)
-  installAt(deciding, responses, base, next)
+  installAt(deciding, markStandbys(attendance, responses), base, next)
 }
 
 /**
@@ -190,7 +192,9 @@ function explainMissing({ state, round: { refusals }, voters }: Deciding, obstac
   const others = allVoters(voters).filter((nodeid) => !nodeids.includes(nodeid))
   const othersSuffice = obstacle.reason === 'no-quorum' && missing.length > 0 && isQuorum(voters, others)
   if (nodeids.length > 0 && !othersSuffice) return { reason: 'strangers', nodeids }
-  return { reason: missing.length > 0 && isBystander(state, voters) ? 'cut-off' : obstacle.reason, missing }
+  return missing.length > 0 && isBystander(state, voters)
+    ? { reason: 'cut-off', missing }
+    : { ...obstacle, missing }
 }
 
 /** Whether this replica belongs to a group in which its node does not vote. */

@@ -5,13 +5,14 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { noBallot } from '../../model/ballot.ts'
 import type { Participant } from '../../model/entry.ts'
-import type { QuorumPolicy, VoterSet } from '../../model/group.ts'
+import type { QuorumPolicy } from '../../model/group.ts'
 import type { Incarnation, RingId, StoreId } from '../../model/identity.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import { Ensemble, type Protocol } from '../ensemble.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import type { Promised } from './choose-log.ts'
 import { type Attendance, judgeView } from './primary.ts'
+import { fence, isPrimary, meet, pair, voters } from './votequorum.test-support.ts'
 
 const test = suite('primary view')
 const ring: RingId = { nodeid: 1, seq: 5n }
@@ -56,7 +57,7 @@ function promised(
     storeId: presence === 'blank' ? 1 : storeIdOf(nodeid),
     epoch: { ballot, participants: blank ? [] : participants },
     fenced: [],
-    adoptedHere: false,
+    isLeaving: false,
     sawCommit: false,
     quorum: { quorate: true, ring },
     ...more,
@@ -107,7 +108,7 @@ interface VoterFacts {
   readonly presence: Presence
   readonly quorate: boolean
   readonly ofThisRing: boolean
-  readonly adoptedHere: boolean
+  readonly isLeaving: boolean
   readonly sawCommit: boolean
   readonly reportsFenced: boolean
 }
@@ -116,11 +117,11 @@ const bools = [false, true]
 
 function allFacts(): VoterFacts[] {
   const states = presences.flatMap((presence) =>
-    listsOf(bools, 5).map(([quorate, ofThisRing, adoptedHere, sawCommit, reportsFenced]) => ({
+    listsOf(bools, 5).map(([quorate, ofThisRing, isLeaving, sawCommit, reportsFenced]) => ({
       presence,
       quorate: quorate === true,
       ofThisRing: ofThisRing === true,
-      adoptedHere: adoptedHere === true,
+      isLeaving: isLeaving === true,
       sawCommit: sawCommit === true,
       reportsFenced: reportsFenced === true,
     })),
@@ -130,10 +131,10 @@ function allFacts(): VoterFacts[] {
 }
 
 function promisedAs(nodeid: number, facts: VoterFacts, participants: readonly Participant[]): Promised[] {
-  const { presence, quorate, ofThisRing, adoptedHere, sawCommit, reportsFenced } = facts
-  const other = (3 - nodeid) as Incarnation
+  const { presence, quorate, ofThisRing, isLeaving, sawCommit, reportsFenced } = facts
+  const other = 3 - nodeid
   return promised(nodeid, presence, participants, {
-    adoptedHere,
+    isLeaving,
     sawCommit,
     fenced: reportsFenced ? [other] : [],
     quorum: { quorate, ring: ofThisRing ? ring : otherRing },
@@ -148,8 +149,8 @@ function isPrimaryPair(pair: readonly VoterFacts[]): boolean {
   if (remembering.length === 0) return here.length === 2
   if (here.length === 2) return true
   const [only] = here as [VoterFacts]
-  const { adoptedHere, sawCommit, reportsFenced } = only
-  return adoptedHere && sawCommit && reportsFenced
+  const { isLeaving, sawCommit, reportsFenced } = only
+  return !isLeaving && sawCommit && reportsFenced
 }
 
 test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
@@ -167,41 +168,15 @@ test('policy votequorum: a view is primary exactly when R5.21 says so', () => {
   }
 })
 
-test('policy votequorum: a view is not primary if a voter node of its ring does not participate', () => {
-  const voters = promised(1, 'newest', [participant(1)])
-  const alone = attendance('votequorum', [1, 2], voters)
-  assert.is(judgeView(alone).primary, 'yes')
-  assert.is(judgeView({ ...alone, nodeids: [1, 2] }).primary, 'no')
+test('policy votequorum: only a restored backup waits for every voter node of its ring', () => {
+  const judge = (participants: readonly Participant[], nodeids: readonly number[]): string =>
+    judgeView({ ...attendance('votequorum', [1, 2], promised(1, 'newest', participants)), nodeids }).primary
+  assert.equal([judge([participant(1)], [1, 2]), judge([], [1]), judge([], [1, 2])], ['yes', 'yes', 'no'])
 })
 
 // Policy votequorum: one of two voters continues alone only if the other one cannot (R5.21, R5.22).
 
-const voters: VoterSet = { nodeids: [1, 2], policy: 'votequorum' }
-
-/** Two voters that are quorate and have committed a word. */
-function pair(protocol?: Protocol): Ensemble {
-  const ensemble = Ensemble.started({ voters, protocol }, 1, 2)
-  ensemble.view([1, 2])
-  ensemble.quorum([1, 2], true)
-  ensemble.pass(500)
-  ensemble.submit(1, 'both')
-  ensemble.deliver()
-  assert.is(ensemble.words(2), 'both')
-  ensemble.takeTranscript()
-  return ensemble
-}
-
-/** Node 1 is alone in a ring that is quorate, as with `two_node`. */
-function isolateNode1(ensemble: Ensemble): void {
-  ensemble.view([1])
-  ensemble.quorum([1], true)
-  ensemble.pass(1000)
-}
-
-const fence = (ensemble: Ensemble, id: number, nodeid: number, agoMs = 0): void => {
-  ensemble.input(id, { type: 'fenced', nodeid, agoMs })
-  ensemble.pass(1000)
-}
+const isolateNode1 = (ensemble: Ensemble): void => meet(ensemble, [1])
 
 /** Node 1 commits a word after node 2 was fenced. */
 function continueAlone(ensemble: Ensemble): void {
@@ -211,14 +186,13 @@ function continueAlone(ensemble: Ensemble): void {
   ensemble.deliver()
 }
 
-/** Both nodes are in a ring that is quorate. */
-function reunite(ensemble: Ensemble): void {
-  ensemble.view([1, 2])
-  ensemble.quorum([1, 2], true)
-  ensemble.pass(1000)
-}
+const reunite = (ensemble: Ensemble): void => meet(ensemble, [1, 2])
 
-const isPrimary = (ensemble: Ensemble, id: number): boolean => ensemble.actor(id).state.active
+/** The process of this node outlives its daemon, and keeps its incarnation. */
+function restartCorosync(ensemble: Ensemble, id: number): void {
+  ensemble.input(id, { type: 'down' })
+  ensemble.input(id, { type: 'up', self: ensemble.actor(id).state.self })
+}
 
 test('an epoch begins when the view becomes quorate', () => {
   const ensemble = Ensemble.started({ voters }, 1, 2)
@@ -399,6 +373,37 @@ testRule(
     assert.not(isPrimary(ensemble, 1))
   },
 )
+
+testRule(test, 'a fencing report ends with its epoch', 'fencing-report-kept', (protocol) => {
+  const ensemble = pair(protocol)
+  restartCorosync(ensemble, 2)
+  continueAlone(ensemble)
+  reunite(ensemble)
+  isolateNode1(ensemble)
+  assert.not(isPrimary(ensemble, 1))
+})
+
+testRule(test, 'a report of an earlier epoch does not count', 'fencing-report-of-any-epoch', (protocol) => {
+  const ensemble = pair(protocol)
+  ensemble.start(3)
+  meet(ensemble, [1, 2, 3])
+  restartCorosync(ensemble, 2)
+  meet(ensemble, [3])
+  fence(ensemble, 3, 2)
+  reunite(ensemble)
+  meet(ensemble, [1, 3])
+  assert.not(isPrimary(ensemble, 1))
+})
+
+testRule(test, 'a voter that lost Corosync does not continue alone', 'alone-after-down', (protocol) => {
+  const ensemble = pair(protocol)
+  restartCorosync(ensemble, 2)
+  continueAlone(ensemble)
+  ensemble.crash(1)
+  meet(ensemble, [2])
+  fence(ensemble, 2, 1)
+  assert.not(isPrimary(ensemble, 2))
+})
 
 test('policy majority: a fencing report starts no round', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)

@@ -1,6 +1,5 @@
 // Decides whether the responses of a round make the view primary (docs/protocol.md, "When a view is primary").
 
-import { sameBallot } from '../../model/ballot.ts'
 import {
   allVoters,
   type GroupId,
@@ -12,12 +11,12 @@ import {
   type VoterSet,
 } from '../../model/group.ts'
 import { type RingId, type Role, sameRing } from '../../model/identity.ts'
-import type { EpochRecord } from '../../model/storage-record.ts'
 import type { PromiseMessage } from '../../wire/messages.ts'
 import type { Obstacle } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
-import { absentVoters, candidatesOf, highestEpoch, isHere, isIntact, type Promised } from './choose-log.ts'
+import { absentVoters, candidatesOf, highestEpoch, isIntact, type Promised } from './choose-log.ts'
 import { mayNeverHaveStarted, namesGroup } from './strangers.ts'
+import { hasWitness, nobodyElseGoesOn } from './votequorum.ts'
 
 /** Facts about the members, as the coordinator knows them when it decides. */
 export interface Attendance {
@@ -107,7 +106,8 @@ export function judgeView(attendance: Attendance): Primary {
   const enough = set.policy === 'majority' ? isQuorum(set, intact) : nobodyElseGoesOn(attendance, epoch)
   if (!enough) {
     const awaited = missing.length > 0 ? missing : absentListed(all)
-    if (awaited.length > 0) return no({ reason: 'no-quorum', missing: awaited })
+    const fencing = set.policy === 'votequorum' && { awaitsFencing: hasWitness(attendance, epoch) }
+    if (awaited.length > 0) return no({ reason: 'no-quorum', missing: awaited, ...fencing })
     // Only a standby has a log, which may be very old. An operator must decide.
     if (intact.length === 0) return no({ reason: 'bootstrap', missing: [] })
   }
@@ -140,34 +140,18 @@ function bootstrap({ set, voters, silent, groupKnown }: Attendance, missing: rea
   return { primary: 'yes', bootstrap: true, intact: [], isComplete: true }
 }
 
-/** Whether conditions 1 and 2 of R5.21 hold. */
-function servicesAgree({ set, voters, ring, nodeids }: Attendance): boolean {
+/** Whether condition 1 of R5.21 holds. */
+function servicesAgree({ voters, ring }: Attendance): boolean {
   const quorate = voters.every(({ promise: { quorum } }) => quorum?.quorate === true)
   const ofThisRing = voters.every(({ promise: { quorum } }) => quorum !== null && sameRing(quorum.ring, ring))
-  const present = set.nodeids.every(
-    (nodeid) => !nodeids.includes(nodeid) || voters.some((voter) => voter.nodeid === nodeid),
-  )
-  return quorate && present && ofThisRing
-}
-
-/** Whether condition 3b or 3c of R5.21 holds: no other voters can have continued from `epoch`. */
-function nobodyElseGoesOn({ voters, all }: Attendance, epoch: EpochRecord): boolean {
-  const participants = epoch.participants.filter(({ role }) => role === 'voter')
-  if (participants.every((participant) => isHere(participant, voters))) return true
-  const fenced = new Set(all.flatMap(({ promise }) => promise.fenced))
-  const accounted = participants.every(
-    ({ nodeid, incarnation }) => voters.some((voter) => voter.nodeid === nodeid) || fenced.has(incarnation),
-  )
-  const witness = voters.some(
-    ({ promise }) =>
-      sameBallot(promise.epoch.ballot, epoch.ballot) && promise.adoptedHere && promise.sawCommit,
-  )
-  return accounted && witness
+  return quorate && ofThisRing
 }
 
 /** Returns a member's role under these voters, which may differ from those in its PROMISE. */
-export const roleIn = (voters: VoterSet, { from, promise }: PrepareResponse): Role =>
-  roleUnder(voters, from.nodeid, promise.role !== 'learner')
+export function roleIn(voters: VoterSet, { from, promise, isStandby }: PrepareResponse): Role {
+  const role = roleUnder(voters, from.nodeid, promise.role !== 'learner')
+  return role === 'voter' && isStandby ? 'standby' : role
+}
 
 export const votingIn = (voters: VoterSet, responses: readonly PrepareResponse[]): PrepareResponse[] =>
   responses.filter((response) => roleIn(voters, response) === 'voter')

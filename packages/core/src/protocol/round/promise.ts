@@ -87,6 +87,7 @@ function describe(state: State, ballot: Ballot): PendingPromise {
     epoch,
     adoptedHere: sameBallot(state.adoptedHere, epoch.ballot),
     sawCommit: sameBallot(state.sawCommit, epoch.ballot),
+    isLeaving: state.isLeaving,
     fenced: [...state.fenced],
     certain: state.certain,
     possible: state.possible,

@@ -1,5 +1,6 @@
 // Views, and the end of an epoch (docs/protocol.md, "Leaving an epoch").
 
+import { noBallot } from '../../model/ballot.ts'
 import { type Departed, sameMember, sameRing } from '../../model/identity.ts'
 import type { InputOf } from '../input.ts'
 import { notify } from '../output.ts'
@@ -38,6 +39,8 @@ export function onDown(state: State): void {
   endView(state)
   // Forget why members left. Until the daemon is back, they may return, and leave again for another reason (R4.9).
   state.departed.clear()
+  // The node may now be reported as fenced, so this process is no longer a witness (R5.21).
+  state.sawCommit = noBallot
   state.view = null
   state.takeoverMs = null
 }

@@ -1,4 +1,4 @@
-// The work of operators, including their mistakes: they change the voters, force a round, fence nodes, tune limits, and
+// The work of operators, including their mistakes: they change the voters, force a round, tune limits, and
 // install a newer build on a few nodes at a time.
 
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '@quorate/core'
@@ -109,28 +109,6 @@ function force(group: Group, replica: Replica, logOf: number | null): void {
   group.hasForced = true
   loop.input({ type: 'force', force: { missing, logOf, voters: null } })
   replica.settle()
-}
-
-/**
- * Simulates fencing, which the policy `votequorum` needs. If nodes of voters are missing in the ring of node `by`, one
- * of them is switched off, unless the fault model forbids it. Once that node is off, the replicas in that ring receive
- * a fencing report.
- */
-export function fence({ world, setting, replicas, census }: Group, by: number, random: Random): void {
-  const { nodeids, policy } = setting.voters
-  const ring = world.ringOf(by)
-  const missed = nodeids.filter((nodeid) => !ring.includes(nodeid))
-  if (policy !== 'votequorum' || missed.length === 0 || ring.length === 0) return
-  const nodeid = random.pick(missed)
-  world.cause('powerLoss', nodeid)
-  if (world.isRunning(nodeid)) return
-  census.count('node fenced')
-  for (const each of ring) {
-    const replica = replicas.get(each)
-    if (!world.isRunning(each) || replica?.isStarted !== true) continue
-    replica.loop.input({ type: 'fenced', nodeid, agoMs: 0 })
-    replica.settle()
-  }
 }
 
 type Choices<T> = { readonly [Name in keyof T]?: readonly number[] }

@@ -6,8 +6,9 @@ import { RejectedWrite } from '../world/disk.ts'
 import type { FaultPlan } from '../world/faults.ts'
 import type { Statistics } from '../world/statistics.ts'
 import type { ReplicaEventKind } from './census.ts'
+import { manage, stopLeaving } from './cluster-manager.ts'
 import { Group, type Workload } from './group.ts'
-import { changeVoters, fence, forceInHaste, strikeDuringChange, tune } from './operators.ts'
+import { changeVoters, forceInHaste, strikeDuringChange, tune } from './operators.ts'
 import { calmStepsMax, Progress } from './progress.ts'
 import { Replica } from './replica.ts'
 import { nodeCount, type Setting } from './setting.ts'
@@ -69,9 +70,9 @@ export function play(options: PlayOptions): Played {
       if (replica === undefined) return
       group.workload.act(replica, random)
       changeVoters(group, replica, random)
+      manage(group, replica, random)
     },
     disturb: (nodeid, random) => {
-      fence(group, nodeid, random)
       forceInHaste(group, random)
       tune(group, replicas.get(nodeid), random)
       // Half of the time, only voters are upgraded. The group can then raise its version while a learner is away. When
@@ -83,6 +84,7 @@ export function play(options: PlayOptions): Played {
     storeLost: (nodeid) => group.faultModel.lost(nodeid),
     step: () => {
       strikeDuringChange(group)
+      stopLeaving(group)
       group.census.faultsSeen(group.world.environment.statistics, group.faultModel.isChanging)
       group.workload.look?.()
     },

@@ -2,7 +2,7 @@
 // in one epoch, with one log and one time of day, all requests of clients have a response, and all orders to change the
 // voters are carried out or outdated.
 
-import type { State } from '@quorate/core/simulation'
+import { awaitsVote, type State } from '@quorate/core/simulation'
 import type { World } from '../world/world.ts'
 import type { Group } from './group.ts'
 import type { Generation } from './invariants/generations.ts'
@@ -109,6 +109,7 @@ export class Progress {
     const { programs } = this.#group
     const replicas = [...this.#group.replicas.values()]
     if (replicas.length < replicaCount(this.#group.setting)) return false
+    if (replicas.some(({ state }) => state.isLeaving || awaitsVote(state))) return false
     const first = (replicas[0] as Replica).state
     if (!replicas.every(({ state, waiting }) => waiting === 0 && agrees(state, first))) return false
     if (replicas.some(({ nodeid, loop }) => loop.replicated.versions.machine !== programs.of(nodeid).version))

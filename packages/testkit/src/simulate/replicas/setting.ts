@@ -50,6 +50,7 @@ const defaultSteps = 2500
 const nodeCounts = [3, 3, 3, 3, 5, 5, 7]
 const learnerCounts = [0, 1, 1, 2]
 const votequorumOneIn = 8
+const twoNodesOneIn = 2
 const withoutDisksOneIn = 3
 const hastyOneIn = 4
 const upgradeOneIn = 4
@@ -72,7 +73,8 @@ export function drawSetting(seed: number, choice: SettingChoice = {}): Setting {
     (disks && random.oneIn(votequorumOneIn) && choice.disks !== false ? 'votequorum' : 'majority')
   const ofChanges = new Random(mixSeeds(seed, 0xc4a9))
   const changes = policy === 'majority' && (choice.changes ?? ofChanges.oneIn(changesOneIn))
-  const nodes = choice.nodes ?? (changes ? ofChanges.pick(changingNodeCounts) : drawnNodes)
+  const fixedNodes = policy === 'votequorum' && ofChanges.oneIn(twoNodesOneIn) ? 2 : drawnNodes
+  const nodes = choice.nodes ?? (changes ? ofChanges.pick(changingNodeCounts) : fixedNodes)
   const setting: Setting = {
     changes,
     standbys: choice.standbys ?? ofChanges.pick(changes ? changingStandbyCounts : standbyCounts),

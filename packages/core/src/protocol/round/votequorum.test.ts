@@ -1,0 +1,196 @@
+// Policy `votequorum`: voters that stop cleanly (R5.44), and voters that return (R5.45).
+
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { Ensemble } from '../ensemble.test-support.ts'
+import { testRule } from '../test-rule.test-support.ts'
+import { fence, isPrimary, meet, pair } from './votequorum.test-support.ts'
+import { type HandOver, handOverOf } from './votequorum.ts'
+
+const test = suite('hand-over')
+
+const leave = (ensemble: Ensemble, id: number): void => ensemble.input(id, { type: 'leave' })
+const handOver = (ensemble: Ensemble, id: number): HandOver => handOverOf(ensemble.actor(id).state)
+const restart = (ensemble: Ensemble, id: number): unknown => ensemble.start(id, {}, ensemble.crash(id))
+
+/** Submits a word, and returns whether it was committed. */
+function commits(ensemble: Ensemble, id: number, word: string): boolean {
+  ensemble.submit(id, word)
+  ensemble.deliver()
+  return ensemble.words(id).includes(word)
+}
+
+/** Restarts node 2 cleanly. Node 1 commits a word before they meet again. */
+function maintainNode2(ensemble: Ensemble): void {
+  leave(ensemble, 2)
+  ensemble.deliver()
+  restart(ensemble, 2)
+  meet(ensemble, [1], [2])
+  assert.ok(commits(ensemble, 1, 'alone'))
+}
+
+test('both voters restart in turn, and a later partition has no writer', () => {
+  const ensemble = pair()
+  for (const id of [2, 1]) {
+    leave(ensemble, id)
+    assert.is(handOver(ensemble, id), 'pending')
+    ensemble.deliver()
+    assert.is(handOver(ensemble, id), 'done')
+    restart(ensemble, id)
+    meet(ensemble, [1], [2])
+    assert.ok(commits(ensemble, 3 - id, `without-${id}`))
+    meet(ensemble, [1, 2])
+  }
+  assert.is(ensemble.words(1), 'both without-2 without-1')
+  meet(ensemble, [1], [2])
+  assert.not(isPrimary(ensemble, 1) || isPrimary(ensemble, 2))
+})
+
+test('the voter that has taken over can restart alone, and the other one cannot', () => {
+  const ensemble = pair()
+  maintainNode2(ensemble)
+  restart(ensemble, 1)
+  meet(ensemble, [1], [2])
+  fence(ensemble, 2, 1)
+  assert.ok(commits(ensemble, 1, 'restarted'))
+  assert.equal(ensemble.actor(2).state.obstacle, { reason: 'no-quorum', missing: [1], awaitsFencing: false })
+})
+
+test('a voter that has handed over does not vote again in a later round', () => {
+  const ensemble = pair()
+  leave(ensemble, 2)
+  ensemble.deliver()
+  restart(ensemble, 1)
+  meet(ensemble, [1, 2])
+  meet(ensemble, [1])
+  assert.ok(commits(ensemble, 1, 'alone'))
+})
+
+/** More messages than a hand-over has. */
+const steps = Array.from({ length: 12 }, (_, count) => count)
+
+test('two voters that stop concurrently both finish, whenever the second one starts', () => {
+  for (const first of [1, 2])
+    for (const count of steps) {
+      const ensemble = pair()
+      leave(ensemble, first)
+      ensemble.deliver(count)
+      leave(ensemble, 3 - first)
+      ensemble.deliver()
+      assert.equal([handOver(ensemble, 1), handOver(ensemble, 2)], ['done', 'done'])
+      meet(ensemble, [first])
+      assert.is(handOver(ensemble, first), 'done')
+      for (const id of [1, 2]) restart(ensemble, id)
+      meet(ensemble, [1], [2])
+      assert.not(isPrimary(ensemble, 1) && isPrimary(ensemble, 2))
+      meet(ensemble, [1, 2])
+      assert.ok(commits(ensemble, 1, 'again'))
+    }
+})
+
+test('if the leaving voter crashes in any step, the other one needs at most a fencing report', () => {
+  for (const count of steps) {
+    const ensemble = pair()
+    leave(ensemble, 2)
+    ensemble.deliver(count)
+    const isDone = handOver(ensemble, 2) === 'done'
+    restart(ensemble, 2)
+    meet(ensemble, [1], [2])
+    if (!isDone) fence(ensemble, 1, 2)
+    assert.ok(commits(ensemble, 1, 'alone'), `after ${count} messages`)
+    assert.not(isPrimary(ensemble, 2))
+  }
+})
+
+test('if the other voter crashes in any step, the hand-over ends when it is back', () => {
+  for (const count of steps) {
+    const ensemble = pair()
+    leave(ensemble, 2)
+    ensemble.deliver(count)
+    restart(ensemble, 1)
+    meet(ensemble, [1, 2])
+    assert.is(handOver(ensemble, 2), 'done')
+    meet(ensemble, [1])
+    assert.ok(commits(ensemble, 1, 'alone'), `after ${count} messages`)
+  }
+})
+
+test('a voter that is cut off cannot hand over', () => {
+  const ensemble = pair()
+  meet(ensemble, [1], [2])
+  leave(ensemble, 2)
+  assert.is(handOver(ensemble, 2), 'cut-off')
+})
+
+testRule(test, 'a leaving voter never continues alone', 'alone-after-leaving', (protocol) => {
+  const ensemble = pair(protocol)
+  ensemble.lose = (to, _, { type }) => to === 2 && type === 'install'
+  leave(ensemble, 2)
+  ensemble.deliver()
+  assert.ok(commits(ensemble, 1, 'alone'))
+  ensemble.lose = () => false
+  meet(ensemble, [2])
+  fence(ensemble, 2, 1)
+  assert.not(isPrimary(ensemble, 2))
+})
+
+testRule(test, 'a voter hands over only a committed epoch', 'hand-over-without-witness', (protocol) => {
+  const ensemble = pair(protocol)
+  maintainNode2(ensemble)
+  // Node 1 adopts no epoch in which node 2 votes, so its disk still lets it continue alone.
+  ensemble.lose = (to, _, message) =>
+    to === 1 && message.type === 'install' && message.participants[1]?.role === 'voter'
+  meet(ensemble, [1, 2])
+  leave(ensemble, 1)
+  meet(ensemble, [1, 2])
+  restart(ensemble, 1)
+  meet(ensemble, [1], [2])
+  assert.equal([isPrimary(ensemble, 1), isPrimary(ensemble, 2)], [true, false])
+})
+
+testRule(test, 'the group commits while a voter catches up', 'votes-before-catching-up', (protocol) => {
+  const ensemble = pair(protocol)
+  maintainNode2(ensemble)
+  ensemble.lose = (to, _, { type }) => to === 2 && type === 'entries'
+  meet(ensemble, [1, 2])
+  assert.ok(commits(ensemble, 1, 'meanwhile'))
+  meet(ensemble, [1])
+  assert.ok(commits(ensemble, 1, 'afterwards'))
+})
+
+testRule(test, 'a voter that is still a standby does not continue alone', 'alone-as-standby', (protocol) => {
+  const ensemble = pair(protocol)
+  maintainNode2(ensemble)
+  ensemble.lose = (_, from, { type }) => from === 2 && type === 'ack'
+  meet(ensemble, [1, 2])
+  meet(ensemble, [1], [2])
+  assert.ok(commits(ensemble, 1, 'unseen'))
+  fence(ensemble, 2, 1)
+  assert.not(isPrimary(ensemble, 2))
+})
+
+test('the only voter hands over to one that is still catching up', () => {
+  const ensemble = pair()
+  maintainNode2(ensemble)
+  ensemble.lose = (to, _, { type }) => to === 2 && type === 'entries'
+  meet(ensemble, [1, 2])
+  leave(ensemble, 1)
+  ensemble.deliver()
+  assert.is(handOver(ensemble, 1), 'pending')
+  ensemble.lose = () => false
+  ensemble.pass(5000)
+  assert.is(handOver(ensemble, 1), 'done')
+  meet(ensemble, [2])
+  assert.ok(commits(ensemble, 2, 'later'))
+  assert.is(ensemble.words(2), 'both alone later')
+})
+
+test('with policy majority, a leaving voter remains a voter', () => {
+  const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
+  leave(ensemble, 3)
+  assert.is(handOver(ensemble, 3), 'done')
+  meet(ensemble, [1, 3])
+  assert.ok(commits(ensemble, 1, 'word'))
+})
+
+test.run()

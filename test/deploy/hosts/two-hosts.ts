@@ -1,0 +1,134 @@
+// Maintenance of two hosts with pcs and the policy `votequorum` (docs/pacemaker.md). It needs no operator, and
+// interrupts nothing on the other host.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { equal, is, match, not, ok } from 'uvu/assert'
+import {
+  bootPcsCluster,
+  cluster,
+  healthOf,
+  host,
+  hostSuite,
+  hosts,
+  listRuns,
+  pidOf,
+  startJob,
+  until,
+  untilReady,
+} from './set-up.ts'
+
+const test = hostSuite('two hosts')
+
+/** Writes without a retry, so that the command fails if the node rejects the write. */
+const put = (key: string, value: string): string =>
+  `curl -sS --fail-with-body --unix-socket /run/quorate/operator -X PUT --data ${value} http://localhost/keys/${key}`
+
+const canWrite = async (id: number): Promise<boolean> => (await host(id).exec(put('probe', 'x'))).code === 0
+
+/** Runs `work` while this host holds a lock and writes. Checks that no write fails, and that the other host gets them. */
+async function whileWriting(id: number, work: () => Promise<unknown>): Promise<void> {
+  await host(id).run('rm -f done count')
+  const loop = `until [ -e done ]; do n=$((n+1)); ${put('count', '$n')} >&2; echo $n >count; sleep 0.1; done`
+  const writer = host(id).exec(`quorate lock run db -- sh -ec '${loop}'`)
+  try {
+    await until('a write', async () => (await host(id).exec('test -e count')).code === 0)
+    await work()
+    await untilReady()
+  } finally {
+    await host(id).run('touch done')
+  }
+  const { code, stderr } = await writer
+  is(code, 0, stderr.slice(-1000))
+  is(await host(3 - id).run('quorate kv get count; echo'), await host(id).run('cat count'))
+}
+
+test('two hosts start a group with the policy votequorum', async () => {
+  await bootPcsCluster()
+  for (const each of hosts)
+    await each.run(
+      'apt install ./quorate_0.1.0_amd64.deb; echo QUORATE_POLICY=votequorum >>/etc/default/quorate',
+    )
+  await host(1).run(
+    'pcs cluster enable --all; pcs cluster start --all --wait=300; pcs property set stonith-enabled=false',
+  )
+  await untilReady()
+})
+
+test('`pcs cluster stop` lets a running job finish, and hands over', () =>
+  whileWriting(1, async () => {
+    await startJob('long', 'b', 'until [ -e /run/stopping ]; do sleep 0.5; done; sleep 5')
+    await Promise.all([
+      host(1).run('pcs cluster stop b'),
+      host(2).run('while pidof pacemakerd; do sleep 0.5; done; touch /run/stopping'),
+    ])
+    try {
+      ok(await canWrite(1))
+      equal(await listRuns('long'), ['succeeded', 'succeeded'])
+    } finally {
+      await host(1).run('pcs cluster start b --wait=300')
+    }
+  }))
+
+test('`systemctl stop quorate` hands over, although Corosync still runs', () =>
+  whileWriting(2, async () => {
+    await host(1).run('systemctl stop quorate')
+    ok(await canWrite(2))
+    await host(1).run('systemctl start quorate')
+  }))
+
+test('both hosts are rebooted in turn', async () => {
+  for (const id of [2, 1]) await whileWriting(3 - id, () => host(id).reboot())
+})
+
+test('a restart of Corosync leaves the service running', async () => {
+  const before = await pidOf(2)
+  await host(2).run('systemctl restart corosync')
+  await untilReady()
+  is(await pidOf(2), before)
+})
+
+test('a host that has handed over does not continue alone, and the one that stopped last does', async () => {
+  for (const id of [2, 1]) await host(id).run('systemctl stop quorate')
+  await host(2).run('systemctl start --no-block quorate')
+  await until('the obstacle', async () =>
+    /node 1 is missing/.test((await host(2).exec('quorate status')).stdout),
+  )
+  const { code, stderr } = await host(2).exec('quorate fenced 1')
+  is(code, 1)
+  match(stderr, /Start node 1/)
+  not.ok(await canWrite(2))
+  await host(2).run('systemctl stop quorate')
+  await host(1).run('systemctl start quorate')
+  ok(await canWrite(1))
+  await host(2).run('systemctl start quorate')
+  await untilReady()
+})
+
+test('after a crash of Corosync, the service says that it cannot hand over, and a report helps', async () => {
+  await host(2).run('systemctl stop pacemaker; systemctl kill --signal=KILL corosync')
+  await until('the crash', async () => (await healthOf(2)) === 'corosync-down')
+  match(
+    await host(2).run('systemctl stop quorate; journalctl --sync; journalctl -n 20 -u quorate'),
+    /without a hand-over/,
+  )
+  await host(1).run('quorate fenced b')
+  await until('a write', () => canWrite(1))
+  await host(2).run('pcs cluster start')
+  await untilReady()
+})
+
+test('a later partition has no writer until one host is fenced', async () => {
+  await cluster.partition([[1], [2]])
+  await until(
+    'a partition',
+    async () => `${await healthOf(1)} ${await healthOf(2)}` === 'no-quorum no-quorum',
+  )
+  // Corosync calls both sides quorate, and both would have had time to continue.
+  await sleep(3000)
+  equal(await Promise.all([1, 2].map(canWrite)), [false, false])
+  await host(1).powerOff()
+  await host(2).run('quorate fenced a')
+  await until('a write', () => canWrite(2))
+})
+
+test.run()
