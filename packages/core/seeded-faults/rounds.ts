@@ -36,8 +36,8 @@ export const faultsInRounds = {
     becomes: 'acks: state.oldAcks',
     also: {
       file: 'protocol/state.ts',
-      text: 'readonly fenced: Set<Incarnation> = new Set()',
-      becomes: `readonly fenced: Set<Incarnation> = new Set()
+      text: 'readonly fenced: Set<number> = new Set()',
+      becomes: `readonly fenced: Set<number> = new Set()
   readonly oldAcks: Map<number, Position> = new Map()`,
     },
   },
