@@ -66,7 +66,7 @@ groups:
           hint: Check the disk, and what else uses it. "quorate doctor" measures it.
 
       - alert: QuorateWrongClock
-        expr: max without (instance) (quorate_problems{code="wrong-clock"}) > 0
+        expr: max without (instance) (quorate_problems{code=~"wrong-clock|clocks-disagree"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -147,7 +147,7 @@ groups:
         expr: >-
           max without (instance) (quorate_problems{
             critical="false",
-            code!~"wrong-clock|store-full|store-nearly-full|setting-rejected|job-failing|job-unrunnable|job-overdue"
+            code!~"wrong-clock|clocks-disagree|store-full|store-nearly-full|setting-rejected|job-failing|job-unrunnable|job-overdue"
           }) > 0
         for: 15m
         labels:

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { runJobs, type SettingChoice } from '@quorate/testkit/simulation'
 import { type SeededFault, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultsInEffects } from '../../packages/core/seeded-faults/effects.ts'
+import { faultsInMachine } from '../../packages/core/seeded-faults/time.ts'
 import { faultsInVoters } from '../../packages/core/seeded-faults/voters.ts'
 import { root } from '../root.ts'
 import { type FaultResult, type Job, worker } from './worker-jobs.ts'
@@ -60,14 +61,14 @@ async function play(
     results.push(shown)
     report(shown)
   }
-  // The simulated replicas perform no effects, so only tests notice `faultsInEffects`.
+  // The simulated replicas perform no effects, and have the original machine. Only tests notice faults in these.
   const [simulated, others] = [faults.filter(isSimulated), faults.filter((fault) => !isSimulated(fault))]
   await runJobs<Job, FaultResult>(worker, simulated.map(jobOf), jobs, add)
   for (const fault of others) add({ fault, seed: 0, violation: null })
   return results
 }
 
-const isSimulated = (fault: SeededFault): boolean => !(fault in faultsInEffects)
+const isSimulated = (fault: SeededFault): boolean => !(fault in faultsInEffects || fault in faultsInMachine)
 
 const jobOf = (fault: SeededFault): Job => ({
   type: 'fault',
@@ -76,10 +77,10 @@ const jobOf = (fault: SeededFault): Job => ({
   seedsMax: testOf(fault) === null ? seedsMax : seedsBesideTest,
 })
 
-const protocol = 'packages/core/src/protocol'
-const tests = readdirSync(join(root, protocol), { recursive: true, encoding: 'utf8' })
+const core = 'packages/core/src'
+const tests = readdirSync(join(root, core), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts'))
-  .map((name) => join(protocol, name))
+  .map((name) => join(core, name))
   .concat('test/replica/effects.test.ts')
   .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))
 

@@ -6,6 +6,7 @@
 import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'
 import { faultsInRounds } from './rounds.ts'
+import { faultsInMachine, faultsInTime } from './time.ts'
 import { faultsInVoters } from './voters.ts'
 
 /** Replaces a string that occurs once in a file. */
@@ -26,7 +27,14 @@ export interface FaultyRule extends Change {
   readonly also?: Change | readonly Change[]
 }
 
-const catalogue = { ...faultsInRounds, ...faultsInVoters, ...faultsInEpochs, ...faultsInEffects }
+const catalogue = {
+  ...faultsInRounds,
+  ...faultsInVoters,
+  ...faultsInEpochs,
+  ...faultsInTime,
+  ...faultsInMachine,
+  ...faultsInEffects,
+}
 
 export type SeededFault = keyof typeof catalogue
 

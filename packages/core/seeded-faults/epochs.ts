@@ -297,50 +297,6 @@ export const faultsInEpochs = {
   const expired =`,
   },
 
-  // Cluster time
-
-  'time-leaps': {
-    rule: 'R11.9',
-    fault: 'One wrong clock can move cluster time by any amount, and leases expire early.',
-    file: 'protocol/time.ts',
-    text: 'Math.max(timeMs, votersMs) + leapMsMax',
-    becomes: 'Math.max(timeMs, votersMs) + Number.POSITIVE_INFINITY',
-  },
-  'clocks-not-reported': {
-    rule: 'R11.4',
-    fault: "When clocks are set, the group's time of day is corrected only at the next view.",
-    file: 'protocol/proposals.ts',
-    text: 'if (state.clockDue && mayTick(state)) sendClock(state, state.installed)',
-  },
-  'clock-reports-unlimited': {
-    rule: 'R11.4',
-    fault: 'A clock that is set again and again fills the log.',
-    file: 'protocol/time.ts',
-    text: 'reportDueMs < nowMs + reportsAtOnce * reportMs',
-    becomes: 'true',
-  },
-  'clocks-read-before-the-disk': {
-    rule: 'R11.4',
-    fault: 'After each view, voters with slow disks propose a CLOCK entry that nobody needs.',
-    file: 'protocol/round/promise.ts',
-    text: 'timeMs: promisedTime(state), wallMs: promisedWall(state)',
-    becomes:
-      'timeMs: promisedTime(state), wallMs: promisedWall(state) - Math.round(state.nowMs - promise.atMs)',
-  },
-  'clocks-of-last-epoch': {
-    rule: 'R11.4',
-    fault: 'A voter checks its clock before it has applied the VIEW entry, and may report it needlessly.',
-    file: 'protocol/time.ts',
-    text: ' || applied <= installed.install.base',
-  },
-  'clocks-of-others': {
-    rule: 'R4.8',
-    fault: 'One member can change the time of day, because it can report the clocks of others.',
-    file: 'protocol/append.ts',
-    text: "(role === 'voter' && body.nodeid === nodeid)",
-    becomes: 'true',
-  },
-
   // Reads
 
   'read-on-self-delivery': {

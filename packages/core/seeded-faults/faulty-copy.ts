@@ -1,7 +1,7 @@
 // Imports copies of core that contain a seeded fault. The original stays usable in the same process.
 //
-// A copy holds the modules of `protocol/` and `replica/`, compiled into one file. It imports all other modules of core
-// unchanged.
+// A copy holds the modules of `protocol/` and `replica/`, or those of `machine/` and `model/`, compiled into one file. It
+// imports all other modules of core unchanged.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -10,10 +10,10 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { changesOf, type SeededFault } from './catalogue.ts'
 
 const sources = fileURLToPath(new URL('../src/', import.meta.url))
-const copied = ['protocol', 'replica']
 
 /** Modules that can be imported with a fault, by path below `packages/core/src`. */
 interface Modules {
+  readonly 'machine/replicated-state.ts': typeof import('../src/machine/replicated-state.ts')
   readonly 'protocol/engine.ts': typeof import('../src/protocol/engine.ts')
   readonly 'replica/loop.ts': typeof import('../src/replica/loop.ts')
   readonly 'replica/open-replica.ts': typeof import('../src/replica/open-replica.ts')
@@ -78,6 +78,7 @@ export function faultyText(fault: SeededFault, file: string): string {
 async function compile(fault: SeededFault, path: string): Promise<string> {
   /** Files that the fault changes, and that the module has not loaded yet. */
   const notLoaded = new Set(changesOf(fault).map(({ file }) => file))
+  const copied = path.startsWith('machine/') ? ['machine', 'model'] : ['protocol', 'replica']
   const { build } = await import('esbuild')
   const { outputFiles } = await build({
     entryPoints: [join(sources, path)],
@@ -98,7 +99,7 @@ async function compile(fault: SeededFault, path: string): Promise<string> {
             return copied.includes(top) ? undefined : { path: pathToFileURL(target).href, external: true }
           })
           // The copy lies in a folder from which no package can be found.
-          onResolve({ filter: /^@quorate\// }, ({ path: name }) => ({
+          onResolve({ filter: /^[@a-z]/ }, ({ path: name }) => ({
             path: import.meta.resolve(name),
             external: true,
           }))

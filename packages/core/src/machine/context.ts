@@ -1,8 +1,8 @@
 import { inspect } from 'node:util'
 import { badOption, Rejection } from '../errors.ts'
-import type { Index, VoterClock } from '../model/entry.ts'
+import type { Index } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
-import { timeOfDayOffset } from '../model/time-of-day.ts'
+import type { TimeOfDay } from '../model/time-of-day.ts'
 import { isDate } from '../realms.ts'
 import type { MachineFunctions } from './application-state.ts'
 import type { Caller } from './caller.ts'
@@ -47,13 +47,15 @@ export interface Context<
    * as a fencing token, or as the revision of what the command changes. It is a safe integer. The numbers have gaps.
    */
   readonly revision: number
+  /** The first `revision` since the group was started, forced or restored. Commands before it may have been lost. */
+  readonly firstRevision: number
   /**
    * Cluster time: the group's monotonic clock, in milliseconds. It never goes back, and does not jump when a node's
    * clock is set. Use it for durations, such as leases and timeouts.
    */
   readonly now: number
   /**
-   * The time of day in milliseconds since 1970: the median of the voters' clocks. When these clocks are set, it follows
+   * The time of day in milliseconds since 1970, by a quorum of the voters' clocks. When these clocks are set, it follows
    * within two seconds, so it can jump and go back. Use it for dates.
    */
   readonly timeOfDay: number
@@ -227,7 +229,7 @@ export type InputOf<Args extends readonly unknown[]> = Args extends readonly [
 export interface EntryContextOptions {
   readonly index: Index
   readonly nowMs: number
-  readonly clocks: readonly VoterClock[]
+  readonly timeOfDay: TimeOfDay
   readonly timers: Timers
   readonly effects: Effects
   readonly metadata: MetadataRecords
@@ -237,6 +239,7 @@ export interface EntryContextOptions {
   readonly application: { readonly functions: Pick<MachineFunctions, 'timers' | 'placements'> }
   /** Highest revision before the entry. */
   readonly revision: number
+  readonly firstRevision: number
 }
 
 /** An event of a combined machine: the name of a part, and the event that this part emitted. */
@@ -354,6 +357,10 @@ export class EntryContext implements Context {
     return this.#revisionBeforePhase + this.#place + 1
   }
 
+  get firstRevision(): number {
+    return this.#options.firstRevision
+  }
+
   get revisionMax(): number {
     return this.#revisionMax
   }
@@ -369,7 +376,7 @@ export class EntryContext implements Context {
   }
 
   get timeOfDay(): number {
-    return this.now + timeOfDayOffset(this.#options.clocks)
+    return this.now + this.#options.timeOfDay.offsetMs
   }
 
   get dueAt(): number | null {
@@ -444,7 +451,7 @@ export class EntryContext implements Context {
 
   readonly timesOf = (key: string): readonly number[] => {
     this.#assertRunning('timesOf')
-    return [...this.timers.timesOf(this.#full(key), timeOfDayOffset(this.#options.clocks))]
+    return [...this.timers.timesOf(this.#full(key), this.#options.timeOfDay.offsetMs)]
   }
 
   readonly start = (...[key, effect, input]: Started<AnyEffects>): boolean => {

@@ -1,9 +1,10 @@
 // The group's part of the replicated state, and the format of snapshots.
 
 import { messageOf, QuorateError } from '../errors.ts'
-import type { Index, VoterClock } from '../model/entry.ts'
+import type { Index } from '../model/entry.ts'
 import type { GroupId } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
+import { noTimeOfDay, type TimeOfDay } from '../model/time-of-day.ts'
 import { type AgreedVersions, noVersions } from '../model/versions.ts'
 import type { ApplicationState } from './application-state.ts'
 import { ChunkEncoder } from './data/chunk-encoder.ts'
@@ -24,8 +25,9 @@ export interface GroupState {
   /** Cluster time. */
   timeMs: number
   revision: number
-  /** The voters' wall clocks, which determine the time of day. */
-  clocks: readonly VoterClock[]
+  /** The first revision since the group was started, forced or restored. */
+  firstRevision: number
+  timeOfDay: TimeOfDay
   /** Seed of the group's randomness; 0 before the first VIEW entry. */
   seed: number
   /** The agreed versions; 0 before the first VIEW entry. */
@@ -47,7 +49,8 @@ export function emptyGroupState(guard: boolean): GroupState {
     index: 0,
     timeMs: 0,
     revision: 0,
-    clocks: [],
+    firstRevision: 0,
+    timeOfDay: noTimeOfDay,
     seed: 0,
     versions: noVersions,
     limits: defaultMachineLimits,
@@ -63,7 +66,7 @@ export function emptyGroupState(guard: boolean): GroupState {
 
 const magic = 'quorate-state'
 /** Also part of each digest. So a later format needs a higher `digestFormat`. */
-const format = 12
+const format = 13
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
 type SavedSession = readonly [

@@ -9,6 +9,7 @@ import { defineMachine } from './define-machine.ts'
 import { commands, incarnation, process, type Submitted, tick, view } from './machine.test-support.ts'
 import { listTimers } from './pending-work.ts'
 import { ReplicatedState } from './replicated-state.ts'
+import { testRule } from './test-rule.test-support.ts'
 
 type State = { fired: [key: string, dueAt: number | null][] }
 
@@ -35,12 +36,13 @@ const machine = defineMachine({
 })
 
 class Group {
-  replicated = new ReplicatedState(machine)
+  replicated
   nowMs = 0
   ticks = 0
   #next = 1
 
-  constructor() {
+  constructor(Replicated = ReplicatedState) {
+    this.replicated = new Replicated(machine)
     this.install(1)
   }
 
@@ -139,18 +141,18 @@ test('a stall postpones leases, but no other timers', () => {
   const group = new Group()
   group.set('lease', { ttlMs: 5_000 })
   group.set('missed', { afterMs: 5_000 })
-  group.set('later', { afterMs: 9_000 })
+  group.set('later', { afterMs: 8_500 })
   group.advance(3_500)
   group.stall(4_500)
   equal(
     [...listTimers(group.replicated, '')].map(({ key, dueMs }) => `${key} ${dueMs}`),
-    ['later 9000', 'lease 9500'],
+    ['later 8500', 'lease 9000'],
   )
   group.advance(2_000)
   equal(group.replicated.state.fired, [
     ['missed', 5_000],
-    ['later', 9_000],
-    ['lease', 9_500],
+    ['later', 8_500],
+    ['lease', 9_000],
   ])
 })
 
@@ -159,10 +161,10 @@ test('snapshots and migrations keep the stalls, and the entry of a migration can
   group.set('a', { ttlMs: 5_000 })
   group.stall(8_000)
   group.restart()
-  is(group.expiry('a'), 11_500)
+  is(group.expiry('a'), 11_000)
   group.nowMs += 10_000
   group.install(2)
-  is(group.expiry('a'), 21_500)
+  is(group.expiry('a'), 21_000)
 })
 
 test('an entry that throws postpones nothing', () => {
@@ -180,6 +182,27 @@ test('neither slow commits nor a backlog of due leases count as a stall', () => 
   group.set('last', { ttlMs: 20_100 })
   group.advance(21_000, 900)
   equal([group.replicated.state.fired.length, group.replicated.state.fired.at(-1)], [21, ['last', 20_100]])
+})
+
+testRule(
+  test,
+  'an abandoned lease expires however slow the commits are',
+  'slow-commits-stop-leases',
+  (Replicated) => {
+    for (const commitMs of [1_499, 1_500, 1_600, 5_000, 60_000]) {
+      const group = new Group(Replicated)
+      group.set('a', { ttlMs: 10_000 })
+      group.advance(10_000 + 12 * commitMs, commitMs)
+      is(group.replicated.state.fired.length, 1, `commits of ${commitMs} ms`)
+    }
+  },
+)
+
+testRule(test, 'epochs that commit nothing do not use up a lease', 'views-use-up-leases', (Replicated) => {
+  const group = new Group(Replicated)
+  group.set('a', { ttlMs: 10_000 })
+  for (group.nowMs = 3_000; group.nowMs < 100_000; group.nowMs += 3_000) group.install(1)
+  equal(group.replicated.state.fired, [])
 })
 
 test('with random stalls, a lease lasts for its TTL at least, and at most for the stalls longer', () => {

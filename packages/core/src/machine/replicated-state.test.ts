@@ -184,49 +184,6 @@ test('each command has a higher revision than all before it, also after a snapsh
   assert.is(restored.digest(), replicated.digest())
 })
 
-test('revisions begin at the cluster time in microseconds, and jump when an operator forces a round', () => {
-  const machine = defineMachine({
-    name: 'revisions',
-    version: 1,
-    initial: () => ({}),
-    reducers: { next: (_state, _input: undefined, { revision }) => revision },
-  })
-  const replicated = new ReplicatedState(machine)
-  const participants = [process(1)]
-  const { incarnation: own } = process(1)
-  const revisions = [0, 0, 7, 7].map((generation, place) => {
-    const first = place + 1
-    replicated.apply(2 * place + 1, view({ participants, generation }), own)
-    const { outcomes } = replicated.apply(2 * place + 2, commands([['next']], { first, session: 1 }), own)
-    return (outcomes[0] as { readonly result: number }).result
-  })
-  assert.equal(
-    revisions.map((revision) => revision - 1_000_000),
-    [1, 2, 2 ** 32 + 3, 2 ** 32 + 4],
-  )
-})
-
-test('a backup that is restored again yields higher revisions than the first time', () => {
-  const machine = defineMachine({
-    name: 'revisions',
-    version: 1,
-    initial: () => ({ seen: 0 }),
-    onMembership(state, _, { revision }) {
-      state.seen = revision
-    },
-    reducers: {},
-  })
-  const participants = [process(1)]
-  const { incarnation: own } = process(1)
-  const [first, again] = [5000, 5001].map((timeMs) => {
-    const replicated = new ReplicatedState(machine)
-    replicated.apply(1, view({ participants, generation: 0 }), own)
-    replicated.apply(2, view({ participants, generation: 7, timeMs }), own)
-    return replicated.state.seen
-  })
-  assert.is((again as number) - (first as number), 1000)
-})
-
 test('ctx can be destructured', () => {
   const machine = defineMachine({
     name: 'apart',

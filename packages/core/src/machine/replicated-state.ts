@@ -6,10 +6,10 @@
 
 import { digestOf } from '../digest.ts'
 import { QuorateError } from '../errors.ts'
-import type { CommandsBody, EntryBody, Index, ViewBody, VoterClock } from '../model/entry.ts'
+import type { CommandsBody, EntryBody, Index, ViewBody } from '../model/entry.ts'
 import { type GroupId, sameGroup } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
-import { clocksAfter, timeOfDayOffset } from '../model/time-of-day.ts'
+import { type TimeOfDay, timeOfDayAfter } from '../model/time-of-day.ts'
 import type { AgreedVersions } from '../model/versions.ts'
 import type { ApplicationState } from './application-state.ts'
 import { CommandBatch, type CommandSource, encodeCommand } from './commands.ts'
@@ -33,6 +33,7 @@ import { KeyedCommands } from './idempotency.ts'
 import { explain, type MachineFailure } from './machine-failure.ts'
 import { type Migration, migrate } from './migration.ts'
 import { type CommandOutcome, type CommandResponse, outcomesOf } from './responses.ts'
+import { skipRevisions } from './revisions.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
 import { type CronTimer, DueTimers, type Timers } from './timers.ts'
 import { callInitial, findVersion } from './versions.ts'
@@ -51,17 +52,6 @@ export interface Applied {
 type Completion = (own: Incarnation) => readonly CommandOutcome[]
 
 const none: readonly never[] = []
-
-/**
- * The first revision of a new group is the time in milliseconds since 1970, multiplied by this number (R10.7). So a
- * group that replaces another one has higher revisions. They are safe integers until after the year 2200.
- */
-const revisionsPerMs = 1000
-/**
- * Revisions rise by at least this number when an operator forces or restores a group (R10.7). The group may then lack
- * its last commands, but never as many as this number. So the revisions of the missing commands are not used again.
- */
-const lostRevisionsMax = 2 ** 32
 
 /** If the time of day is set back by more than this, the search for cron times starts over. */
 const setBackMsMin = 1000
@@ -109,14 +99,14 @@ export class ReplicatedState<State = unknown> {
     return this.#group.timeMs
   }
 
-  /** The voters' wall clocks that the group knows. */
-  get clocks(): readonly VoterClock[] {
-    return this.#group.clocks
+  /** The voters' wall clocks that the group knows, and the offset that follows from them. */
+  get timeOfDay(): TimeOfDay {
+    return this.#group.timeOfDay
   }
 
   /** The time of day minus cluster time, in milliseconds. Only entries change it. */
   get timeOfDayOffsetMs(): number {
-    return timeOfDayOffset(this.#group.clocks)
+    return this.#group.timeOfDay.offsetMs
   }
 
   /**
@@ -223,14 +213,19 @@ export class ReplicatedState<State = unknown> {
     const nowMs = Math.max(this.#group.timeMs, body.timeMs)
     const seed = body.type === 'view' ? seedAfter(this.#group.seed, body) : this.#group.seed
     const guard = body.type === 'view' ? body.guard : this.#group.guard
-    const clocks = clocksAfter(this.#group.clocks, body)
-    const revision = revisionBefore(this.#group, body)
-    const context = this.#context({ index, nowMs, clocks, seed, revision })
+    const timeOfDay = timeOfDayAfter(this.#group.timeOfDay, body)
+    const isNew = startsGeneration(this.#group, body)
+    const revision = isNew
+      ? skipRevisions(this.#group, nowMs, nowMs + timeOfDay.offsetMs)
+      : this.#group.revision
+    const firstRevision = isNew ? revision + 1 : this.#group.firstRevision
+    const context = this.#context({ index, nowMs, timeOfDay, seed, revision, firstRevision })
     for (const event of emitted) context.events.push(event)
     const complete = this.#runAtomically(context, guard, () => this.#perform(body, context))
     this.#group.index = index
     this.#group.timeMs = nowMs
-    this.#group.clocks = clocks
+    this.#group.timeOfDay = timeOfDay
+    this.#group.firstRevision = firstRevision
     this.#group.seed = seed
     this.#group.revision = context.revisionMax
     if (body.type === 'commands') this.#application.noteApplied(body.commands.length)
@@ -291,7 +286,10 @@ export class ReplicatedState<State = unknown> {
   }
 
   #context(
-    ofEntry: Pick<EntryContextOptions, 'index' | 'nowMs' | 'clocks' | 'seed' | 'revision'>,
+    ofEntry: Pick<
+      EntryContextOptions,
+      'index' | 'nowMs' | 'timeOfDay' | 'seed' | 'revision' | 'firstRevision'
+    >,
   ): EntryContext {
     const { timers, effects, metadata, limits } = this.#group
     return new EntryContext({ ...ofEntry, timers, effects, metadata, limits, application: this.#application })
@@ -329,7 +327,7 @@ export class ReplicatedState<State = unknown> {
 
   /** Runs the machine's functions for an entry. Returns the rest of the work, which cannot fail. */
   #perform(body: EntryBody, context: EntryContext): Completion {
-    this.#group.timers.noteEntry(this.#group.timeMs, context.now)
+    this.#group.timers.noteEntry(this.#group.timeMs, context.now, body.type === 'view')
     // Only one version runs in an entry. Timers that are due at a switch fire in the next entry.
     const isSwitch = body.type === 'view' && body.versions.machine !== this.#group.versions.machine
     if (!isSwitch) this.#fireTimers(context)
@@ -458,10 +456,6 @@ function seedAfter(seed: number, { ballot, participants }: ViewBody): number {
   return digestOf(encode([seed, ballot.number, ballot.nodeid, ballot.incarnation, incarnations])) || 1
 }
 
-/** Returns the number after which the entry's revisions start. They never repeat, even if commands are lost (R10.7). */
-function revisionBefore({ id, revision }: GroupState, body: EntryBody): number {
-  if (body.type !== 'view') return revision
-  const first = Math.floor(body.timeMs) * revisionsPerMs
-  if (id === null) return first
-  return sameGroup(id, body.group) ? revision : Math.max(revision, first) + lostRevisionsMax
-}
+/** Whether this is the first entry of a new, forced or restored group. */
+const startsGeneration = ({ id }: GroupState, body: EntryBody): boolean =>
+  body.type === 'view' && (id === null || !sameGroup(id, body.group))

@@ -1,11 +1,12 @@
-// The time of day in the replicated state: the median of the voters' clocks that the group knows (R11.4).
+// The time of day in the replicated state, which follows a quorum of the voters' clocks (R11.4).
 
 import { suite } from 'uvu'
 import { equal, is } from 'uvu/assert'
-import type { ClockBody, EntryBody, VoterClock } from '../model/entry.ts'
+import type { ClockBody, EntryBody, ViewBody } from '../model/entry.ts'
 import { defineMachine } from './define-machine.ts'
 import { commands, incarnation, process, view } from './machine.test-support.ts'
 import { ReplicatedState } from './replicated-state.ts'
+import { testRule } from './test-rule.test-support.ts'
 
 const test = suite('time of day')
 
@@ -20,18 +21,21 @@ const machine = defineMachine({
 })
 
 /** Applies entries, and returns the offset of the time of day after each. */
-function offsetsAfter(...bodies: readonly EntryBody[]): number[] {
-  const replicated = new ReplicatedState(machine)
+function offsetsIn(State: typeof ReplicatedState, ...bodies: readonly EntryBody[]): number[] {
+  const replicated = new State(machine)
   return bodies.map((body) => {
     replicated.apply(replicated.index + 1, body, incarnation(1))
     return replicated.timeOfDayOffsetMs
   })
 }
 
-/** A VIEW entry in which voters 1, 2 and so on have these clocks. */
-function withClocks(...aheadMs: readonly (number | null)[]): EntryBody {
-  const clocks = aheadMs.map((ms, place): VoterClock => ({ nodeid: place + 1, aheadMs: ms }))
-  return view({ participants: [process(1)], clocks })
+const offsetsAfter = (...bodies: readonly EntryBody[]): number[] => offsetsIn(ReplicatedState, ...bodies)
+
+/** A VIEW entry in which voters 1, 2 and so on have these clocks. `null` stands for an absent voter. */
+function withClocks(...values: readonly (number | null)[]): ViewBody {
+  const clocks = values.flatMap((aheadMs, place) => (aheadMs === null ? [] : { nodeid: place + 1, aheadMs }))
+  const voters = { nodeids: values.map((_, place) => place + 1), policy: 'majority' } as const
+  return { ...view({ participants: [process(1)], clocks }), voters }
 }
 
 const clock = (nodeid: number, aheadMs: number): ClockBody => ({
@@ -41,11 +45,40 @@ const clock = (nodeid: number, aheadMs: number): ClockBody => ({
   aheadMs,
 })
 
-test('the offset is the median, or the higher one of the two middle values', () => {
-  equal(offsetsAfter(withClocks(7000, -9000, 0)), [0])
-  equal(offsetsAfter(withClocks(7000, -9000)), [7000])
-  equal(offsetsAfter(withClocks(-9000)), [-9000])
-  equal(offsetsAfter(withClocks(null, null)), [0])
+testRule(
+  test,
+  'the offset moves only as far as a majority of the voters agrees',
+  'time-of-day-by-minority',
+  (State) => {
+    for (const [clocks, expected] of [
+      [[7], 7],
+      [[7, 0], 0],
+      [[7, -9], 0],
+      [[7, 9], 7],
+      [[7, 9, -9], 7],
+      [[7, 0, null], 0],
+      [[7, null, null], 0],
+      [[7, 9, 0, 0], 0],
+      [[7, 9, 0, null, null], 0],
+      [[7, 8, 9, null, null], 7],
+    ] as const)
+      for (const unitMs of [1000, -1000]) {
+        const body = withClocks(...clocks.map((each) => each && each * unitMs))
+        equal(offsetsIn(State, body), [expected && expected * unitMs], `${clocks} times ${unitMs}`)
+      }
+  },
+)
+
+test('a joint epoch needs the clocks of both majorities', () => {
+  const voters = { nodeids: [1], next: [1, 2, 3], policy: 'majority' } as const
+  const bodies = [withClocks(0, 7000, 7000), withClocks(7000, 0, 0), withClocks(7000, 0, 7000)]
+  equal(offsetsAfter(...bodies.map((body) => ({ ...body, voters }))), [0, 0, 7000])
+})
+
+test('with votequorum, a majority of the voting participants decides', () => {
+  const voters = { nodeids: [1, 2, 3], policy: 'votequorum' } as const
+  const bodies = [withClocks(7000, 0, null), withClocks(7000, null, null), withClocks(7000, 0, 0)]
+  equal(offsetsAfter(...bodies.map((body) => ({ ...body, voters }))), [0, 7000, 0])
 })
 
 test('a CLOCK entry changes the clock of one voter', () => {
@@ -57,8 +90,8 @@ test('the CLOCK entry of a node that does not vote has no effect', () => {
   equal(offsetsAfter(withClocks(0), clock(2, 5000)), [0, 0])
 })
 
-test('the state keeps the clock of an absent voter, and drops that of a node that no longer votes', () => {
-  equal(offsetsAfter(withClocks(0, 5000, 5000), withClocks(0, null, null), withClocks(0)), [5000, 5000, 0])
+test('the last clock of an absent voter does not count', () => {
+  equal(offsetsAfter(withClocks(0, 0, 5000), withClocks(0, 5000, null)), [0, 0])
 })
 
 test('a new view ignores changes of a clock by up to 50 milliseconds', () => {
@@ -77,7 +110,7 @@ test('a snapshot contains the clocks', () => {
   const [state, restored] = [new ReplicatedState(machine), new ReplicatedState(machine)]
   state.apply(1, withClocks(5000, null), incarnation(1))
   restored.restore(state.snapshot())
-  equal(restored.clocks, state.clocks)
+  equal(restored.timeOfDay, state.timeOfDay)
   is(restored.digest(), state.digest())
 })
 

@@ -1,6 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { Rejection } from '../errors.ts'
+import { noTimeOfDay } from '../model/time-of-day.ts'
 import { choiceFrom } from '../seeded-random.test-support.ts'
 import { EntryContext } from './context.ts'
 import { defaultMachineLimits, defineMachine } from './define-machine.ts'
@@ -106,7 +107,8 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
     metadata: new MetadataRecords(),
     index: 1,
     nowMs: 0,
-    clocks: [],
+    timeOfDay: noTimeOfDay,
+    firstRevision: 1,
     timers,
     effects: new Effects(),
     limits: defaultMachineLimits,

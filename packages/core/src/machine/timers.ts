@@ -17,6 +17,8 @@ const watchMsMax = 30_000
 const pulseMs = 1_000
 /** If an entry comes this much later than the pulse was due, the group has stalled. */
 const lateMs = 500
+/** This much of a stall within an epoch counts, so that leases expire even if every commit is late. */
+const countedMs = 500
 
 /** A function of the machine that waits for its time. */
 export interface Timer {
@@ -89,14 +91,14 @@ export class Timers {
   }
 
   /** Postpones all leases if the group has stalled between its entries at `lastMs` and `nowMs` (R11.12). */
-  noteEntry(lastMs: number, nowMs: number): void {
+  noteEntry(lastMs: number, nowMs: number, startsEpoch: boolean): void {
     const expectedMs = this.nextPulseMs(lastMs)
     if (nowMs < expectedMs + lateMs) return
     const { stalledMs } = this
     this.journal.note(() => {
       this.stalledMs = stalledMs
     })
-    this.stalledMs += nowMs - (expectedMs - pulseMs)
+    this.stalledMs += nowMs - (expectedMs - pulseMs) - (startsEpoch ? 0 : countedMs)
   }
 
   /** Returns the timers of each queue in order. */

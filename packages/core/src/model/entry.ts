@@ -41,8 +41,8 @@ export interface ViewMember extends Member {
 /** The wall clock of a voter's node. */
 export interface VoterClock {
   readonly nodeid: number
-  /** Wall clock minus cluster time, in milliseconds. `null` if it is unknown. */
-  readonly aheadMs: number | null
+  /** Wall clock minus cluster time, in milliseconds. */
+  readonly aheadMs: number
 }
 
 /** The first entry of each epoch. Each replica that adopts the epoch makes this entry from INSTALL alone (R4.4). */
@@ -59,7 +59,7 @@ export interface ViewBody {
   readonly versions: AgreedVersions
   /** Cluster time in milliseconds. */
   readonly timeMs: number
-  /** The clocks of all voters of the group. `aheadMs` is `null` for absent voters. */
+  /** The clocks of the participants that vote. */
   readonly clocks: readonly VoterClock[]
   /** Whether the determinism guard is on (R3.2). It makes some commands fail, so all replicas need the same setting. */
   readonly guard: boolean

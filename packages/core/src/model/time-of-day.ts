@@ -1,40 +1,64 @@
-// The time of day that a group agrees on (docs/protocol.md, "The time of day"). It is cluster time plus an offset. Each
-// voter reports how far its wall clock is ahead of cluster time, and the offset is the median of these values.
+// The time of day that a group agrees on (R11.4). It is cluster time plus an offset. Each voter reports how far its wall
+// clock is ahead of cluster time, and the offset moves only as far as a quorum of these clocks agrees.
 
 import type { EntryBody, VoterClock } from './entry.ts'
+import { electorates, majorityOf, type VoterSet } from './group.ts'
+
+/** The clocks of an epoch. */
+interface EpochClocks {
+  readonly voters: VoterSet
+  /** One clock for each participant that votes. */
+  readonly clocks: readonly VoterClock[]
+}
+
+export interface TimeOfDay extends EpochClocks {
+  /** The time of day minus cluster time, in milliseconds. */
+  readonly offsetMs: number
+}
+
+/** The time of day before the first VIEW entry. */
+export const noTimeOfDay: TimeOfDay = { voters: { nodeids: [], policy: 'majority' }, clocks: [], offsetMs: 0 }
 
 /** Changes of a clock up to this size are ignored in VIEW entries, so that the time of day does not jitter. */
 const jitterMsMax = 50
 
-/** Returns the voters' clocks, as they are known after an entry. */
-export function clocksAfter(clocks: readonly VoterClock[], body: EntryBody): readonly VoterClock[] {
-  if (body.type === 'view') return body.clocks.map((clock) => merged(clocks, clock))
-  if (body.type !== 'clock') return clocks
+/** Returns the time of day after an entry. */
+export function timeOfDayAfter(before: TimeOfDay, body: EntryBody): TimeOfDay {
+  if (body.type === 'view')
+    return follow(before, { voters: body.voters, clocks: body.clocks.map((clock) => merged(before, clock)) })
+  if (body.type !== 'clock') return before
   const { nodeid, aheadMs } = body
-  return clocks.map((clock) => (clock.nodeid === nodeid ? { nodeid, aheadMs } : clock))
+  const clocks = before.clocks.map((clock) => (clock.nodeid === nodeid ? { nodeid, aheadMs } : clock))
+  return follow(before, { voters: before.voters, clocks })
 }
 
-function merged(clocks: readonly VoterClock[], clock: VoterClock): VoterClock {
+function merged({ clocks }: TimeOfDay, clock: VoterClock): VoterClock {
   const known = clocks.find(({ nodeid }) => nodeid === clock.nodeid)
-  return known === undefined || hasChanged(known, clock.aheadMs, jitterMsMax) ? clock : known
+  return known === undefined || Math.abs(clock.aheadMs - known.aheadMs) > jitterMsMax ? clock : known
 }
 
-/** Whether a clock differs by more than `mostMs` from its last known value. */
-export const hasChanged = (known: VoterClock, aheadMs: number | null, mostMs: number): boolean =>
-  aheadMs !== null && (known.aheadMs === null || Math.abs(aheadMs - known.aheadMs) > mostMs)
-
-/** Cached results of `timeOfDayOffset`. Each entry needs the offset repeatedly, and few entries change the clocks. */
-const offsets = new WeakMap<readonly VoterClock[], number>()
-
-/** Returns the time of day minus cluster time, in milliseconds. 0 if no clock is known. */
-export function timeOfDayOffset(clocks: readonly VoterClock[]): number {
-  const known = offsets.get(clocks)
-  if (known !== undefined) return known
-  const offsetMs = highMedian(clocks.flatMap(({ aheadMs }) => aheadMs ?? []))
-  offsets.set(clocks, offsetMs)
-  return offsetMs
+function follow({ offsetMs }: TimeOfDay, epoch: EpochClocks): TimeOfDay {
+  return { ...epoch, offsetMs: Math.min(Math.max(offsetMs, agreedMin(epoch)), agreedMax(epoch)) }
 }
 
-/** Returns the median. If there are two middle values, returns the higher one; if there are no values, 0. */
-export const highMedian = (values: readonly number[]): number =>
-  values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0
+/** Returns the highest value that a quorum of the clocks has reached; `-Infinity` if they are no quorum. */
+export const agreedMin = (epoch: EpochClocks): number => reachedByQuorum(epoch, (aheadMs) => aheadMs)
+
+/** Returns the lowest value that a quorum of the clocks does not exceed; `Infinity` if they are no quorum. */
+export const agreedMax = (epoch: EpochClocks): number => -reachedByQuorum(epoch, (aheadMs) => -aheadMs)
+
+/** Whether a quorum of the clocks differs from the time of day by less than `withinMs`. */
+export const isConfirmed = (timeOfDay: TimeOfDay, withinMs: number): boolean =>
+  reachedByQuorum(timeOfDay, (aheadMs) => Number(Math.abs(aheadMs - timeOfDay.offsetMs) < withinMs)) === 1
+
+/** A quorum of clocks is a majority of each electorate, or with `votequorum`, of the participants that vote. */
+function reachedByQuorum({ voters, clocks }: EpochClocks, score: (aheadMs: number) => number): number {
+  const reached = electorates(voters).map((electorate) => {
+    const scores = clocks
+      .filter(({ nodeid }) => electorate.includes(nodeid))
+      .map(({ aheadMs }) => score(aheadMs))
+    const needed = majorityOf(voters.policy === 'votequorum' ? scores : electorate)
+    return scores.sort((a, b) => b - a)[needed - 1] ?? Number.NEGATIVE_INFINITY
+  })
+  return Math.min(...reached)
+}

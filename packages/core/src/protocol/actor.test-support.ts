@@ -1,10 +1,10 @@
 // One process of an ensemble: an engine with its machine and disk. It carries out the engine's outputs.
 
 import { describeBallot } from '../model/ballot.ts'
-import type { Entry, EntryBody, Index, VoterClock } from '../model/entry.ts'
+import type { Entry, EntryBody, Index } from '../model/entry.ts'
 import type { Incarnation, Member } from '../model/identity.ts'
 import type { StorageRecord } from '../model/storage-record.ts'
-import { clocksAfter } from '../model/time-of-day.ts'
+import { noTimeOfDay, type TimeOfDay, timeOfDayAfter } from '../model/time-of-day.ts'
 import { type AgreedVersions, noVersions } from '../model/versions.ts'
 import type { Message } from '../wire/messages.ts'
 import type { Engine } from './engine.ts'
@@ -245,7 +245,7 @@ export class ModelMachine {
   versions: AgreedVersions = noVersions
   openCommandsMax = 1000
   sessions = new Map<Incarnation, Session>()
-  clocks: readonly VoterClock[] = []
+  timeOfDay: TimeOfDay = noTimeOfDay
   #timeMs = 0
 
   /** Applies entries. Returns the report for the engine of the process `own`. */
@@ -255,7 +255,7 @@ export class ModelMachine {
     for (const [i, body] of bodies.entries()) {
       this.index = first + i
       this.#timeMs = Math.max(this.#timeMs, body.timeMs)
-      this.clocks = clocksAfter(this.clocks, body)
+      this.timeOfDay = timeOfDayAfter(this.timeOfDay, body)
       if (body.type === 'view') this.#begin(body)
       if (body.type !== 'commands') continue
       const lost = this.#takeCommands(body)
@@ -270,7 +270,7 @@ export class ModelMachine {
     const session = this.sessions.get(own)?.index ?? 0
     const { index } = this
     const timeMs = this.#timeMs
-    const { openCommandsMax, clocks } = this
+    const { openCommandsMax, timeOfDay } = this
     return {
       type: 'applied',
       index,
@@ -280,22 +280,22 @@ export class ModelMachine {
       openCommandsMax,
       timeMs,
       nextTimerMs: null,
-      clocks,
+      timeOfDay,
     }
   }
 
   snapshot(): Uint8Array {
-    const { index, words, versions, sessions, clocks } = this
+    const { index, words, versions, sessions, timeOfDay } = this
     return encoder.encode(
-      JSON.stringify({ index, words, versions, clocks, sessions: [...sessions], timeMs: this.#timeMs }),
+      JSON.stringify({ index, words, versions, timeOfDay, sessions: [...sessions], timeMs: this.#timeMs }),
     )
   }
 
   /** Restores a snapshot. The commands of the process `own` in the snapshot count as answered. */
   restore(bytes: Uint8Array, own: Incarnation): AppliedInput {
     const state = JSON.parse(decoder.decode(bytes))
-    const { index, words: restored, versions, clocks } = state
-    Object.assign(this, { index, words: restored, versions, clocks })
+    const { index, words: restored, versions, timeOfDay } = state
+    Object.assign(this, { index, words: restored, versions, timeOfDay })
     this.sessions = new Map(state.sessions)
     this.#timeMs = state.timeMs
     const next = this.sessions.get(own)?.next ?? 1

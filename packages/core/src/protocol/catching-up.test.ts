@@ -246,7 +246,7 @@ const letters = [...'abcdefgh']
 const words = letters.map((letter) => letter.repeat(60))
 
 /** Number of chunks, of at most 60 bytes each, in the snapshot that node 3 needs after `withDonors`. */
-const snapshotChunks = 13
+const snapshotChunks = 14
 
 /** Node 3 and the learner 4 need a snapshot from nodes 1 and 2. */
 function withDonors(limits: (id: number) => Partial<ReplicaLimits>, protocol?: Protocol): Ensemble {

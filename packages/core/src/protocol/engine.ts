@@ -43,7 +43,7 @@ import { isUpgradeRoundDue } from './round/upgrade.ts'
 import { onDown, onQuorum, onUp, onView } from './round/view.ts'
 import { isRoleChangeDue, noteFenced } from './round/votequorum.ts'
 import { type EngineOptions, type InstalledState, State } from './state.ts'
-import { noteAppliedTime, onWall, tickDueMs } from './time.ts'
+import { isAlignmentDue, noteAppliedTime, onWall, tickDueMs } from './time.ts'
 import { BrokenInvariant } from './transitions.ts'
 
 export class Engine {
@@ -230,6 +230,7 @@ function flush(state: State): void {
   dropOutdatedChange(state)
   if (isChangeDue(state) || isUpgradeRoundDue(state)) startRound(state)
   if (isRoleChangeDue(state)) startRound(state)
+  if (isAlignmentDue(state)) startRound(state)
   sendReads(state)
   sendProposals(state)
   persist(state)

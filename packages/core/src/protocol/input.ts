@@ -1,10 +1,11 @@
 // The inputs of the engine: everything that can happen to it.
 
-import type { Index, Position, VoterClock } from '../model/entry.ts'
+import type { Index, Position } from '../model/entry.ts'
 import type { VoterSet } from '../model/group.ts'
 import type { Departed, Member, RingId } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
 import type { StateDigest } from '../model/storage-record.ts'
+import type { TimeOfDay } from '../model/time-of-day.ts'
 import type { Received } from '../wire/messages.ts'
 
 export type Input =
@@ -97,8 +98,7 @@ export interface AppliedInput {
   readonly timeMs: number
   /** When the next timer is due, in cluster time. */
   readonly nextTimerMs: number | null
-  /** The voters' wall clocks, as far as the state knows them. */
-  readonly clocks: readonly VoterClock[]
+  readonly timeOfDay: TimeOfDay
 }
 
 /** An order to change the voters (R5.39). Both lists are ascending and not empty. */

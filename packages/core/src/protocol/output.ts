@@ -99,7 +99,7 @@ export type Notice =
   | ({ readonly notice: 'upgrade-blocked' } & Unable)
   /** Too many writes wait for the disk. The replica takes part in no epoch until all of them are stored. */
   | { readonly notice: 'slow-disk'; readonly entries: number; readonly bytes: number }
-  /** This node's wall clock is wrong (R11.10). `text` explains what to do. */
+  /** This node's wall clock differs from the group's time (R11.10). `text` explains what to do. */
   | {
       readonly notice: 'wrong-clock'
       readonly nodeid: number

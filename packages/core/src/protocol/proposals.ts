@@ -40,22 +40,37 @@ const isOwn = ({ self }: State, body: EntryBody): body is CommandsBody =>
 const hasRoom = ({ uncommittedOwn, proposalsInFlight, limits }: State): boolean =>
   uncommittedOwn + proposalsInFlight < limits.uncommittedEntriesMax
 
-/** Whether proposals must wait until the voters have reported their time (R11.9). */
-export const waitsForTime = (state: State, installed: InstalledState): boolean =>
-  (state.tickDue || state.clockDue || state.waiting.size > 0 || state.unsent.length > 0) &&
-  !isTimely(state, installed)
+export const hasProposals = (state: State): boolean =>
+  state.tickDue || state.clockDue || state.waiting.size > 0 || state.unsent.length > 0
 
-/** Sends a due TICK, a due CLOCK, and commands. Called at each flush. */
+/** If nothing was committed for this long although entries wait, an origin holds its proposals back (R11.14). */
+const commitWaitMsMax = 500
+
+const isStalled = ({ commit, nowMs }: State, { commitWait }: InstalledState): boolean =>
+  commitWait?.commit === commit && nowMs - commitWait.sinceMs > commitWaitMsMax
+
+function noteCommitWait({ commit, log, proposalsInFlight, nowMs }: State, installed: InstalledState): void {
+  if (commit === log.last && proposalsInFlight === 0) installed.commitWait = null
+  else if (installed.commitWait?.commit !== commit) installed.commitWait = { commit, sinceMs: nowMs }
+}
+
+/** Sends a due TICK, a due CLOCK, and commands, unless they must wait (R11.9, R11.14). Called at each flush. */
 export function sendProposals(state: State): void {
-  if (!state.active || state.installed === null || waitsForTime(state, state.installed)) return
+  if (!state.active || state.installed === null) return
   if (isTrialEpoch(state.installed)) return // R5.43
-  if (state.tickDue) sendTick(state, state.installed)
-  if (state.clockDue && mayTick(state)) sendClock(state, state.installed)
+  const { installed } = state
+  if (isTimely(state, installed) && !isStalled(state, installed)) sendDue(state, installed)
+  noteCommitWait(state, installed)
+}
+
+function sendDue(state: State, installed: InstalledState): void {
+  if (state.tickDue) sendTick(state, installed)
+  if (state.clockDue && mayTick(state)) sendClock(state, installed)
   while (state.proposalsInFlight < state.limits.proposalsInFlightMax && hasRoom(state)) {
     const batch = nextToResend(state) ?? nextNew(state)
     if (batch === null) return
     state.proposalsInFlight += 1
-    propose(state, state.installed, commandsBody(state, batch))
+    propose(state, installed, commandsBody(state, batch))
   }
 }
 

@@ -9,9 +9,9 @@ import { epochOfVoter, isEnough, participantOf, reachedByEnough } from './counti
 import { isConnected, isResponsive, sendTo } from './direct.ts'
 import type { InputOf } from './input.ts'
 import { send } from './output.ts'
-import { waitsForTime } from './proposals.ts'
+import { hasProposals } from './proposals.ts'
 import type { AskState, InstalledState, State } from './state.ts'
-import { estimateTime, followVoters, isTimely, noteVoterTime, toMessageTime } from './time.ts'
+import { estimateTime, isComparisonDue, isSkewed, isTimely, noteVoterTime, toMessageTime } from './time.ts'
 
 /** A read that the direct channel has not served within this time also uses the ring (R12.8). */
 export const askTimeoutMs = 25
@@ -34,8 +34,8 @@ export function sendReads(state: State): void {
   if (installed === null) return
   if (active && reads.length > 0) askVoters(state, installed)
   const hasReads = state.ringReads.length > 0 || installed.ringEnd > reads.start
-  if (active && state.probe === null && (hasReads || waitsForTime(state, installed)))
-    sendProbe(state, installed)
+  const needsTime = hasProposals(state) && isComparisonDue(state, installed)
+  if (active && state.probe === null && (hasReads || needsTime)) sendProbe(state, installed)
   if (installed.owesSeen) sendSeen(state, installed)
 }
 
@@ -52,7 +52,6 @@ export function serveReads(state: State): void {
   const { probe } = state
   if (probe !== null && isSeen(state, installed, probe.number)) {
     state.probe = null
-    followVoters(state, installed, probe)
     served.push(...probe.ringReads)
     serveUpTo(probe.end)
   }
@@ -168,7 +167,8 @@ export function onReadsLate(state: State, installed: InstalledState): void {
 function sendProbe(state: State, { install: { ballot } }: InstalledState): void {
   const number = ++state.lastProbe
   const timeMs = toMessageTime(estimateTime(state))
-  state.probe = { number, timeMs, end: state.reads.end, ringReads: state.ringReads }
+  state.probe = { number, end: state.reads.end, ringReads: state.ringReads }
+  state.lastProbeTimeMs = timeMs
   state.ringReads = []
   send(state, { type: 'probe', ballot, number, timeMs })
 }
@@ -194,10 +194,15 @@ export function onProbe(state: State, from: Process, probe: Probe): void {
   }
 }
 
+/** Counts a SEEN. If it shows that the clocks have drifted apart, asks for a round instead, which aligns them (R11.13). */
 export function onSeen(state: State, from: Process, seen: Seen): void {
+  const installed = epochOfVoter(state, from, seen.ballot)
+  if (installed === null) return
+  const number = seen.probes.find(({ reader }) => reader === state.self.incarnation)?.number
+  const isResponse = number === state.lastProbe && installed.seen.get(from.nodeid) !== number
+  if (isResponse && isSkewed(state, seen)) installed.isSkewed = true
   noteVoterTime(state, from, seen)
-  const own = seen.probes.find(({ reader }) => reader === state.self.incarnation)
-  if (own !== undefined) noteSeen(state, from, seen.ballot, own.number)
+  if (number !== undefined && !installed.isSkewed) noteSeen(state, from, seen.ballot, number)
 }
 
 function noteSeen(state: State, from: Process, ballot: Ballot, number: number): void {

@@ -3,11 +3,12 @@
 import type { RunningDigest } from '../digest.ts'
 import { Fifo } from '../fifo.ts'
 import { type Ballot, noBallot } from '../model/ballot.ts'
-import type { Entry, Index, Position, ProposedBody, Unchained, VoterClock } from '../model/entry.ts'
+import type { Entry, Index, Position, ProposedBody, Unchained } from '../model/entry.ts'
 import { type GroupId, roleUnder, type VoterSet } from '../model/group.ts'
 import type { Departed, Incarnation, Member, Process, RingId, Role, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '../model/limits-and-timeouts.ts'
 import type { EpochRecord, StateDigest, StorageRecord } from '../model/storage-record.ts'
+import { noTimeOfDay, type TimeOfDay } from '../model/time-of-day.ts'
 import type { AgreedVersions } from '../model/versions.ts'
 import type {
   DigestMessage,
@@ -121,6 +122,10 @@ export interface InstalledState {
   readonly voterTimes: Map<number, number>
   /** Highest cluster time reached by as many voters as a commit needs. */
   votersMs: number
+  /** True once a voter's estimate of cluster time was found to differ from this replica's (R11.13). */
+  isSkewed: boolean
+  /** Since when entries have waited for a commit after this one; `null` if none waits (R11.14). */
+  commitWait: { readonly commit: Index; readonly sinceMs: number } | null
   /** For each chunk that this replica has in flight in the ring, the joiner that requested it, in the order of sending. */
   readonly chunksFor: Incarnation[]
 }
@@ -227,7 +232,6 @@ export interface OpenCommand {
 /** A PROBE in flight. */
 export interface ProbeState {
   readonly number: number
-  readonly timeMs: number
   /** The PROBE serves the reads before this position of `State.reads`, and `ringReads`. */
   readonly end: number
   readonly ringReads: readonly number[]
@@ -330,7 +334,9 @@ export class State {
   wallOffsetMs: number
   /** When the machine's next timer is due, in cluster time. */
   nextTimerMs: number | null = null
-  clocks: readonly VoterClock[] = []
+  /** Cluster time of the machine. */
+  appliedTimeMs = 0
+  timeOfDay: TimeOfDay = noTimeOfDay
   /** Number of readings in a row in which this node's wall clock was far from the group's time of day (R11.10). */
   wrongReadings = 0
 
@@ -441,6 +447,8 @@ export class State {
   ringReads: number[] = []
   probe: ProbeState | null = null
   lastProbe = 0
+  /** Cluster time in the last PROBE. */
+  lastProbeTimeMs = 0
   lastAsk = 0
 
   // Digests

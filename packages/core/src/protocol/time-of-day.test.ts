@@ -3,11 +3,10 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { ClockBody } from '../model/entry.ts'
-import { timeOfDayOffset } from '../model/time-of-day.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
 import { Ensemble, type EnsembleOptions, type Protocol } from './ensemble.test-support.ts'
 import { testRule } from './test-rule.test-support.ts'
-import { estimateTime } from './time.ts'
+import { estimateTime, judgeClock } from './time.ts'
 
 const test = suite('time of day')
 
@@ -45,7 +44,7 @@ class Nodes {
   get wrongMs(): number[] {
     return [...this.ensemble.actors.values()].map(({ state, machine }) => {
       state.nowMs = this.ensemble.now
-      return estimateTime(state) + timeOfDayOffset(machine.clocks) - rightMs - this.ensemble.now
+      return estimateTime(state) + machine.timeOfDay.offsetMs - rightMs - this.ensemble.now
     })
   }
 
@@ -129,14 +128,14 @@ test("a learner on a voter's node does not hide the voter's clock", () => {
   for (const id of [1, 102, 3]) ensemble.start(id)
   ensemble.view([2, 1, 102, 3])
   ensemble.deliver()
-  const { clocks } = ensemble.actor(1).machine
+  const { clocks } = ensemble.actor(1).machine.timeOfDay
   assert.equal(
     clocks,
     [1, 2, 3].map((nodeid) => ({ nodeid, aheadMs: 0 })),
   )
 })
 
-test('the clock of a node that is down still counts with its last known value', () => {
+test('one wrong clock has no effect while another node is down', () => {
   const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 })
   nodes.ensemble.crash(3)
   nodes.ensemble.view([1, 2])
@@ -192,7 +191,7 @@ testRule(
     nodes.pass(3)
     for (const id of [1, 2]) ensemble.sync(id)
     ensemble.deliver()
-    assert.is(ensemble.actor(3).machine.clocks[2]?.aheadMs, hourMs)
+    assert.is(ensemble.actor(3).machine.timeOfDay.clocks.find(({ nodeid }) => nodeid === 3)?.aheadMs, hourMs)
     assert.is(nodes.reports(), 0)
   },
 )
@@ -230,7 +229,7 @@ testRule(
     assert.ok(nodes.reports() <= 66)
     nodes.errorsMs[2] = 0
     nodes.pass(60)
-    assert.equal(nodes.ensemble.actor(1).machine.clocks[1]?.aheadMs, 0)
+    assert.equal(nodes.ensemble.actor(1).machine.timeOfDay.clocks[1]?.aheadMs, 0)
   },
 )
 
@@ -290,6 +289,25 @@ test('correcting the clocks of all nodes causes no warning', () => {
   Object.assign(nodes.errorsMs, { 1: 0, 2: 0, 3: 0 })
   nodes.pass(20)
   for (const id of [1, 2, 3]) assert.equal(nodes.warnings(id), [])
+})
+
+testRule(test, 'only a quorum of clocks can blame a node', 'clock-blamed-by-minority', (protocol) => {
+  const nodes = new Nodes({ 1: 0, 2: 0, 3: 0 }, { protocol })
+  const { ensemble } = nodes
+  const disks = [1, 2, 3].map((id) => ensemble.crash(id))
+  const start = (id: number, errorMs: number): string[] => {
+    nodes.errorsMs[id] = errorMs
+    ensemble.start(id, { wallOffsetMs: rightMs + errorMs }, disks[id - 1])
+    ensemble.view([...ensemble.actors.keys()])
+    nodes.pass(5)
+    return [...ensemble.actors.values()].map(({ state }) => judgeClock(state))
+  }
+  ensemble.pass(2 * hourMs)
+  start(1, -hourMs)
+  assert.equal(start(2, 0), ['right', 'disputed'])
+  assert.match(JSON.stringify(ensemble.actor(2).notices), 'either may be wrong')
+  assert.equal(start(3, 0), ['wrong', 'right', 'right'])
+  assertRight(nodes)
 })
 
 test.run()

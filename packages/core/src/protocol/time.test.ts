@@ -1,12 +1,14 @@
-// Cluster time (R11.2, R11.3, R11.6, R11.8, R11.9).
+// Cluster time (R11.2, R11.3, R11.6, R11.8, R11.9, R11.13, R11.14).
 
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { noBallot } from '../model/ballot.ts'
 import type { Chain } from '../model/entry.ts'
 import type { ReplicaLimits } from '../model/limits-and-timeouts.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
 import type { Message } from '../wire/messages.ts'
 import { Ensemble, type Protocol } from './ensemble.test-support.ts'
+import { meet, pair } from './round/votequorum.test-support.ts'
 import { testRule } from './test-rule.test-support.ts'
 import { estimateTime, leapMsMax } from './time.ts'
 
@@ -80,12 +82,12 @@ for (const wrongMs of [0, oldMs, Date.UTC(2036, 0), 2 ** 60])
       for (const id of [1, 2, 3]) assert.is(timeAt(ensemble, id), rightMs)
     })
 
-test('cluster time begins with the later of two wall clocks', () => {
+test('cluster time begins with the earlier of two wall clocks', () => {
   for (const walls of [
     [oldMs, rightMs],
     [rightMs, oldMs],
   ])
-    assert.is(timeAt(groupWithWallClocks(...walls), 1), rightMs)
+    assert.is(timeAt(groupWithWallClocks(...walls), 1), oldMs)
 })
 
 test('a coordinator that lost its store does not set cluster time by its wall clock', () => {
@@ -399,5 +401,197 @@ for (const isCompacted of [false, true])
     ensemble.deliver()
     assert.ok(jumpMs(ensemble, 3, 1) <= 1)
   })
+
+const dayMs = 24 * hourMs
+
+function write(ensemble: Ensemble, id: number): void {
+  ensemble.submit(id, 'word')
+  ensemble.deliver()
+}
+
+function install(ensemble: Ensemble, ...ids: number[]): void {
+  ensemble.view(ids)
+  ensemble.deliver()
+}
+
+/** Lets the monotonic clock of a member gain `ms`. */
+function drift(ensemble: Ensemble, id: number, ms: number): void {
+  const { state } = ensemble.actor(id)
+  state.clusterOffsetMs = (state.clusterOffsetMs as number) + ms
+}
+
+/** Stops node 3, and an hour later the others. After another hour, starts `ids`. Returns the time that the group gains. */
+function restartWith(
+  protocol: Protocol | undefined,
+  ids: number[],
+  wrongId: number,
+  errorMs: number,
+): number {
+  const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
+  const first = ensemble.crash(3)
+  ensemble.pass(hourMs)
+  install(ensemble, 1, 2)
+  const disks = [ensemble.crash(1), ensemble.crash(2), first]
+  ensemble.pass(hourMs)
+  for (const id of ids)
+    ensemble.start(id, { wallOffsetMs: beginMs + (id === wrongId ? errorMs : 0) }, disks[id - 1])
+  install(ensemble, ...ids)
+  return (ensemble.actor(wrongId).state.installed?.install.timeMs as number) - ensemble.now - beginMs
+}
+
+const majorities = [
+  [1, 2],
+  [1, 3],
+  [2, 3],
+  [1, 2, 3],
+]
+
+testRule(
+  test,
+  'one clock that is ahead has no effect on any restart',
+  'restart-trusts-one-clock',
+  (protocol) => {
+    for (const ids of majorities)
+      for (const id of ids) assertNear(restartWith(protocol, ids, id, 30 * dayMs), 0)
+  },
+)
+
+testRule(
+  test,
+  'a clock that is behind loses at most the time since the last entry',
+  'epoch-starts-before-log',
+  (protocol) => {
+    for (const ids of majorities)
+      for (const id of ids) {
+        const gained = restartWith(protocol, ids, id, -30 * dayMs)
+        assert.ok(-hourMs <= gained && gained <= 0, `node ${id} of ${ids}: ${gained} ms`)
+      }
+  },
+)
+
+testRule(
+  test,
+  'a restore depends neither on the clock of one host, nor on that of the backup',
+  'restore-trusts-old-clock',
+  (protocol) => {
+    for (const oldErrorMs of [0, dayMs, -dayMs])
+      for (const errorMs of [0, dayMs, -dayMs]) {
+        const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
+        setWall(ensemble, 1, beginMs + oldErrorMs)
+        write(ensemble, 1)
+        // A restored storage has no epoch (R5.35).
+        Object.assign(ensemble.actor(1).state, { epoch: { ballot: noBallot, participants: [] } })
+        ensemble.input(1, { type: 'save' })
+        const disk = ensemble.crash(1)
+        for (const id of [2, 3]) ensemble.crash(id)
+        ensemble.pass(hourMs)
+        ensemble.start(1, { wallOffsetMs: beginMs + errorMs }, disk)
+        for (const id of [2, 3]) ensemble.start(id)
+        install(ensemble, 1, 2, 3)
+        assert.is(ensemble.words(2), 'word')
+        assertNear(gainedMs(ensemble, 2), 0)
+      }
+  },
+)
+
+testRule(
+  test,
+  'one of two clocks cannot take a new epoch into the future',
+  'epoch-takes-later-time',
+  (protocol) => {
+    const ensemble = withLearner(protocol)
+    for (const id of [2, 4]) drift(ensemble, id, dayMs)
+    ensemble.crash(3)
+    install(ensemble, 1, 2, 4)
+    assertNear(gainedMs(ensemble, 1), 0)
+  },
+)
+
+testRule(test, 'restarted voters outvote a clock that has leapt', 'survivor-sets-time', (protocol) => {
+  const ensemble = withLearner(protocol)
+  drift(ensemble, 3, dayMs)
+  for (const id of [1, 2]) ensemble.start(id, {}, ensemble.crash(id))
+  install(ensemble, ...participants)
+  assertNear(gainedMs(ensemble, 1), 0)
+})
+
+testRule(
+  test,
+  'a lease keeps its length after a clock has drifted for an idle day',
+  'skew-ignored',
+  (protocol) => {
+    for (const ids of [participants, [1, 2]])
+      for (const driftMs of [-8640, -3000, 8640])
+        for (const drifting of ids)
+          for (const holder of ids) {
+            const ensemble = withLearner(protocol)
+            for (const id of participants) if (!ids.includes(id)) ensemble.crash(id)
+            install(ensemble, ...ids)
+            ensemble.pass(dayMs)
+            drift(ensemble, drifting, driftMs)
+            assertNear(jumpMs(ensemble, holder, holder === 1 ? 2 : 1), 0)
+          }
+  },
+)
+
+testRule(test, 'the only writer notices that its clock is slow', 'writer-never-compares', (protocol) => {
+  const ensemble = withLearner(protocol)
+  for (let second = 0; second < 100; second++) {
+    drift(ensemble, 3, -80)
+    passSeconds(ensemble, 1, 3)
+  }
+  assert.ok(jumpMs(ensemble, 3, 1) <= 1000)
+})
+
+testRule(
+  test,
+  "a slow clock follows the responses to another member's PROBE",
+  'slow-clock-stays',
+  (protocol) => {
+    const ensemble = withLearner(protocol)
+    ensemble.pass(dayMs)
+    drift(ensemble, 4, -8640)
+    ensemble.input(1, { type: 'read', read: 1, viaRing: true })
+    ensemble.deliver()
+    assertNear(jumpMs(ensemble, 4, 1), 0)
+  },
+)
+
+test('with votequorum, the clock of a voter that has handed over still protects the leases at a restart', () => {
+  const ensemble = pair()
+  ensemble.input(2, { type: 'leave' })
+  ensemble.deliver()
+  ensemble.start(2, {}, ensemble.crash(2))
+  meet(ensemble, [1], [2])
+  ensemble.start(1, { wallOffsetMs: beginMs + 30 * dayMs }, ensemble.crash(1))
+  meet(ensemble, [1, 2])
+  assertNear(gainedMs(ensemble, 1), 0)
+})
+
+test('slow responses to a PROBE cause no round', () => {
+  const ensemble = running()
+  ensemble.pass(hourMs)
+  ensemble.submit(2, 'word')
+  ensemble.passSlowly(30_000, ({ type }) => (type === 'probe' || type === 'seen' ? 1500 : 1))
+  assert.equal([ensemble.words(2), ensemble.actor(2).state.adoptions], ['word', 1])
+})
+
+testRule(
+  test,
+  'a stall leaves a gap in the log, although clients keep submitting',
+  'proposals-hide-stall',
+  (protocol) => {
+    const ensemble = withLearner(protocol)
+    const { log } = ensemble.actor(1).state
+    const { last } = log
+    for (const id of [2, 3]) ensemble.actor(id).slow = true
+    for (const id of participants) passSeconds(ensemble, 1, id)
+    assert.is(log.last, last + 1)
+    ensemble.actor(2).slow = false
+    ensemble.sync(2)
+    ensemble.deliver()
+    assert.is(ensemble.words(1), 'word word word word')
+  },
+)
 
 test.run()

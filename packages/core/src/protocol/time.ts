@@ -1,19 +1,15 @@
 // Cluster time and the time of day (docs/protocol.md, section 11).
 
-import { noBallot, sameBallot } from '../model/ballot.ts'
-import type { ClockBody, VoterClock } from '../model/entry.ts'
-import { allVoters, type VoterSet } from '../model/group.ts'
+import type { ClockBody } from '../model/entry.ts'
 import type { Process } from '../model/identity.ts'
-import { hasChanged, highMedian, timeOfDayOffset } from '../model/time-of-day.ts'
+import { isConfirmed, timeOfDayAfter } from '../model/time-of-day.ts'
 import { timeMsMax } from '../wire/fields.ts'
-import type { Install, Probe, Seen } from '../wire/messages.ts'
+import type { Install, Probe, PromiseMessage, Seen } from '../wire/messages.ts'
 import { epochOfVoter, participantOf, reachedByEnough } from './counting.ts'
 import type { AppliedInput, InputOf } from './input.ts'
 import { notify } from './output.ts'
-import { highestEpoch } from './round/choose-log.ts'
-import { votingIn } from './round/primary.ts'
 import { rankOf } from './round/takeover.ts'
-import type { InstalledState, PrepareResponse, ProbeState, State } from './state.ts'
+import type { InstalledState, State } from './state.ts'
 
 // Cluster time
 
@@ -35,22 +31,31 @@ export function beginTime(state: State, { timeMs, roundMs }: Install): void {
   // `roundMs` is the time from the coordinator's PREPARE to its INSTALL. If more time has passed here since the
   // PREPARE, INSTALL is late, and the difference is added to its time.
   const waitedMs = Math.max(0, nowMs - (promise?.atMs ?? nowMs) - roundMs)
-  state.clusterOffsetMs = timeMs === 0 ? null : timeMs + waitedMs - nowMs
+  state.clusterOffsetMs = timeMs + waitedMs - nowMs
 }
 
-/** Returns the time for a PROMISE: this member's estimate, but at least the time of each uncommitted entry. */
-export function promisedTime(state: State): number {
-  const { log, commit } = state
-  const times = log.slice(commit, log.last).map(({ body }) => body.timeMs)
-  return toMessageTime(times.reduce((highest, timeMs) => Math.max(highest, timeMs), estimateTime(state)))
+/** Returns the times that the machine will have once it has applied the whole log. */
+export function timesOfLog(state: State): Pick<PromiseMessage, 'logTimeMs' | 'timeOfDayOffsetMs'> {
+  const { log, applied, appliedTimeMs, timeOfDay } = state
+  const bodies = log.slice(Math.max(applied, log.start), log.last).map(({ body }) => body)
+  return {
+    logTimeMs: bodies.reduce((highest, { timeMs }) => Math.max(highest, timeMs), appliedTimeMs),
+    timeOfDayOffsetMs: bodies.reduce(timeOfDayAfter, timeOfDay).offsetMs,
+  }
 }
 
-export function noteAppliedTime(state: State, { timeMs, nextTimerMs, clocks }: AppliedInput): void {
-  const { clusterOffsetMs, nowMs } = state
-  // The estimate never goes back to the applied time, which is older by the duration of a commit (R11.2).
-  state.clusterOffsetMs = Math.max(timeMs - nowMs, clusterOffsetMs ?? Number.NEGATIVE_INFINITY)
+export const promisedTime = (state: State): number => toMessageTime(estimateTime(state))
+
+/** The estimate never goes back to a time that has come in a message, because this time is already past (R11.2). */
+function raiseEstimate(state: State, timeMs: number): void {
+  state.clusterOffsetMs = Math.max(timeMs - state.nowMs, state.clusterOffsetMs ?? Number.NEGATIVE_INFINITY)
+}
+
+export function noteAppliedTime(state: State, { timeMs, nextTimerMs, timeOfDay }: AppliedInput): void {
+  raiseEstimate(state, timeMs)
+  state.appliedTimeMs = timeMs
   state.nextTimerMs = nextTimerMs
-  state.clocks = clocks
+  state.timeOfDay = timeOfDay
 }
 
 export function noteVoterTime(state: State, from: Process, { ballot, timeMs }: Probe | Seen): void {
@@ -59,6 +64,7 @@ export function noteVoterTime(state: State, from: Process, { ballot, timeMs }: P
   const { install, voterTimes } = installed
   voterTimes.set(from.nodeid, Math.max(timeMs, voterTimes.get(from.nodeid) ?? 0))
   installed.votersMs = reachedByEnough(install, (nodeid) => voterTimes.get(nodeid) ?? 0)
+  raiseEstimate(state, installed.votersMs)
 }
 
 /**
@@ -80,12 +86,23 @@ export function acceptTime(state: State, timeMs: number): boolean {
 export const isTimely = (state: State, installed: InstalledState): boolean =>
   toMessageTime(estimateTime(state)) <= latestTime(installed)
 
-/** Goes back to the voters' time if their responses to a PROBE show that this member's clock has leapt (R11.9). */
-export function followVoters(state: State, installed: InstalledState, { timeMs }: ProbeState): void {
-  if (timeMs <= latestTime(installed)) return
-  const aheadMs = timeMs - Math.max(installed.timeMs, installed.votersMs)
-  state.clusterOffsetMs = (state.clusterOffsetMs as number) - aheadMs
-}
+/** Whether the voters have not shown their time for so long that an origin must ask for it (R11.13). */
+export const isComparisonDue = (state: State, { install, votersMs }: InstalledState): boolean =>
+  estimateTime(state) > Math.max(install.timeMs, votersMs) + leapMsMax
+
+/** Estimates of cluster time that differ by more than this cause a round (R11.13). */
+const skewMsMax = 500
+
+/**
+ * Whether a voter's response to the last PROBE shows that its estimate differs from ours (R11.13). The voter has read
+ * its clock between the PROBE and now, so no delay can look like a difference.
+ */
+export const isSkewed = (state: State, { timeMs }: Seen): boolean =>
+  timeMs > estimateTime(state) + skewMsMax || timeMs < state.lastProbeTimeMs - skewMsMax
+
+/** Whether this member must start a round to align the estimates, and has not done so yet (R11.13). */
+export const isAlignmentDue = ({ active, installed, round }: State): boolean =>
+  active && installed?.isSkewed === true && round?.install !== null
 
 /** Whether this member may propose a TICK or CLOCK (R5.19). */
 export const mayTick = ({ tickInFlight, tickIndex, commit }: State): boolean =>
@@ -99,41 +116,6 @@ export function tickDueMs(state: State): number | null {
   return dueMs + rankOf(state) * timeouts.tickMs
 }
 
-/** Returns the cluster time with which a new group starts: the median of the voters' wall clocks (R11.3). */
-export const firstTime = (state: State, voters: VoterSet, responses: readonly PrepareResponse[]): number =>
-  highMedian(
-    votersOf(voters, responses).map((response) => response.promise.wallMs + sinceMs(state, response)),
-  )
-
-/** Returns the cluster time with which the next epoch starts; 0 if no member knows it (R11.3, R11.8). */
-export function newestTime(state: State, voters: VoterSet, responses: readonly PrepareResponse[]): number {
-  const known = responses.filter(({ promise }) => promise.timeMs > 0)
-  const newest = highestEpoch(votersOf(voters, known))?.ballot ?? noBallot
-  const ofNewest = known.filter(({ promise }) => sameBallot(promise.epoch.ballot, newest))
-  const timesOf = (some: readonly PrepareResponse[]): number[] =>
-    some.map((response) => response.promise.timeMs + sinceMs(state, response))
-  const lasting = timesOf(ofNewest.filter(hasLasted))
-  if (lasting.length > 0) return highMedian(lasting)
-  // All members of the newest epoch have restarted, so their estimates depend on their wall clocks. If a member of an
-  // older epoch has kept running, the next epoch starts at that member's estimate or earlier (R11.8).
-  return Math.min(lowMedian(timesOf(ofNewest)), ...timesOf(known.filter(hasLasted)))
-}
-
-/** Returns the responses of the voters; all responses if no voter has responded. */
-function votersOf(voters: VoterSet, responses: readonly PrepareResponse[]): readonly PrepareResponse[] {
-  const voting = votingIn(voters, responses)
-  return voting.length > 0 ? voting : responses
-}
-
-/** True if the member has kept running since it adopted its epoch. A blank member has adopted none. */
-const hasLasted = ({ promise }: PrepareResponse): boolean => promise.adoptedHere && !promise.blank
-
-const sinceMs = ({ nowMs }: State, { atMs }: PrepareResponse): number => nowMs - atMs
-
-/** Returns the median. If there are two middle values, returns the lower one; if there are no times, 0. */
-const lowMedian = (times: readonly number[]): number =>
-  times.toSorted((a, b) => b - a)[Math.floor(times.length / 2)] ?? 0
-
 // The time of day
 
 export const promisedWall = ({ wallOffsetMs, nowMs }: State): number => toMessageTime(wallOffsetMs + nowMs)
@@ -142,21 +124,6 @@ export const promisedWall = ({ wallOffsetMs, nowMs }: State): number => toMessag
 export function wallAhead({ clusterOffsetMs, wallOffsetMs }: State): number | null {
   if (clusterOffsetMs === null) return null
   return Math.max(-timeMsMax, Math.min(timeMsMax, Math.round(wallOffsetMs - clusterOffsetMs)))
-}
-
-/** Returns the voters' clocks for an INSTALL with the cluster time `timeMs`. */
-export function shownClocks(
-  state: State,
-  voters: VoterSet,
-  responses: readonly PrepareResponse[],
-  timeMs: number,
-): VoterClock[] {
-  const voting = votingIn(voters, responses)
-  return allVoters(voters).map((nodeid) => {
-    const response = voting.find(({ from }) => from.nodeid === nodeid)
-    if (response === undefined || timeMs === 0) return { nodeid, aheadMs: null }
-    return { nodeid, aheadMs: toMessageTime(response.promise.wallMs + sinceMs(state, response)) - timeMs }
-  })
 }
 
 // Limits of a voter's CLOCK entries (R11.4)
@@ -173,20 +140,20 @@ export function onWall(state: State, { offsetMs }: InputOf<'wall'>): void {
   // estimate a wrong cluster time after a restart (R11.8).
   if (Math.abs(offsetMs - state.wallOffsetMs) > ignoredMsMax) state.unsaved = true
   state.wallOffsetMs = offsetMs
-  const { active, installed, applied, clocks } = state
+  const { active, installed, applied, timeOfDay } = state
   const aheadMs = wallAhead(state)
-  // Until the VIEW entry of the epoch is applied, `clocks` are outdated (R11.4).
+  // Until the VIEW entry of the epoch is applied, the known clocks are outdated (R11.4).
   if (!active || installed === null || applied <= installed.install.base || aheadMs === null) return
   state.clockDue = mayReport(state, installed) && isNews(state, aheadMs)
-  checkClock(state, aheadMs - timeOfDayOffset(clocks))
+  checkClock(state, aheadMs - timeOfDay.offsetMs)
 }
 
 const mayReport = ({ self, nowMs, reportDueMs }: State, installed: InstalledState): boolean =>
   participantOf(installed, self)?.role === 'voter' && reportDueMs < nowMs + reportsAtOnce * reportMs
 
-function isNews({ self, clocks }: State, aheadMs: number): boolean {
-  const known = clocks.find(({ nodeid }) => nodeid === self.nodeid)
-  return known !== undefined && hasChanged(known, aheadMs, ignoredMsMax)
+function isNews({ self, timeOfDay }: State, aheadMs: number): boolean {
+  const known = timeOfDay.clocks.find(({ nodeid }) => nodeid === self.nodeid)
+  return known !== undefined && Math.abs(aheadMs - known.aheadMs) > ignoredMsMax
 }
 
 /** Returns a new CLOCK entry of this voter, and counts it towards the limit (R11.4). */
@@ -201,14 +168,22 @@ export function reportClock(state: State): ClockBody {
 const wrongMsMin = 60_000
 const wrongReadingsMin = 3
 
-export const hasWrongClock = ({ wrongReadings }: State): boolean => wrongReadings >= wrongReadingsMin
+/** Judges this node's wall clock. `disputed`: it differs from a time of day that no quorum of the clocks confirms. */
+export function judgeClock({ wrongReadings, timeOfDay }: State): 'right' | 'wrong' | 'disputed' {
+  if (wrongReadings < wrongReadingsMin) return 'right'
+  return isConfirmed(timeOfDay, wrongMsMin) ? 'wrong' : 'disputed'
+}
 
-/** Reports a wrong wall clock of this node. Repeats the report only if the clock was right in the meantime. */
+/** Reports that this node's wall clock differs. Repeats the report only if the clock was right in the meantime. */
 function checkClock(state: State, aheadMs: number): void {
   state.wrongReadings = Math.abs(aheadMs) < wrongMsMin ? 0 : state.wrongReadings + 1
   if (state.wrongReadings !== wrongReadingsMin) return
   const { nodeid } = state.self
-  const text = `The clock of node ${nodeid} is ${distance(aheadMs)} the time of the group. Correct it, and synchronize it with NTP. If it is correct, most voters have a wrong clock: correct those.`
+  const advice =
+    judgeClock(state) === 'wrong'
+      ? 'Correct it, and synchronize it with NTP. If it is correct, most voters have a wrong clock: correct those.'
+      : 'The voters disagree, so either may be wrong. Check the clocks of all hosts, and synchronize them with NTP.'
+  const text = `The clock of node ${nodeid} is ${distance(aheadMs)} the time of the group. ${advice}`
   notify(state, { notice: 'wrong-clock', nodeid, aheadMs, text })
 }
 

@@ -45,7 +45,7 @@ export class Applier {
   }
 
   appliedInput(): AppliedInput {
-    const { index, openCommandsMax, timeMs, nextTimerMs, clocks } = this.#replicated
+    const { index, openCommandsMax, timeMs, nextTimerMs, timeOfDay } = this.#replicated
     return {
       type: 'applied',
       index,
@@ -55,7 +55,7 @@ export class Applier {
       openCommandsMax,
       timeMs,
       nextTimerMs,
-      clocks,
+      timeOfDay,
     }
   }
 

@@ -7,7 +7,7 @@ import { type Member, type Role, sameMember } from '../model/identity.ts'
 import type { Versions } from '../model/versions.ts'
 import type { Consumer } from '../ports/transport.ts'
 import type { Obstacle } from '../protocol/output.ts'
-import { hasWrongClock } from '../protocol/time.ts'
+import { judgeClock } from '../protocol/time.ts'
 import type { UnreadableReason } from '../wire/message-bytes.ts'
 import type { NodeDrain } from './drains.ts'
 import type { Leader, ReplicaEventMap } from './events.ts'
@@ -65,8 +65,13 @@ export interface ReplicaStatus {
   readonly timeMs: number
   /** This replica's estimate of the current cluster time. */
   readonly nowMs: number
-  /** True from the warning `wrong-clock` until this node's clock agrees with the group's time again. */
+  /**
+   * True while this node's clock differs from the group's time by a minute or more, and a quorum of the voters' clocks
+   * confirms the group's time.
+   */
   readonly hasWrongClock: boolean
+  /** True while it differs as much, but no quorum confirms the group's time. This node's clock may be the right one. */
+  readonly hasDisputedClock: boolean
   /** Versions of the protocol and the machine that the group runs. */
   readonly versions: Versions
   /** Calls on this replica that have no response yet. */
@@ -127,7 +132,8 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     catchingUp,
     timeMs,
     nowMs: loop.clusterTimeMs,
-    hasWrongClock: hasWrongClock(loop.engine.state),
+    hasWrongClock: judgeClock(loop.engine.state) === 'wrong',
+    hasDisputedClock: judgeClock(loop.engine.state) === 'disputed',
     versions: { protocol: versions.protocol, machine: versions.machine },
     ended,
     self: { nodeid: self.nodeid, pid: self.pid },

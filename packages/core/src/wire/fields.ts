@@ -85,9 +85,7 @@ export const departed: Codec<readonly Departed<Process>[]> = list(
   struct({ nodeid: uint32, pid: uint32, incarnation, reason: oneOf('left', 'process-died', 'node-lost') }),
 )
 
-export const voterClocks: Codec<readonly VoterClock[]> = list(
-  struct({ nodeid: uint32, aheadMs: nullable(aheadMs) }),
-)
+export const voterClocks: Codec<readonly VoterClock[]> = list(struct({ nodeid: uint32, aheadMs }))
 
 export const epoch: Codec<EpochRecord> = struct({ ballot, participants })
 export const quorum: Codec<QuorumNotification> = struct({ quorate: flag, ring })

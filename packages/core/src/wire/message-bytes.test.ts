@@ -140,7 +140,9 @@ test('a message with an invalid value in any field is damaged', () => {
   for (const [name, message] of Object.entries(samples)) {
     const count = Object.keys(fieldsOf(encodeMessage(sender, message))).length
     for (let place = 0; place < count; place++) {
-      for (const wrong of [1.5, -1, Number.NaN, 2 ** 53, [[]]]) {
+      // Only `timeOfDayOffsetMs` can be negative.
+      const tooLow = message.type === 'promise' && place === count - 1 ? -(2 ** 43) : -1
+      for (const wrong of [1.5, tooLow, Number.NaN, 2 ** 53, [[]]]) {
         assert.is(faultOf(replaced(name, place, wrong)), 'damaged', `${name}, field ${place}: ${wrong}`)
       }
     }

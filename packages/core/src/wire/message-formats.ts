@@ -131,6 +131,8 @@ const formats: { readonly [T in Message['type']]: Format<Extract<Message, { read
     agreedAtCommit: field.versions,
     trial: nullable(struct({ index: field.index, chain: field.chain, version: integer(), hasFailed: flag })),
     wallMs: field.time,
+    logTimeMs: field.time,
+    timeOfDayOffsetMs: field.aheadMs,
   }),
 
   refuse: growing(3, 'refuse', {

@@ -84,6 +84,10 @@ export interface PromiseMessage {
   readonly trial: Trial | null
   /** Wall clock of the sender's node, in milliseconds since 1970. */
   readonly wallMs: number
+  /** Cluster time at the end of the sender's log. */
+  readonly logTimeMs: number
+  /** The time of day minus cluster time, at the end of the sender's log. */
+  readonly timeOfDayOffsetMs: number
 }
 
 export type RefuseReason =

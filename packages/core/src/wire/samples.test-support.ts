@@ -47,7 +47,7 @@ const left = [
 
 const clocks = [
   { nodeid: 1, aheadMs: -largestTime },
-  { nodeid: largestUint32, aheadMs: null },
+  { nodeid: largestUint32, aheadMs: 0 },
 ]
 
 const names = ["command 'grüßen'", "index 'reservations.byHolderAndDate'"]
@@ -109,6 +109,8 @@ const promise: PromiseMessage = {
   agreedAtCommit: { protocol: 1, machine: 2, names: [] },
   trial: { index: 1000, chain: chain(0), version: 3, hasFailed: false },
   wallMs: largestTime,
+  logTimeMs: largestTime,
+  timeOfDayOffsetMs: -largestTime,
 }
 
 const refuse: Refuse = {
@@ -165,6 +167,8 @@ export const samples: Readonly<Record<string, Message>> = {
     agreedAtCommit: noVersions,
     trial: null,
     wallMs: 0,
+    logTimeMs: 0,
+    timeOfDayOffsetMs: 0,
   },
   refuse,
   'refuse-stranger': { ...refuse, reason: 'stranger', promised: noBallot, group: null },

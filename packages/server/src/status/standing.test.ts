@@ -31,6 +31,7 @@ test('a node that otherwise works reports a slow disk, a hanging consumer and a 
   is(codeOf({ slowConsumers: [{ pid: 7, name: 'x', queued: 5_000 }] }), 'slow-consumer')
   is(codeOf({ divergences: 1 }), 'diverged')
   is(codeOf({ hasWrongClock: true }), 'wrong-clock')
+  is(codeOf({ hasDisputedClock: true }), 'clocks-disagree')
   is(codeOf({ divergences: 1, primary: false }), 'no-quorum')
   is(codeOf({ stored: { last: 89 }, ended: new QuorateError('StorageFailed', 'Disk full') }), 'StorageFailed')
 })

@@ -44,6 +44,15 @@ export function* findNodeProblems(status: ReplicaStatus, appliedBefore: number):
       `The state has differed from that of the majority, and was replaced. Number of times since the service started: ${divergences}`,
       'Look for a bug in the application, and restart the service',
     )
+  if (status.hasDisputedClock)
+    yield {
+      ...own(
+        'clocks-disagree',
+        "The voters' clocks differ by a minute or more, and too few agree to tell which is right",
+        'Check the clocks of all hosts, and synchronize them with NTP',
+      ),
+      isCritical: false,
+    }
   if (!hasWrongClock) return
   const hint = 'Synchronize it with NTP. If it is right, correct the clocks of the other hosts'
   yield {

@@ -211,7 +211,7 @@ export class MachineStage<M extends AnyMachine> {
       left: left.map((nodeid) => ({ ...memberOf(nodeid), reason })),
       versions: { protocol: 1, machine: this.#version, names: [] },
       timeMs: this.#nowMs,
-      clocks: [{ nodeid: first, aheadMs: this.#clocksAheadMs }],
+      clocks: nodeids.map((nodeid) => ({ nodeid, aheadMs: this.#clocksAheadMs })),
       guard: true,
     })
   }

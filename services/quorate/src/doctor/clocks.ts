@@ -33,6 +33,8 @@ export function judgeGroupClock(
       `Node ${node} has no majority, so it does not know the group's time`,
       'See "quorate status"',
     )
+  const dispute = problems.find(({ code }) => code === 'clocks-disagree')
+  if (dispute !== undefined) return failed(dispute.message, dispute.hint)
   // A slow response must not count as a difference.
   const differenceMs = Math.max(0, askedMs - timeMs, timeMs - respondedMs)
   const isNodeWrong = problems.some((each) => each.code === 'wrong-clock' && each.node === node)

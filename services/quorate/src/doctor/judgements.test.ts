@@ -30,4 +30,9 @@ test("the clock is judged by that of a node, and by what the group says about th
   is(judge(100_000, 100_010, 2, false), 'skipped', 'no majority')
 })
 
+test('the clock does not pass while the voters disagree, even if it has the time of the group', () => {
+  const problems = [{ code: 'clocks-disagree', message: '', hint: '', node: 2, isCritical: false }]
+  is(judgeGroupClock({ node: 1, quorum: true, timeMs: 5, problems }, 0, 10).result, 'failed')
+})
+
 test.run()

@@ -91,12 +91,9 @@ export function age(state: State, _: unknown, ctx: Context): void {
   if (state.compacted < state.revision) scheduleAging(state, ctx)
 }
 
-/** The group's own revision rises by at least this number when it is forced or restored (R10.7). */
-const newHistoryRise = 2 ** 32
-
 /**
  * The store jumps to this fraction of the group's revision, which has 16 digits. Lua's cjson keeps only 14, and these
- * suffice until the year 2096. The fraction still rises by 25,000 each second, and a jump skips at least 107 million.
+ * suffice until the year 2096. The fraction still rises by 25,000 each second.
  */
 const revisionDivisor = 40
 
@@ -105,10 +102,13 @@ const revisionDivisor = 40
  * if these were used again. So the revision jumps, and all before it counts as compacted: each watch must start over.
  */
 export function noticeNewHistory(state: State, ctx: Context): void {
-  const isNew = state.groupRevision !== null && ctx.revision - state.groupRevision >= newHistoryRise
+  const { groupRevision } = state
   state.groupRevision = ctx.revision
-  if (!isNew) return
-  const revision = Math.max(ctx.revision / revisionDivisor, state.revision + newHistoryRise / revisionDivisor)
+  if (groupRevision === null || groupRevision >= ctx.firstRevision) return
+  const fraction = ctx.revision / revisionDivisor
+  // An import can have put the store beyond the fraction. It then rises by as much as the fraction has risen.
+  const revision =
+    fraction > state.revision ? fraction : state.revision + fraction - groupRevision / revisionDivisor
   skipTo(state, Math.ceil(revision), ctx)
 }
 

@@ -365,15 +365,26 @@ test('a sweep drops no imported key that has the revision of a dropped change', 
   is([...readHistory(stage.state, 'a')].length, 1)
 })
 
-test('after a restore, the revision is above all that an earlier restore can have used, and has at most 14 digits', () => {
-  const restore = (timeMs: number): number => {
-    const state = { ...initialState(), groupRevision: 1_000 * Date.UTC(2026, 0) }
-    noticeNewHistory(state, { revision: 1_000 * timeMs + 2 ** 32, schedule() {} } as never)
-    is(state.compacted, state.revision)
-    return state.revision
-  }
-  ok(restore(Date.UTC(2027, 0) + 1_000) - restore(Date.UTC(2027, 0)) >= 25_000)
-  ok(restore(Date.UTC(2096, 0)) < 1e14)
+/** Returns the revision of a store from 2026 after it was restored or forced at each of these times. */
+function revisionAfter(timesMs: readonly number[], revision = 1): number {
+  const state = { ...initialState(), revision, groupRevision: 1_000 * Date.UTC(2026, 0) }
+  for (const timeMs of timesMs)
+    noticeNewHistory(state, {
+      revision: 1_000 * timeMs,
+      firstRevision: 1_000 * timeMs,
+      schedule() {},
+    } as never)
+  is(state.compacted, state.revision)
+  return state.revision
+}
+
+test('after a restore, the revision is above all that earlier restores and forces can have used, and has at most 14 digits', () => {
+  const timeMs = Date.UTC(2026, 0) + 1_000
+  for (const revision of [1, 9e13])
+    ok(
+      revisionAfter([timeMs + 2_000], revision) - revisionAfter([timeMs, timeMs + 1_000], revision) >= 25_000,
+    )
+  ok(revisionAfter([Date.UTC(2096, 0)]) < 1e14)
 })
 
 test.run()

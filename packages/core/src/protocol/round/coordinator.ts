@@ -10,9 +10,9 @@ import type { Install, PromiseMessage, Refuse } from '../../wire/messages.ts'
 import type { Force } from '../input.ts'
 import { notify, type Obstacle, reportObstacle, send } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
-import { firstTime, newestTime, shownClocks, toMessageTime } from '../time.ts'
 import { ended, firstVoters, nextVoters } from './change.ts'
 import { absentVoters, chooseLog, shownChain } from './choose-log.ts'
+import { chooseTime } from './choose-time.ts'
 import { forcedBase } from './force.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
@@ -269,26 +269,24 @@ function chosenBase(state: State, { set, voters, all }: Attendance): Position | 
 }
 
 function sendInstall(
-  { state, round, view, group, voters: before }: Deciding,
+  { state, round, view, group }: Deciding,
   responses: readonly PrepareResponse[],
   base: Position,
   { voters, versions, upgrade }: Pick<Install, 'voters' | 'versions' | 'upgrade'>,
 ): void {
-  const timeMs = toMessageTime((base.index === 0 ? firstTime : newestTime)(state, before, responses))
+  const participants = responses.map((response) => participant(voters, response))
+  const epoch = { voters, participants, donors: donors(responses, base) }
   const message: Install = {
     type: 'install',
     ballot: round.ballot,
     group: groupAfter(state, round, group),
-    voters,
-    participants: responses.map((response) => participant(voters, response)),
+    ...epoch,
     members: view.members.map((member) => viewMember(round, member)),
     left: [...state.departed.values()],
     base: base.index,
     chain: base.chain,
-    donors: donors(responses, base),
-    timeMs,
+    ...chooseTime(state, epoch, responses),
     roundMs: Math.ceil(state.nowMs - round.beganMs),
-    clocks: shownClocks(state, voters, responses, timeMs),
     versions,
     guard: state.guard,
     forced: round.force !== null,

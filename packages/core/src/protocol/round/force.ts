@@ -3,6 +3,7 @@
 
 import { compareBallots } from '../../model/ballot.ts'
 import { beginning, type Position } from '../../model/entry.ts'
+import { noTimeOfDay } from '../../model/time-of-day.ts'
 import type { Install } from '../../wire/messages.ts'
 import { forgetDigests } from '../digests.ts'
 import { dropSnapshot } from '../donor.ts'
@@ -81,7 +82,10 @@ function startOver(state: State, { group, voters }: Claim): void {
   state.written = 0
   state.applied = 0
   state.source = state.storeId
-  state.clusterOffsetMs = null
+  state.appliedTimeMs = 0
+  state.timeOfDay = noTimeOfDay
+  // A joiner keeps the time of the epoch that it joins (R11.6).
+  if (state.installed === null) state.clusterOffsetMs = null
   dropPartial(state)
   forgetDigests(state)
   state.agreedIndex = 0

@@ -142,6 +142,8 @@ function accept(state: State, install: Install): void {
     timeMs: install.timeMs,
     voterTimes: new Map(),
     votersMs: 0,
+    isSkewed: false,
+    commitWait: null,
     chunksFor: [],
   }
   state.obstacle = null

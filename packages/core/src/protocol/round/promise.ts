@@ -6,7 +6,7 @@ import { type Process, sameMember, sameRing } from '../../model/identity.ts'
 import type { Prepare } from '../../wire/messages.ts'
 import { send } from '../output.ts'
 import { memberKey, type PendingPromise, type State } from '../state.ts'
-import { promisedTime, promisedWall } from '../time.ts'
+import { promisedTime, promisedWall, timesOfLog } from '../time.ts'
 import { promiseBallot } from '../transitions.ts'
 import { refuse } from './refuse.ts'
 import { isStranger } from './strangers.ts'
@@ -99,6 +99,7 @@ function describe(state: State, ballot: Ballot): PendingPromise {
     agreed: log.versionsAt(log.last),
     agreedAtCommit: log.versionsAt(commit),
     trial: state.trial,
+    ...timesOfLog(state),
   }
 }
 

@@ -93,6 +93,8 @@ export interface Workload {
   look?(): void
   /** Checks the responses at the end of the run. @throws {Violation} */
   finish?(): void
+  /** Called after each step once the group has recovered, until it returns true. @throws {Violation} */
+  afterRecovery?(): boolean
 }
 
 /** Returns the options for a new process whose configuration lists `voters`. */

@@ -46,7 +46,7 @@ function started(nodeid: number, group: Group): Replica {
 
 function scene(seed: number): { readonly group: Group; readonly replicas: readonly [Replica, Replica] } {
   const setting = drawSetting(seed, { nodes: 3, standbys: 0, learners: 0, strangers: 0 })
-  const group = new Group(testMachine, setting, (each) => new TestWorkload(each))
+  const group = new Group(testMachine, setting, (each) => new TestWorkload(each, seed))
   return { group, replicas: [started(1, group), started(2, group)] }
 }
 

@@ -23,6 +23,7 @@ export class Progress {
   readonly #group: Group
   #roundsBefore = -1
   #hasAsked = false
+  #isOver = false
 
   constructor(group: Group) {
     this.#group = group
@@ -31,8 +32,13 @@ export class Progress {
   /** True if the run ended because only an operator could continue the group. I7 allows this. */
   isWaiting = false
 
-  /** Returns whether the calm phase is over. Called after each of its steps. */
+  /** Returns whether the run is over. Called after each step that follows the faulty phase. */
   reached(world: World): boolean {
+    this.#isOver ||= this.#isCalmOver(world)
+    return this.#isOver && (this.isWaiting || (this.#group.workload.afterRecovery?.() ?? true))
+  }
+
+  #isCalmOver(world: World): boolean {
     this.#countRounds()
     if (!world.isAtRest) return false
     this.#upgrade()
@@ -121,12 +127,15 @@ export class Progress {
     return true
   }
 
-  /** Returns whether all replicas have the right time of day, the median of the voters' clocks (R11.4). */
+  /** Returns whether no quorum of the voters' clocks is ahead of a replica's time of day, or behind it (R11.4). */
   #hasTimeOfDay(): boolean {
     const replicas = [...this.#group.replicas.values()]
     const walls = replicas.filter(({ state }) => state.role === 'voter').map(({ wallMs }) => wallMs)
-    const medianMs = walls.sort((a, b) => a - b)[Math.floor(walls.length / 2)] as number
-    return replicas.every(({ timeOfDayMs }) => Math.abs(timeOfDayMs - medianMs) < timeOfDayErrorMsMax)
+    const quorum = Math.floor(walls.length / 2) + 1
+    walls.sort((a, b) => a - b)
+    const earliestMs = (walls.at(-quorum) as number) - timeOfDayErrorMsMax
+    const latestMs = (walls[quorum - 1] as number) + timeOfDayErrorMsMax
+    return replicas.every(({ timeOfDayMs }) => earliestMs < timeOfDayMs && timeOfDayMs < latestMs)
   }
 }
 

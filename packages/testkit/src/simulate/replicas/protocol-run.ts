@@ -11,13 +11,14 @@ import {
   ReplicatedState,
 } from '@quorate/core/simulation'
 import { type Plan, type Shrunk, shrink } from '../run.ts'
-import type { Random } from '../world/random.ts'
+import { mixSeeds, Random } from '../world/random.ts'
 import type { Group, Workload } from './group.ts'
 import type { Generation } from './invariants/generations.ts'
 import type { CommandName } from './invariants/responses.ts'
 import { type Played, play, type SeedOptions } from './play.ts'
 import type { Outcome, Replica } from './replica.ts'
 import { drawSetting, type SettingChoice } from './setting.ts'
+import { TimePhase } from './time-phase.ts'
 import { Violation } from './violation.ts'
 
 export interface ProtocolRunOptions extends SeedOptions, SettingChoice {}
@@ -28,7 +29,7 @@ export function playProtocol(options: ProtocolRunOptions): Played {
     ...options,
     machine: testMachine,
     setting: drawSetting(options.seed, options),
-    workload: (group) => new TestWorkload(group),
+    workload: (group) => new TestWorkload(group, options.seed),
   })
 }
 
@@ -45,6 +46,7 @@ const atOnceMax = 3
 const readOneIn = 3
 const withdrawOneIn = 24
 const timerOneIn = 6
+const timePhaseOneIn = 2
 
 /** Clients of `testMachine`. The machine returns the index of each command, to check the invariants I5 and I6. */
 export class TestWorkload implements Workload {
@@ -53,9 +55,16 @@ export class TestWorkload implements Workload {
   readonly migrationsMayFail = true
   readonly #group: Group
   readonly #places = new Map<Incarnation, number>()
+  readonly #timePhase: TimePhase | null
 
-  constructor(group: Group) {
+  constructor(group: Group, seed: number) {
     this.#group = group
+    const hasTimePhase = seed % timePhaseOneIn === 0
+    this.#timePhase = hasTimePhase ? new TimePhase(group, new Random(mixSeeds(seed, 0x71e3))) : null
+  }
+
+  afterRecovery(): boolean {
+    return this.#timePhase?.step() ?? true
   }
 
   makeState(machine: Machine): ReplicatedState {
@@ -86,7 +95,8 @@ export class TestWorkload implements Workload {
   emitted(replica: Replica, index: Index, events: readonly unknown[]): void {
     const generation = this.#generationOf(replica)
     for (const event of events as readonly MachineEvent[]) {
-      if (event.what === 'timer') this.#group.census.count('timer fired inside the machine')
+      if (event.what === 'expiry') this.#timePhase?.expired(event.key)
+      else if (event.what === 'timer') this.#group.census.count('timer fired inside the machine')
       else generation?.commands.applied(replica.nodeid, event.name, index)
     }
   }
@@ -140,10 +150,9 @@ interface Ordered {
   readonly index: number
 }
 
-interface MachineEvent {
-  readonly what: 'command' | 'timer'
-  readonly name: CommandName
-}
+type MachineEvent =
+  | { readonly what: 'command' | 'timer'; readonly name: CommandName }
+  | { readonly what: 'expiry'; readonly key: string }
 
 interface TestState {
   count: number
@@ -197,6 +206,7 @@ function defineVersion(version: number): Machine<TestState> {
       for (const { reason } of left) state.left[reason] += 1
     },
     timers: {
+      expire: (_state, key: string, context) => context.emit({ what: 'expiry', key }),
       fired(state, name: CommandName, context) {
         state.timers += 1
         context.emit({ what: 'timer', name })
@@ -204,6 +214,10 @@ function defineVersion(version: number): Machine<TestState> {
     },
     reducers: {
       write,
+      lease(_state, { key, ttlMs }: { key: string; ttlMs: number }, context) {
+        context.schedule(key, { ttlMs }, 'expire', key)
+        return context.timeOfDay
+      },
       later(state, name: CommandName, context) {
         context.schedule(`${name.origin}.${name.place}`, { afterMs: timerMs }, 'fired', name)
         return write(state, name, context)

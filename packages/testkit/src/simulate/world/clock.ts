@@ -24,6 +24,15 @@ export class NodeClock {
     return wallBeginMs + this.#jumpedMs + Math.floor(this.monotonicMs())
   }
 
+  /** Returns the time that a right wall clock shows. */
+  rightWallMs(): number {
+    return wallBeginMs + Math.floor(this.#environment.nowUs / 1000)
+  }
+
+  correctWall(): void {
+    this.jump(this.rightWallMs() - this.wallMs())
+  }
+
   /** Returns the virtual time in microseconds at which this clock shows `monotonicMs`, unless its rate changes. */
   usAt(monotonicMs: number): number {
     return this.#sinceUs + Math.ceil(((monotonicMs - this.#baseMs) * 1000) / this.#rate)

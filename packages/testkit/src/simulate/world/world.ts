@@ -198,6 +198,11 @@ export class World {
     this.#network.divide(parts)
   }
 
+  /** Returns the clock and the disk of a node, for faults that the caller controls. */
+  hardwareOf(nodeid: number): Pick<Node, 'clock' | 'disk'> {
+    return this.#node(nodeid)
+  }
+
   isRunning(nodeid: number): boolean {
     return this.#node(nodeid).process !== null
   }

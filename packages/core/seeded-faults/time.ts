@@ -1,0 +1,150 @@
+// Seeded faults in the rules for time (docs/protocol.md, section 11) and for revisions (R10.7).
+
+import type { FaultyRule } from './catalogue.ts'
+
+export const faultsInTime = {
+  'time-leaps': {
+    rule: 'R11.9',
+    fault: 'One wrong clock can move cluster time by any amount, and leases expire early.',
+    file: 'protocol/time.ts',
+    text: 'Math.max(timeMs, votersMs) + leapMsMax',
+    becomes: 'Math.max(timeMs, votersMs) + Number.POSITIVE_INFINITY',
+  },
+  'clocks-not-reported': {
+    rule: 'R11.4',
+    fault: "When clocks are set, the group's time of day is corrected only at the next view.",
+    file: 'protocol/proposals.ts',
+    text: 'if (state.clockDue && mayTick(state)) sendClock(state, installed)',
+  },
+  'clock-reports-unlimited': {
+    rule: 'R11.4',
+    fault: 'A clock that is set again and again fills the log.',
+    file: 'protocol/time.ts',
+    text: 'reportDueMs < nowMs + reportsAtOnce * reportMs',
+    becomes: 'true',
+  },
+  'clocks-read-before-the-disk': {
+    rule: 'R11.4',
+    fault: 'After each view, voters with slow disks propose a CLOCK entry that nobody needs.',
+    file: 'protocol/round/promise.ts',
+    text: 'timeMs: promisedTime(state), wallMs: promisedWall(state)',
+    becomes:
+      'timeMs: promisedTime(state), wallMs: promisedWall(state) - Math.round(state.nowMs - promise.atMs)',
+  },
+  'clocks-of-last-epoch': {
+    rule: 'R11.4',
+    fault: 'A voter checks its clock before it has applied the VIEW entry, and may report it needlessly.',
+    file: 'protocol/time.ts',
+    text: ' || applied <= installed.install.base',
+  },
+  'clocks-of-others': {
+    rule: 'R4.8',
+    fault: 'One member can change the time of day, because it can report the clocks of others.',
+    file: 'protocol/append.ts',
+    text: "(role === 'voter' && body.nodeid === nodeid)",
+    becomes: 'true',
+  },
+  'epoch-takes-later-time': {
+    rule: 'R11.3',
+    fault: 'One of two clocks can put cluster time forward at a view.',
+    file: 'protocol/round/choose-time.ts',
+    text: '(a, b) => b - a',
+    becomes: '(a, b) => a - b',
+  },
+  'survivor-sets-time': {
+    rule: 'R11.3',
+    fault: 'The only voter that has not restarted can put cluster time forward against a majority.',
+    file: 'protocol/round/choose-time.ts',
+    text: ', agreedMax(estimates)',
+  },
+  'epoch-starts-before-log': {
+    rule: 'R11.3',
+    fault: 'A clock that is behind lets an epoch start before the time of its log.',
+    file: 'protocol/round/choose-time.ts',
+    text: 'Math.max(logTimeMs, ',
+    becomes: 'Math.max(0, ',
+  },
+  'restart-trusts-one-clock': {
+    rule: 'R11.8',
+    fault: 'After a restart, the wall clock of the voter that stopped last can expire all leases.',
+    file: 'protocol/round/choose-time.ts',
+    text: 'Math.min(confirmedMs, ',
+    becomes: 'Math.min(ofNewest.length > 0 ? Number.POSITIVE_INFINITY : confirmedMs, ',
+  },
+  'restore-trusts-old-clock': {
+    rule: 'R11.8',
+    fault: 'A restored group takes its time from the clocks of the hosts that made and restored the backup.',
+    file: 'protocol/round/choose-time.ts',
+    text: ' && !sameBallot(epoch.ballot, noBallot)',
+  },
+  'slow-clock-stays': {
+    rule: 'R11.2',
+    fault: "A member keeps an estimate that is behind the voters', and grants leases that expire early.",
+    file: 'protocol/time.ts',
+    text: 'raiseEstimate(state, installed.votersMs)',
+  },
+  'skew-ignored': {
+    rule: 'R11.13',
+    fault: 'After an idle day, a member with a slow clock grants leases that expire early.',
+    file: 'protocol/time.ts',
+    text: 'timeMs > estimateTime(state) + skewMsMax || ',
+  },
+  'writer-never-compares': {
+    rule: 'R11.13',
+    fault: 'The only writer never notices that its clock is slow.',
+    file: 'protocol/reads.ts',
+    text: '&& isComparisonDue(state, installed)',
+    becomes: '&& !isTimely(state, installed)',
+  },
+  'proposals-hide-stall': {
+    rule: 'R11.14',
+    fault: 'Entries that cannot be committed use up the leases of living holders.',
+    file: 'protocol/proposals.ts',
+    text: ' && !isStalled(state, installed)',
+  },
+  'clock-blamed-by-minority': {
+    rule: 'R11.10',
+    fault: 'A node with the right clock is told to correct it.',
+    file: 'protocol/time.ts',
+    text: 'isConfirmed(timeOfDay, wrongMsMin)',
+    becomes: 'timeOfDay.clocks.length > 0',
+  },
+} satisfies Record<string, FaultyRule>
+
+/** These faults change the replicated state, and not the protocol. */
+export const faultsInMachine = {
+  'time-of-day-by-minority': {
+    rule: 'R11.4',
+    fault: 'A minority of the voters can move the time of day while others are absent.',
+    file: 'model/time-of-day.ts',
+    text: "voters.policy === 'votequorum' ? scores : electorate",
+    becomes: 'scores',
+  },
+  'slow-commits-stop-leases': {
+    rule: 'R11.12',
+    fault: 'If every commit is late, an abandoned lease never expires.',
+    file: 'machine/timers.ts',
+    text: ' - (startsEpoch ? 0 : countedMs)',
+  },
+  'views-use-up-leases': {
+    rule: 'R11.12',
+    fault: 'An outage with many rounds expires the leases of living holders.',
+    file: 'machine/timers.ts',
+    text: 'startsEpoch ? 0 : countedMs',
+    becomes: 'countedMs',
+  },
+  'revisions-borrowed': {
+    rule: 'R10.7',
+    fault: 'Each force takes revisions from the future, which a later restore uses again.',
+    file: 'machine/revisions.ts',
+    text: 'isClockWrong ? lostRevisionsMax : 0',
+    becomes: 'lostRevisionsMax',
+  },
+  'revisions-trust-clock': {
+    rule: 'R10.7',
+    fault: 'A force on a host whose clock was reset uses the revisions of lost entries again.',
+    file: 'machine/revisions.ts',
+    text: 'isClockWrong ? lostRevisionsMax : 0',
+    becomes: '0',
+  },
+} satisfies Record<string, FaultyRule>
