@@ -2,7 +2,7 @@
 
 import type { Findings, Nemesis, Workload } from '@quorate/testkit'
 import type { ServiceProcess } from '../../support/service-process.ts'
-import type { Clocks } from '../jobs/clocks.ts'
+import type { Clocks } from '../clocks.ts'
 import { JobWorkload, jobs } from '../jobs/workload.ts'
 import { LockWorkload, locks } from '../locks/workload.ts'
 import { StoreWorkload } from '../store/workload.ts'

@@ -6,7 +6,7 @@ import { JobClient, type JobSpec, StoreClient } from '@quorate/client'
 import { type ClusterNode, type Findings, Nemesis, type Workload } from '@quorate/testkit'
 import { type Fault, killsReplica, mixSeeds } from '@quorate/testkit/nemesis'
 import { reportTo, ServiceProcess } from '../../support/service-process.ts'
-import { Clocks, hourMs } from '../jobs/clocks.ts'
+import { Clocks } from '../clocks.ts'
 import { jobNames } from '../jobs/jobs.ts'
 import { jobs, longFaultMs } from '../jobs/workload.ts'
 import { locks } from '../locks/workload.ts'
@@ -79,8 +79,7 @@ class AllWorkload implements Workload<AllStats> {
   constructor(setting: Setting) {
     const { cluster, journal, seed, folder } = setting
     this.#setting = setting
-    // One clock is behind. If it were ahead, it would win while the operator leaves only two voters (R11.4).
-    this.#clocks = new Clocks(setting, 0, -hourMs)
+    this.#clocks = new Clocks(setting)
     this.#sockets = cluster.nodes.map(({ id }) => join(folder, `${id}.socket`))
     const serviceOn = (node: ClusterNode): ServiceProcess => this.#startService(node)
     this.nemesis = new Nemesis(cluster, {
@@ -163,9 +162,8 @@ class AllWorkload implements Workload<AllStats> {
   #startService(node: ClusterNode): ServiceProcess {
     const { folder, journal } = this.#setting
     const storage = join(folder, `${node.id}`)
-    const { preloaded = [], env } = seedFault(findFault(store, this.#setting))
+    const { preloaded, env } = seedFault(findFault(store, this.#setting), this.#clocks.of(node.id))
     const { note, onCrash } = reportTo(journal, node)
-    const clock = this.#clocks.of(node.id).options
     return new ServiceProcess(node, {
       storage,
       // Some commands end within the drain before a restart, and others are aborted.
@@ -177,8 +175,8 @@ class AllWorkload implements Workload<AllStats> {
         '--drain-timeout',
         '10',
       ],
-      preloaded: [...preloaded, ...clock.preloaded, new URL('./probe.ts', import.meta.url)],
-      env: { ...env, ...clock.env, [probeVariable]: '' },
+      preloaded: [...preloaded, new URL('./probe.ts', import.meta.url)],
+      env: { ...env, [probeVariable]: '' },
       onCrash,
       note: (line) => {
         const report = parseReport(line)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterNode } from '@quorate/testkit'
 import { type ServiceOptions, ServiceProcess } from '../../support/service-process.ts'
-import type { Clock } from './clocks.ts'
+import type { Clock } from '../clocks.ts'
 import { nodeTag } from './long-jobs.ts'
 import type { Suspension } from './verdict.ts'
 

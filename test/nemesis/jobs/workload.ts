@@ -13,9 +13,9 @@ import {
 } from '@quorate/testkit'
 import { listCounts } from '@quorate/testkit/nemesis'
 import { reportTo } from '../../support/service-process.ts'
+import { Clocks, hourMs } from '../clocks.ts'
 import { FreshReads } from '../fresh-reads.ts'
 import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
-import { Clocks, hourMs } from './clocks.ts'
 import { attemptsIn, plannedJobs, type RecordedAttempt, withoutLease } from './jobs.ts'
 import { LongJobs } from './long-jobs.ts'
 import { NodeService } from './node-service.ts'
@@ -229,7 +229,7 @@ class WithOwnServices extends JobWorkload {
 
   constructor(setting: Setting<SeededFault>) {
     const { cluster, journal, seed, folder } = setting
-    const clocks = new Clocks(setting, -hourMs, hourMs)
+    const clocks = new Clocks(setting, -hourMs)
     const serviceOn = (node: ClusterNode): NodeService =>
       new NodeService(node, {
         folder: join(folder, `node-${node.id}`),

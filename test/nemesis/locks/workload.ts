@@ -10,6 +10,7 @@ import {
   type Workload,
 } from '@quorate/testkit'
 import { port, reportTo, ServiceProcess } from '../../support/service-process.ts'
+import { Clocks } from '../clocks.ts'
 import { FreshReads } from '../fresh-reads.ts'
 import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
 import { ClientProcess, Troublemaker } from './clients.ts'
@@ -147,11 +148,13 @@ class WithBystanders extends LockWorkload {
 
   constructor(setting: Setting<SeededFault>) {
     const { cluster, journal, seed, folder } = setting
+    const clocks = new Clocks(setting)
     const socketOf = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
     const serviceOn = (node: ClusterNode): ServiceProcess =>
       new ServiceProcess(node, {
         storage: join(folder, `${node.id}`),
         options: ['--operator', socketOf(node)],
+        ...clocks.of(node.id).options,
         ...reportTo(journal, node),
       })
     super(setting, new Nemesis(cluster, { seed, journal, durable: true, serviceOn }))

@@ -15,6 +15,7 @@ import {
 } from '@quorate/testkit/nemesis'
 import { seededFaultNames } from '../../../packages/core/seeded-faults/catalogue.ts'
 import { faultVariable } from '../../../packages/core/seeded-faults/faulty-copy.ts'
+import { Clocks } from '../clocks.ts'
 import { formatHistory, type Setting, type WorkloadKind } from '../workload.ts'
 import { type Calm, calmDown, stateOfAnyReplica, untilCurrent } from './calm.ts'
 import { Clients } from './clients.ts'
@@ -77,6 +78,7 @@ const inSeconds = (ms: number): string => `${(ms / 1000).toFixed(2)} s`
 class RegisterWorkload implements Workload<RegisterStats> {
   readonly nemesis: Nemesis<ReplicaSlot>
   readonly #setting: Setting
+  readonly #clocks: Clocks
   readonly #budget: KillBudget
   #clients: Clients | undefined
   #changes: VoterChanges | undefined
@@ -87,6 +89,7 @@ class RegisterWorkload implements Workload<RegisterStats> {
   constructor(setting: Setting) {
     const { cluster, journal, seed, hasStorage, seededFault } = setting
     this.#setting = setting
+    this.#clocks = new Clocks(setting)
     this.#budget = new KillBudget(cluster.nodes.length)
     // The replicas' processes inherit this variable.
     if (seededFault !== undefined) process.env[faultVariable] = seededFault
@@ -184,6 +187,7 @@ class RegisterWorkload implements Workload<RegisterStats> {
     const { hasStorage, folder } = this.#setting
     return new ReplicaProcess(node, {
       program,
+      env: this.#clocks.of(node.id).options.env,
       responseTimeoutMs: overallTimeoutMs,
       settings: {
         group: 'nemesis',

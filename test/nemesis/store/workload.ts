@@ -14,7 +14,8 @@ import {
   type SeededFault,
   seededFaults,
 } from '../../../services/store/seeded-faults/preload.ts'
-import { reportTo, type ServiceOptions, ServiceProcess } from '../../support/service-process.ts'
+import { reportTo, ServiceProcess } from '../../support/service-process.ts'
+import { type Clock, Clocks } from '../clocks.ts'
 import { formatHistory, formatLines, type Setting, type WorkloadKind } from '../workload.ts'
 import { type ClientOptions, Clients, root } from './clients.ts'
 import { Connection } from './connection.ts'
@@ -46,6 +47,7 @@ export const store: WorkloadKind<SeededFault> = {
   seededFaults: Object.keys(seededFaults) as SeededFault[],
   create(setting) {
     const { cluster, journal, seed, folder, seededFault } = setting
+    const clocks = new Clocks(setting)
     const socketOn = ({ id }: ClusterNode): string => join(folder, `${id}.socket`)
     const nemesis = new Nemesis(cluster, {
       seed,
@@ -55,7 +57,7 @@ export const store: WorkloadKind<SeededFault> = {
         new ServiceProcess(node, {
           storage: join(folder, `${node.id}`),
           options: ['--operator', socketOn(node)],
-          ...seedFault(seededFault),
+          ...seedFault(seededFault, clocks.of(node.id)),
           ...reportTo(journal, node),
         }),
       rest: (nodes) => workload.rest(nodes),
@@ -66,10 +68,12 @@ export const store: WorkloadKind<SeededFault> = {
   },
 }
 
-/** Returns the options with which a service has a seeded fault. */
-export function seedFault(fault: SeededFault | undefined): Pick<ServiceOptions, 'preloaded' | 'env'> {
+/** Returns the options with which a service has this clock, and perhaps a seeded fault. */
+export function seedFault(fault: SeededFault | undefined, { options }: Clock): Clock['options'] {
   const preload = new URL('../../../services/store/seeded-faults/preload.ts', import.meta.url)
-  return fault === undefined ? {} : { preloaded: [preload], env: { [faultVariable]: fault } }
+  return fault === undefined
+    ? options
+    : { preloaded: [preload, ...options.preloaded], env: { ...options.env, [faultVariable]: fault } }
 }
 
 interface StoreOptions extends Omit<ClientOptions, 'seed'> {

@@ -1,6 +1,7 @@
 // Runs one replica for the nemesis, which tests replicas under real faults (docs/nemesis.md). The program runs on a
 // node of the cluster, and its parent process controls it.
 
+import '../../nemesis/clock.ts'
 import { cpgTransport } from '@quorate/cpg-transport'
 import { openStorage } from '@quorate/storage'
 import { serveReplica } from '@quorate/testkit/nemesis'

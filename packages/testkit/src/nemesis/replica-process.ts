@@ -27,6 +27,8 @@ export interface ReplicaProcessOptions {
   /** A script that calls `serveReplica`. */
   readonly program: string
   readonly settings: ReplicaSettings
+  /** Additional environment variables. */
+  readonly env?: NodeJS.ProcessEnv
   readonly onReport?: (report: Report) => void
   /** Called if the process ends before the order `close` or a `kill` with SIGKILL. */
   readonly onCrash?: (lastWords: string) => void
@@ -54,7 +56,10 @@ export class ReplicaProcess {
     this.#onReport = onReport
     this.#responseTimeoutMs = options.responseTimeoutMs ?? 2 * hangLimitMs
     const args = [...nodeArguments(program), JSON.stringify(settings)]
-    this.#child = node.spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] })
+    this.#child = node.spawn(process.execPath, args, {
+      env: { ...process.env, ...options.env },
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    })
     this.#child.on('message', (message) => this.#take(message as ResponseMessage))
     this.#child.stderr?.on('data', (text: Buffer) => {
       this.stderr = (this.stderr + text.toString()).slice(-stderrCharsMax)

@@ -2,10 +2,10 @@
 
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ServiceOptions } from '../../support/service-process.ts'
-import type { Setting } from '../workload.ts'
+import type { ServiceOptions } from '../support/service-process.ts'
 import { clockVariable } from './clock.ts'
-import { setBackMs } from './verdict.ts'
+import { setBackMs } from './jobs/verdict.ts'
+import type { Setting } from './workload.ts'
 
 export const hourMs = 3_600_000
 
@@ -21,24 +21,22 @@ export class Clock {
     this.set(0)
   }
 
-  set(aheadMs: number): void {
-    writeFileSync(`${this.#path}.new`, `${aheadMs}`)
+  /** @param swingMs the clock is this much further ahead and behind, in turn */
+  set(aheadMs: number, swingMs = 0): void {
+    writeFileSync(`${this.#path}.new`, JSON.stringify([aheadMs, swingMs]))
     renameSync(`${this.#path}.new`, this.#path)
   }
 }
 
 export class Clocks {
-  /** Milliseconds by which the clocks are ahead of the right time, except for that of one node. */
+  /** Milliseconds by which the clocks are ahead of the right time. One node's is an hour ahead of that, or behind. */
   aheadMs = 0
   readonly #setting: Setting
   readonly #clocks: readonly Clock[]
-  readonly #skewMs: number
   #nudgeMs = setBackMs
 
-  /** @param skewMs how far the clock of one node is always ahead of the others, which outvote it */
-  constructor(setting: Setting, aheadMs: number, skewMs: number) {
+  constructor(setting: Setting, aheadMs = 0) {
     this.#setting = setting
-    this.#skewMs = skewMs
     this.#clocks = setting.cluster.nodes.map(({ id }) => new Clock(join(setting.folder, `${id}.clock`)))
     this.turn(aheadMs)
   }
@@ -51,7 +49,7 @@ export class Clocks {
     const { seed, journal } = this.#setting
     this.aheadMs += byMs
     for (const [place, clock] of this.#clocks.entries())
-      clock.set(this.aheadMs + (place === seed % this.#clocks.length ? this.#skewMs : 0))
+      clock.set(this.aheadMs, place === seed % this.#clocks.length ? hourMs : 0)
     journal.note(`the clocks are ahead by ${this.aheadMs} ms`)
   }
 
