@@ -23,7 +23,7 @@ export const faultsInRounds = {
     file: 'protocol/round/view.ts',
     text: "leaveEpoch(state, 'delivered-here')",
     becomes: `if (JSON.stringify(state.view?.members) === JSON.stringify(members)) {
-    state.view = { members, ring, nodeids }
+    state.view = { members, ring, nodeids, strangers: new Map() }
     return
   }
   leaveEpoch(state, 'delivered-here')`,

@@ -34,7 +34,7 @@ function replica(): State {
     state,
     [1, 2, 3].map((nodeid) => voter(nodeid, nodeid)),
   )
-  state.view = { members: [], ring: { nodeid: 1, seq: 1n }, nodeids: [1, 2, 3] }
+  state.view = { members: [], ring: { nodeid: 1, seq: 1n }, nodeids: [1, 2, 3], strangers: new Map() }
   return state
 }
 

@@ -2,6 +2,7 @@
 
 import type { Ballot } from '../model/ballot.ts'
 import type { Entry, Index, Position } from '../model/entry.ts'
+import type { QuorumPolicy } from '../model/group.ts'
 import type { Member } from '../model/identity.ts'
 import type { StorageRecord } from '../model/storage-record.ts'
 import type { NameDifference, Versions } from '../model/versions.ts'
@@ -70,7 +71,14 @@ export type Obstacle =
   /** Members belong to different groups. */
   | { readonly reason: 'groups'; readonly nodeids: readonly number[] }
   /** These voters are in the view, but belong to another group of the same name, or would start one (R5.28). */
-  | { readonly reason: 'strangers'; readonly nodeids: readonly number[] }
+  | {
+      readonly reason: 'strangers'
+      readonly nodeids: readonly number[]
+      /** The sides that belong to a group, and so have data to lose: this replica (`here`), or these voters (`there`). */
+      readonly data: 'none' | 'here' | 'there' | 'both'
+      /** The policy of these voters. Present only if this replica has another one. */
+      readonly policy?: QuorumPolicy
+    }
   /** Two processes of the same node claim its vote (R5.29). */
   | { readonly reason: 'two-votes'; readonly nodeids: readonly number[] }
   /** Members have committed different entries at this index: the transport has broken its guarantees. */

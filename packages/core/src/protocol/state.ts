@@ -25,6 +25,7 @@ import type { Force, VoterChange } from './input.ts'
 import { Log, type LogStart } from './log.ts'
 import type { Obstacle, Output } from './output.ts'
 import { Random } from './random.ts'
+import type { Claim } from './round/strangers.ts'
 
 export interface ViewState {
   /** Sorted by node id, then by pid. */
@@ -32,6 +33,8 @@ export interface ViewState {
   readonly ring: RingId
   /** Nodes of the ring, whether a member runs on them or not. */
   readonly nodeids: readonly number[]
+  /** The claims of the strangers in this view, by node id. They only explain an obstacle (R5.25). */
+  readonly strangers: Map<number, Claim>
 }
 
 /** A PROMISE without the clocks, which are read only when it is sent (R11.4). */

@@ -32,6 +32,28 @@ function describeUnable({ needed: { machine, protocol }, nodeids, names }: Unabl
   )
 }
 
+const chooseGroup =
+  'back up both, and compare them with `quorate inspect`. Keep the group that clients have used. Only then move the ' +
+  'data directories of the other group away, and restart its nodes'
+
+/** The side without data is the one that must change. */
+function describeStrangers({ nodeids, data, policy }: Extract<Obstacle, { reason: 'strangers' }>): string {
+  const have = `${nodes(nodeids)} ${nodeids.length === 1 ? 'has' : 'have'}`
+  if (data === 'both') return `${have} the data of another group of the same name: ${chooseGroup}`
+  const cause = `${have} ${policy === undefined ? 'a different list of voters' : `another policy (${policy})`}`
+  if (data === 'none')
+    return `${cause}: restart all nodes with the same voters and policy. A group keeps the policy with which it starts`
+  const [keeper, newcomer] = data === 'here' ? ['this node', nodes(nodeids)] : [nodes(nodeids), 'this node']
+  const advice = `${cause}: keep the data of ${keeper}, and restart ${newcomer} with`
+  if (policy === undefined) return `${advice} a list that contains the group's voters`
+  const ownPolicy = policy === 'majority' ? 'votequorum' : 'majority'
+  return `${advice} the policy ${data === 'here' ? ownPolicy : policy}. ${policyAdvice}`
+}
+
+/** Says how a group gets another policy. */
+export const policyAdvice =
+  "To change the group's policy instead, restore a backup with --policy (docs/pacemaker.md)"
+
 const obstacleTexts: ObstacleTexts = {
   'no-quorum': ({ missing }, force) =>
     missing.length === 0
@@ -52,12 +74,8 @@ const obstacleTexts: ObstacleTexts = {
     (missing.length === 0
       ? `no node can tell which is right: see ${force}, and name the log to use`
       : `only a missing node can tell which is right: start ${nodes(missing)}. If that is impossible, see ${force}, and name the log to use`),
-  groups: ({ nodeids }) =>
-    `${nodes(nodeids)} belong to two groups of the same name: give one group another name, or open its replicas with empty data directories`,
-  strangers: ({ nodeids }) =>
-    `${nodes(nodeids)} ${nodeids.length === 1 ? 'has' : 'have'} a different list of voters, or the storage of another group of this ` +
-    'name: compare `status.voters` of all nodes, and use `quorate inspect` to compare their data directories. Then restart each wrongly ' +
-    'configured node with an empty storage and the correct list of voters',
+  groups: ({ nodeids }) => `${nodes(nodeids)} belong to two groups of the same name: ${chooseGroup}`,
+  strangers: describeStrangers,
   'two-votes': ({ nodeids }) =>
     nodeids.length === 1
       ? `${nodes(nodeids)} runs two voting processes, and neither vote counts: stop one of the processes`
@@ -112,7 +130,7 @@ const warningTexts: WarningTexts = {
     `gives it up. ${impureReducer}`,
   'states-differ': ({ after, index, nodeids }) =>
     `The states of ${nodeids.map(nodes).join(' and ')} have differed since an entry between ${after + 1} and ${index}, and no majority ` +
-    `tells which is right. ${impureReducer} Where the state is wrong, restart the replica with an empty storage.`,
+    `tells which is right. ${impureReducer} Back up each side. Then, only where the state is wrong, restart the replica with an empty storage.`,
   archived: () =>
     "The group no longer continues this replica's log: an operator has forced another one, or the voters have started a new group. This replica archives its state, and fetches that of the group.",
   'voters-differ': ({ voters, configured }) =>

@@ -11,6 +11,7 @@ import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../
 import { replay } from './apply.ts'
 import { historyChanged } from './call-errors.ts'
 import { onAbort } from './call-options.ts'
+import { policyAdvice } from './describe.ts'
 import type { LoopStorage } from './loop.ts'
 import { type CompleteOptions, checkOptions, completeOptions, fail, type ReplicaOptions } from './options.ts'
 import { Replica } from './replica.ts'
@@ -169,6 +170,6 @@ function checkPolicy({ voters: { policy } }: CompleteOptions, opened: LoopStorag
   if (!record?.group || record.voters.policy === policy) return
   fail(
     `the stored group has the policy ${record.voters.policy}, but this replica would use the policy ${policy}. ` +
-      'Give the policy of the stored group',
+      `Give the policy of the stored group. ${policyAdvice}`,
   )
 }

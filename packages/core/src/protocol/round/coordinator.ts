@@ -16,7 +16,15 @@ import { chooseTime } from './choose-time.ts'
 import { forcedBase } from './force.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
-import { claimantsOf, countable, groupOf, isStranger, mayNeverHaveStarted } from './strangers.ts'
+import {
+  claimantsOf,
+  countable,
+  explainStrangers,
+  groupOf,
+  isStranger,
+  mayNeverHaveStarted,
+  noteStranger,
+} from './strangers.ts'
 import { raiseCollectionTimeout } from './takeover.ts'
 import { nextVersions } from './upgrade.ts'
 import { agreedAt, canRun, commonNames, commonVersion, unableFor } from './versions.ts'
@@ -102,6 +110,7 @@ export function onRefuse(state: State, from: Process, refusal: Refuse): void {
   const stranger = reason === 'stranger' || isStranger(state, refusal)
   const showsGroup = refusal.group !== null || refusal.commit > 0
   round.refusals.set(memberKey(from), { from, stranger, showsGroup })
+  if (stranger) noteStranger(state, from, refusal)
   if (stranger) meetStranger(state, refusal)
   else if (mayCount(state, round, from)) {
     if (round.install !== null) startCausedRound(state)
@@ -184,14 +193,14 @@ function install(
  * Returns the obstacle to report. Some of the missing voters may be in the view, but as strangers. If the group needs
  * them for a quorum, the obstacle names them. Otherwise, it names the other missing voters.
  */
-function explainMissing({ state, round: { refusals }, voters }: Deciding, obstacle: Obstacle): Obstacle {
+function explainMissing({ state, view, voters }: Deciding, obstacle: Obstacle): Obstacle {
   if (obstacle.reason !== 'no-quorum' && obstacle.reason !== 'bootstrap') return obstacle
-  const strangers = [...refusals.values()].filter(({ stranger }) => stranger).map(({ from }) => from.nodeid)
+  const strangers = allVoters(voters).filter((nodeid) => view.strangers.has(nodeid))
   const nodeids = obstacle.missing.filter((nodeid) => strangers.includes(nodeid))
   const missing = obstacle.missing.filter((nodeid) => !strangers.includes(nodeid))
   const others = allVoters(voters).filter((nodeid) => !nodeids.includes(nodeid))
   const othersSuffice = obstacle.reason === 'no-quorum' && missing.length > 0 && isQuorum(voters, others)
-  if (nodeids.length > 0 && !othersSuffice) return { reason: 'strangers', nodeids }
+  if (nodeids.length > 0 && !othersSuffice) return explainStrangers(state, view, nodeids)
   return missing.length > 0 && isBystander(state, voters)
     ? { reason: 'cut-off', missing }
     : { ...obstacle, missing }

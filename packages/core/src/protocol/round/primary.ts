@@ -100,7 +100,9 @@ export function judgeView(attendance: Attendance): Primary {
   const epoch = highestEpoch(candidatesOf(all))
   const missing = absentVoters(set, voters)
   const allowed = set.policy === 'majority' || servicesAgree(attendance)
-  if (!allowed) return no({ reason: 'no-quorum', missing })
+  // A blank voter that waits for the others must not report a lost quorum, which would invite `force`.
+  const awaitsStart = epoch === undefined && missing.length > 0
+  if (!allowed) return no({ reason: awaitsStart ? 'bootstrap' : 'no-quorum', missing })
   if (epoch === undefined) return bootstrap(attendance, missing)
   const intact = voters.filter((voter) => isIntact(voter, epoch)).map(({ nodeid }) => nodeid)
   const enough = set.policy === 'majority' ? isQuorum(set, intact) : nobodyElseGoesOn(attendance, epoch)
@@ -136,7 +138,7 @@ function bootstrap({ set, voters, silent, groupKnown }: Attendance, missing: rea
     ({ promise }) => !mayNeverHaveStarted(promise) && !sameVoters(promise.voters, set),
   )
   if (dissenting.length > 0)
-    return no({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid) })
+    return no({ reason: 'strangers', nodeids: dissenting.map(({ nodeid }) => nodeid), data: 'none' })
   return { primary: 'yes', bootstrap: true, intact: [], isComplete: true }
 }
 

@@ -9,7 +9,7 @@ import { memberKey, type PendingPromise, type State } from '../state.ts'
 import { promisedTime, promisedWall, timesOfLog } from '../time.ts'
 import { promiseBallot } from '../transitions.ts'
 import { refuse } from './refuse.ts'
-import { isStranger } from './strangers.ts'
+import { isStranger, noteStranger } from './strangers.ts'
 import { raiseCollectionTimeout, resetTakeover } from './takeover.ts'
 import { dropInstall, leaveEpoch } from './view.ts'
 
@@ -17,6 +17,7 @@ import { dropInstall, leaveEpoch } from './view.ts'
 export function onPrepare(state: State, from: Process, prepare: Prepare): void {
   const { ballot, ring, collectionTimeoutMs } = prepare
   if (isStranger(state, prepare)) {
+    noteStranger(state, from, prepare)
     refuse(state, ballot, 'stranger')
     return
   }

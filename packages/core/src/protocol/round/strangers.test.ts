@@ -58,7 +58,36 @@ test('a replica reports that its missing voters are here, but in another group',
   ensemble.view([1, 102, 103])
   ensemble.pass(1000)
   assert.equal(ensemble.actor(102).state.voters, ensemble.actor(1).state.voters)
-  assert.equal(ensemble.actor(1).state.obstacle, { reason: 'strangers', nodeids: [2, 3] })
+  assert.equal(ensemble.actor(1).state.obstacle, { reason: 'strangers', nodeids: [2, 3], data: 'both' })
+})
+
+test('with either policy, a blank voter alone reports that its group has not started', () => {
+  for (const policy of ['majority', 'votequorum'] as const) {
+    const ensemble = new Ensemble({ voters: [1, 2] })
+    ensemble.start(1, { voters: { nodeids: [1, 2], policy } })
+    ensemble.view([1])
+    ensemble.pass(5000)
+    assert.equal(ensemble.actor(1).state.obstacle, { reason: 'bootstrap', missing: [2] })
+  }
+})
+
+test('a new node with another policy reports that policy, and that only the others have data', () => {
+  const ensemble = Ensemble.running({ voters: [1, 2] }, 1, 2)
+  ensemble.start(3, { voters: { nodeids: [1, 2, 3], policy: 'votequorum' } })
+  ensemble.view([1, 2, 3])
+  ensemble.pass(5000)
+  const expected = { reason: 'strangers', nodeids: [1, 2], data: 'there', policy: 'majority' }
+  assert.equal(ensemble.actor(3).state.obstacle, expected)
+})
+
+test('a voter reports that its replaced peer has another policy, and no data', () => {
+  const ensemble = Ensemble.running({ voters: [1, 2] }, 1, 2)
+  ensemble.crash(2)
+  ensemble.start(2, { voters: { nodeids: [1, 2], policy: 'votequorum' } })
+  ensemble.view([1, 2])
+  ensemble.pass(5000)
+  const expected = { reason: 'strangers', nodeids: [2], data: 'here', policy: 'votequorum' }
+  assert.equal(ensemble.actor(1).state.obstacle, expected)
 })
 
 test('a stranger beside blank voters neither begins a group nor stops anybody', () => {

@@ -7,7 +7,7 @@ import { allVoters, type GroupId, sameVoters, type VoterSet } from '../../model/
 import { type Process, sameMember } from '../../model/identity.ts'
 import { noVersions } from '../../model/versions.ts'
 import type { Install, Prepare, PromiseMessage, Refuse } from '../../wire/messages.ts'
-import { reportObstacle } from '../output.ts'
+import { type Obstacle, reportObstacle } from '../output.ts'
 import { memberKey, type PrepareResponse, type RoundState, type State, type ViewState } from '../state.ts'
 
 /** The group and the voter set that a member names. */
@@ -37,6 +37,28 @@ export function isStranger(own: Claim, { group, voters }: Claim): boolean {
   if (group === null && own.group === null) return !sameVoters(voters, own.voters)
   const ours = allVoters(own.voters)
   return voters.policy !== own.voters.policy || !allVoters(voters).some((nodeid) => ours.includes(nodeid))
+}
+
+/** Remembers a stranger until the view ends, because it may send nothing more (R5.6). */
+export function noteStranger({ view }: State, from: Process, { group, voters }: Claim): void {
+  if (view?.members.some((member) => sameMember(member, from)))
+    view.strangers.set(from.nodeid, { group, voters })
+}
+
+/** Returns the obstacle for strangers on these nodes. If some of them have data, it names only those. */
+export function explainStrangers(own: Claim, { strangers }: ViewState, nodeids: readonly number[]): Obstacle {
+  const withData = nodeids.filter((nodeid) => strangers.get(nodeid)?.group)
+  const haveData = withData.length > 0
+  const named = haveData ? withData : nodeids
+  const policy = named
+    .map((nodeid) => strangers.get(nodeid)?.voters.policy)
+    .find((each) => each !== own.voters.policy)
+  return {
+    reason: 'strangers',
+    nodeids: named,
+    data: own.group === null ? (haveData ? 'there' : 'none') : haveData ? 'both' : 'here',
+    ...(policy && { policy }),
+  }
 }
 
 /** Whether both claims name the same group, and `claim` names a later generation of it. */
