@@ -23,6 +23,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'no-ca': 'TLS is not enabled, so there is no certificate authority.',
   'last-copies': 'The playground wipes a node only while the two others are up.',
   'no-handlers': 'This node runs no jobs with handlers, because of its `--job-kinds`.',
+  'node-unverified':
+    '`force`: a missing node responds, but its certificate or its response does not rule out a majority. Stop that node.',
   'no-page': 'The web page is not built.',
   'no-quorum':
     '503: this node has no majority. Ask another node, or read with `?stale=true`. 409: `force` would leave the group without a majority. The message suggests another order.',
@@ -86,7 +88,8 @@ export const outageMeanings: Readonly<Record<string, string>> = {
   'no-quorum': 'A majority of the voters is missing.',
   'no-such-log': '`quorate force`: the node of `--log-of` is not present.',
   'no-voter': '`quorate force`: none of the new voters is present.',
-  strangers: 'Some voters belong to another group with the same name.',
+  strangers:
+    'Some voters have another policy or list of voters, or belong to another group with the same name.',
   'two-votes': 'Two processes claim the vote of the same node.',
   version: 'The build on some nodes is too old.',
 }

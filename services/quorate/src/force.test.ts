@@ -33,11 +33,8 @@ test('if `quorate force` is refused, the error suggests a command that works', a
   match(refused.problems[0] ?? '', /not listed: 3/)
   const [, command = ''] = /\n {2}quorate (.+)$/.exec(refused.problems[0] ?? '') ?? []
   const words = execFileSync('sh', ['-c', `printf '%s\\n' ${command}`], { encoding: 'utf8' })
-  equal(await finish(...words.trim().split('\n')), {
-    code: 0,
-    out: ['The group continues. Present nodes: 1; voters: 1'],
-    problems: [],
-  })
+  const { code, out } = await finish(...words.trim().split('\n'))
+  equal([code, out], [0, ['The group continues. Present nodes: 1; voters: 1']])
   is(replica.status.primary, true)
 })
 

@@ -8,6 +8,7 @@ import {
   type Command,
   nodeids,
   Option,
+  plain,
   readEnvironment,
   UsageError,
   wholeNumber,
@@ -22,7 +23,8 @@ First try to start the missing nodes, or to restore the network to them. If they
 sure that they cannot continue as a separate group. Then run this command on one of the other nodes.
 Never run it on a host that was removed from the group: if it returns, its old data replaces the group's.
 
-The node first asks the missing nodes over TLS, and stops if one has a majority. Silence proves nothing.
+The node first asks the missing nodes. It stops if one has a majority, or responds but cannot be verified.
+It names those that it could not ask: their silence proves nothing.
 
 While the group has a majority, use "quorate members" instead: it changes the voters, and loses nothing.`
 
@@ -37,7 +39,7 @@ export function forceCommand(cli: Command, io: Io): void {
       nodeids,
     )
     .option('--log-of <node>', 'node whose log to use, if the logs differ', wholeNumber({ min: 1 }))
-    .option('--split', 'force even if missing nodes report a majority. There are then two groups')
+    .option('--split', 'do not ask the missing nodes. If they have a majority, there are then two groups')
     .option('--json', 'print the response of the node as JSON')
     .addOption(
       readEnvironment(
@@ -50,12 +52,14 @@ export function forceCommand(cli: Command, io: Io): void {
         throw new UsageError('Name the lost nodes with --missing, and the voters that remain with --voters.')
       using _ = announceWait(io, () => 'the remaining nodes to carry out the order')
       const response = await send(operator, { missing, voters, logOf, split }, io.signal)
+      for (const warning of response.warnings) io.problem(plain(`Warning: ${warning}`))
       await io.out(asJson ? JSON.stringify(response) : describe(response))
     })
 }
 
 /** Response of `POST /force`. */
 interface Forced {
+  readonly warnings: readonly string[]
   readonly primary: boolean
   readonly members: readonly { readonly nodeid: number }[]
   readonly voters: { readonly nodeids: readonly number[] }
@@ -68,8 +72,8 @@ function describe({ primary, members, voters }: Forced): string {
     : `The voters are now ${voting}. The group continues when a majority of them is running`
 }
 
-/** Time to wait for the response. The node may first wait 10 s for the group to continue. */
-const responseTimeoutMs = 20_000
+/** Time to wait for the response. The node may first wait 5 s for the missing nodes, and 10 s for the group to continue. */
+const responseTimeoutMs = 25_000
 
 async function send(
   path: string,
@@ -103,7 +107,9 @@ interface Failure {
 
 /** Returns the message of a failure, with the command that the node at `path` suggests instead. */
 const explain = ({ message, order }: Failure, path: string): string =>
-  order === undefined ? message : `${message}:\n  ${quote(['quorate', 'force', ...optionsOf(order, path)])}`
+  order === undefined
+    ? plain(message)
+    : `${message}:\n  ${quote(['quorate', 'force', ...optionsOf(order, path)])}`
 
 function optionsOf({ missing = [], voters = [], logOf }: ForceOrder, path: string): string[] {
   const options = {

@@ -63,6 +63,7 @@ export function openTransport(url: string, tls: TransportOptions): Transport {
 
 /** @param connect the socket's event after which a request can be sent */
 function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): Promise<Reply | NoResponse> {
+  let isAccepted = false
   let isConnected = false
   sent.on('socket', (socket) => {
     const connected = (): void => {
@@ -70,13 +71,23 @@ function awaitReply(sent: ClientRequest, connect: 'connect' | 'secureConnect'): 
     }
     if (sent.reusedSocket) return connected()
     socket.once(connect, connected)
+    socket.once('connect', () => {
+      isAccepted = true
+    })
     // Node.js removes its own `error` listener once a response is complete. Without this one, an abort at that moment
     // would end the process.
     socket.on('error', () => {})
   })
   return new Promise((resolve) => {
     sent.on('error', (error: NodeJS.ErrnoException) =>
-      resolve(new NoResponse(reasonOf(error), isConnected, error.code === 'ECONNREFUSED')),
+      resolve(
+        new NoResponse(
+          reasonOf(error),
+          isConnected,
+          error.code === 'ECONNREFUSED',
+          isAccepted || isConnected,
+        ),
+      ),
     )
     sent.on('response', (response) =>
       resolve({

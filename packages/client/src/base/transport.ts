@@ -50,8 +50,16 @@ export class NoResponse {
   readonly mayHaveApplied: boolean
   /** Whether the host has refused the connection, because the node does not run. */
   readonly isRefused: boolean
+  /** Whether the host has accepted the connection. Something listens there, even if the TLS handshake has failed. */
+  readonly isAccepted: boolean
 
-  constructor(message: string, mayHaveApplied: boolean, isRefused = false) {
+  constructor(
+    message: string,
+    mayHaveApplied: boolean,
+    isRefused = false,
+    isAccepted: boolean = mayHaveApplied,
+  ) {
+    this.isAccepted = isAccepted
     this.message = message
     this.mayHaveApplied = mayHaveApplied
     this.isRefused = isRefused

@@ -37,7 +37,7 @@ import { backupRoute } from '../operator/backup.ts'
 import { drainRoutes } from '../operator/drains.ts'
 import { fencingRoute } from '../operator/fencing.ts'
 import { forceRoute } from '../operator/operator-socket.ts'
-import { findMajority } from '../operator/other-nodes.ts'
+import { checkOtherNodes } from '../operator/other-nodes.ts'
 import { GrpcServer } from '../rpc/grpc.ts'
 import { settingRoutes } from '../settings/routes.ts'
 import type { GroupStatus } from '../status/group-status.ts'
@@ -168,7 +168,7 @@ export async function openApp<M extends Machine>(
   monitoringRoutes(app, node)
   identityRoutes(app, node, prefixKinds)
   delegationRoutes(app, node, endpoint, prefixKinds)
-  forceRoute(app, node.replica, () => findMajority(node, endpoint))
+  forceRoute(app, node.replica, () => checkOtherNodes(node, endpoint))
   backupRoute(app, node)
   statusRoutes(app, node, status, timeline)
   batchRoute(app, { scheduler, audit: node.calls.audit, observe })

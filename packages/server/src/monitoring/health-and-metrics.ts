@@ -23,8 +23,13 @@ export function monitoringRoutes(app: Routes, node: ServiceNode): void {
       try {
         await node.probe()
       } catch (error) {
-        if (error instanceof QuorateError) throw new RequestError(503, ...whyNot(replica.status))
-        throw error
+        if (!(error instanceof QuorateError)) throw error
+        // For `force` on another node: this one is certain to have no majority, and is not merely slow.
+        const { primary, obstacle, members } = replica.status
+        const isBlocked = !primary && (obstacle !== null || members.length === 0)
+        throw new RequestError(503, ...whyNot(replica.status), {
+          details: isBlocked ? { blockedNode: node.nodeid } : {},
+        })
       }
       return { healthy: true as const }
     },

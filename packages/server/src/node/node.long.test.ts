@@ -121,7 +121,7 @@ test('without a majority, commands and long polls fail, and stale reads are mark
   const [unready, unhealthy] = [await fetch(`${url}/readyz`), await fetch(`${url}/healthz`)]
   equal([unready.status, unhealthy.status], [503, 503])
   const { message } = await errorOf(unready)
-  equal(await errorOf(unhealthy), { code: 'no-quorum', message })
+  equal(await errorOf(unhealthy), { code: 'no-quorum', message, blockedNode: 3 })
   match(message, /nodes 1, 2 are missing, or this node is cut off/)
   const stale = await fetch(`${url}/value?stale=true`)
   equal([stale.status, stale.headers.get('quorate-stale')], [200, 'true'])
@@ -142,6 +142,7 @@ test('a node whose Corosync is down says so', async (context) => {
   equal(await errorOf(await fetch(`${group.url(3)}/healthz`)), {
     code: 'corosync-down',
     message: 'Corosync is down on this host. Start it: systemctl start corosync',
+    blockedNode: 3,
   })
 })
 

@@ -43,8 +43,8 @@ export async function openOperatorSocket(
 
 const nodeids = z.array(z.number())
 
-/** @param findMajority returns the URL of a missing node that is part of a majority */
-export function forceRoute(app: Routes, replica: Replica, findMajority: () => Promise<string | null>): void {
+/** @param checkOthers throws if other nodes may have a majority, and otherwise returns warnings */
+export function forceRoute(app: Routes, replica: Replica, checkOthers: () => Promise<string[]>): void {
   app.post(
     '/force',
     {
@@ -54,7 +54,7 @@ export function forceRoute(app: Routes, replica: Replica, findMajority: () => Pr
           missing: nodeids.optional().describe('All voters that are lost'),
           voters: nodeids.optional().describe('Nodes that vote from now on. Default: the same as before'),
           logOf: z.number().optional().describe('Node whose log to use, if the logs differ'),
-          split: z.boolean().optional().describe('Forces the group even if missing nodes report a majority'),
+          split: z.boolean().optional().describe('Forces the group without asking the other nodes'),
         }),
         response: { 200: z.looseObject({}), ...failures },
       },
@@ -65,10 +65,8 @@ export function forceRoute(app: Routes, replica: Replica, findMajority: () => Pr
       },
     },
     async ({ body: { split, ...order } }) => {
-      const url = split || replica.status.primary ? null : await findMajority()
-      if (url === null) return force(replica, order, deadlineMs)
-      const message = `Nothing is forced: ${url} is part of a majority, so only this node is cut off. Restore the network, or stop the other nodes. --split would create a second group`
-      throw new RequestError(409, 'majority-elsewhere', message)
+      const warnings = split || replica.status.primary ? [] : await checkOthers()
+      return { ...(await force(replica, order, deadlineMs)), warnings }
     },
   )
 }
