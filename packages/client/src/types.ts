@@ -351,6 +351,8 @@ export interface CredentialInfo {
 export interface Delegation {
   /** HTTPS URLs of all nodes. Empty without TLS, and no token was then created. */
   readonly urls: readonly string[]
+  /** URL of the node that responds. */
+  readonly ownUrl: string | null
   /** The group's CA certificate in PEM; `null` with the operator's own certificates. */
   readonly ca: string | null
   /** Whether the group has other nodes. */

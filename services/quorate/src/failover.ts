@@ -8,6 +8,7 @@ import { plain } from '@quorate/server/command-line'
 import type { NodeOptions } from '@quorate/server/command-line/nodes'
 import { generateToken, hashToken } from '@quorate/server/commands'
 import type { Io } from './io.ts'
+import { peerHint, probeAny } from './probe.ts'
 
 /** How long to wait for one node, and how long to pause after all have failed, in milliseconds. */
 const responseTimeoutMs = 2_000
@@ -76,17 +77,40 @@ export class Failover implements AsyncDisposable {
     // The command itself reports an outage.
     if (response === null) return responseTimeoutMs
     const failure = failureOf(response)
-    if (failure === null) return this.#use(response.body as Delegation)
+    if (failure === null) {
+      const delegation = response.body as Delegation
+      this.#use(delegation)
+      // A response from another node is proof enough.
+      if (response.node === this.#socket) await this.#probe(delegation)
+      return delegation.ttlMs / renewalsPerTtl
+    }
     // A token that was revoked must stay invalid, so it is replaced.
-    if (this.#delegation === null) this.#warnOnce(failure.message)
+    const wasRevoked = this.#delegation !== null
+    if (!wasRevoked) this.#warnOnce(failure.message)
     this.#token = generateToken()
     this.#delegation = null
-    return this.#hasWarned ? 60_000 : 0
+    return wasRevoked ? 0 : 60_000
   }
 
-  #use(delegation: Delegation): number {
-    const { urls, ca, hasPeers, ttlMs } = delegation
-    if (hasPeers && urls.length === 0) this.#warnOnce('That needs TLS: see "quorate tls enable"')
+  /** Warns unless another node accepts the token now. */
+  async #probe({ hasPeers, ownUrl }: Delegation): Promise<void> {
+    if (!hasPeers || this.#hasWarned) return
+    const peers = this.#others.filter(({ url }) => url !== ownUrl)
+    if (peers.length === 0)
+      return this.#warnOnce('That needs TLS on another node, at its own URL: see "quorate tls enable"')
+    const { signal } = this.#stop
+    const failure = await probeAny(peers, {
+      method: 'GET',
+      path: '/identity',
+      responseTimeoutMs,
+      signal,
+      stays: true,
+    })
+    if (failure !== null && !signal.aborted) this.#warnOnce(`${failure}. ${peerHint}`)
+  }
+
+  #use(delegation: Delegation): void {
+    const { urls, ca } = delegation
     if (`${urls}` !== `${this.#delegation?.urls}` || ca !== this.#delegation?.ca) {
       const replaced = this.#others
       this.#others = urls.map(
@@ -95,7 +119,6 @@ export class Failover implements AsyncDisposable {
       for (const node of replaced) node.close()
     }
     this.#delegation = delegation
-    return ttlMs / renewalsPerTtl
   }
 
   #warnOnce(reason: string): void {

@@ -21,14 +21,21 @@ export type Services = CombinedMachine<{
 export async function routes(
   app: Routes,
   node: ServiceNode<Services>,
-  options: JobOptions & { readonly dev?: true | undefined; readonly port?: number },
+  options: JobOptions & {
+    readonly dev?: true | undefined
+    readonly port?: number
+    readonly tlsCert?: string | undefined
+  },
 ): Promise<void> {
   const lockNode = node.part('locks')
   await app.register(lockService.routes, lockNode)
   await app.register(storeService.routes, node.part('store'))
   const holdLock = lockHolder(lockNode)
   await app.register(jobService({ ...runnerOptions(options), holdLock }).routes, node.part('jobs'))
-  serveCluster(app, node, options.port ?? defaultPort)
+  serveCluster(app, node, {
+    port: options.port ?? defaultPort,
+    hasOwnCertificate: options.tlsCert !== undefined,
+  })
 }
 
 export const service: Service<Services> = {

@@ -21,6 +21,7 @@ const delegation = z
     urls: z
       .array(z.string())
       .describe('HTTPS URLs of all nodes. Empty without TLS, and no token was then created'),
+    ownUrl: z.string().nullable().describe('URL of the node that responds'),
     ca: z
       .string()
       .nullable()
@@ -70,7 +71,7 @@ export function delegationRoutes(
       if (urls.length > 0)
         await node.identities.delegate(request.params.sha256, permissions, Date.now() + ttlMs)
       const ca = endpoint.hasOwnCertificate ? null : (findCa(node.replica)?.cert ?? null)
-      return { urls, ca, hasPeers: nodes.length > 1, ttlMs }
+      return { urls, ownUrl: endpoint.advertisedUrl, ca, hasPeers: nodes.length > 1, ttlMs }
     },
   )
 

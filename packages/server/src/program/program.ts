@@ -38,7 +38,7 @@ import { isJournal, type LogFormat, openLog } from './log.ts'
 export interface ServiceCli<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {
   /** Adds the routes of the service, as in `Service`. */
   readonly routes: (
-    ...args: [...Parameters<ServiceRoutes<M>>, options: Own & Pick<Options, 'dev' | 'port'>]
+    ...args: [...Parameters<ServiceRoutes<M>>, options: Own & Pick<Options, 'dev' | 'port' | 'tlsCert'>]
   ) => void | Promise<void>
   /** Name of the binary. */
   readonly name: string
@@ -145,7 +145,7 @@ export function serveCommand<M extends Machine, Own = object>(service: ServiceCl
       cli
         .createOption(
           '--policy <policy>',
-          'how a new group determines its quorum (default: majority). votequorum lets one of two nodes continue after "quorate fenced", and needs --storage',
+          'how the group determines its quorum (default: majority). Only a restore changes it later. votequorum lets one of two nodes continue after "quorate fenced", and needs --storage',
         )
         .choices(['majority', 'votequorum'] as const),
     )

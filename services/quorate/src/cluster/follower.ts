@@ -11,10 +11,8 @@ import { fetchRosters, mergeRosters, type PeerAccess } from './peers.ts'
 import { findPending, isEmpty, listEntries, readRoster } from './roster.ts'
 import { derivePeerToken } from './routes.ts'
 
-export interface FollowerOptions {
+export interface FollowerOptions extends Pick<PeerAccess, 'port' | 'hasOwnCertificate'> {
   readonly paths: HostPaths
-  /** Port at which the other nodes listen. */
-  readonly port: number
   readonly log: Pick<Routes['log'], 'info' | 'warn'>
 }
 
@@ -136,7 +134,8 @@ class Follower {
     const ca = findCa(this.#node.replica)
     if (ca === undefined) return null
     const { nodeid } = this.#node
-    return { nodeid, port: this.#options.port, ca: ca.cert, token: derivePeerToken(ca.key) }
+    const { port, hasOwnCertificate } = this.#options
+    return { nodeid, port, hasOwnCertificate, ca: ca.cert, token: derivePeerToken(ca.key) }
   }
 
   #save(access: PeerAccess): void {

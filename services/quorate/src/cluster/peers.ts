@@ -2,44 +2,55 @@
 // not know the nodes with which it could form a majority, and Corosync forms no stable ring until it knows them.
 
 import { isIPv6 } from 'node:net'
-import { ServiceError } from '@quorate/client'
-import { Nodes, resultOf } from '@quorate/client/base'
+import { errorOf, Node, NoResponse, resultOf } from '@quorate/client/base'
 import { editNodeList, type NodeListChanges } from '@quorate/privileged'
+import { plain } from '@quorate/server/command-line'
 import { findClusterId, type HostPaths, listValues, readIfExists } from './conf.ts'
 
 /** The values with which a host asks the others. The service saves them, for the time before Corosync has started. */
 export interface PeerAccess {
   /** Id of this host's node. */
   readonly nodeid: number
+  /** Port at which the other nodes listen. */
   readonly port: number
   /** Certificate of the CA, in PEM. */
   readonly ca: string
+  /** True if this node has `--tls-cert`. It then also trusts the CAs of the system. */
+  readonly hasOwnCertificate: boolean
   readonly token: string
 }
 
 /** Hosts that are down delay the start of Corosync by this time, in milliseconds. */
 const responseTimeoutMs = 2_000
 
-/** Returns the rosters of those hosts that respond. */
+/**
+ * Returns the rosters of those hosts that respond. Hosts that are down are no error.
+ *
+ * @throws {Error} hosts accept the connection, but none returns a roster
+ */
 export async function fetchRosters(
-  { port, ca, token }: PeerAccess,
+  { port, ca: groupCa, hasOwnCertificate, token }: PeerAccess,
   addresses: readonly string[],
   signal: AbortSignal,
 ): Promise<NodeListChanges[]> {
-  const ask = async (address: string): Promise<NodeListChanges[]> => {
-    const url = `https://${isIPv6(address) ? `[${address}]` : address}:${port}`
-    const nodes = new Nodes([url], { token, ca, responseTimeoutMs, deadlineMs: 1 })
-    try {
-      return [resultOf(await nodes.ask(() => ({ method: 'GET', path: '/cluster/nodes' }), { signal }))]
-    } catch (error) {
-      // The status of this node says which hosts are missing.
-      if (error instanceof ServiceError) return []
-      throw error
-    } finally {
-      nodes.close()
-    }
+  const failures = new Set<string>()
+  const ask = async (address: string, ca: string | undefined): Promise<NodeListChanges[]> => {
+    const node = new Node(`https://${isIPv6(address) ? `[${address}]` : address}:${port}`, { token, ca })
+    const response = await node.attempt({ method: 'GET', path: '/cluster/nodes', responseTimeoutMs, signal })
+    node.close()
+    if (response instanceof NoResponse) {
+      if (response.isAccepted) failures.add(`${node.url}: ${response.message}`)
+    } else if (response.status === 200) return [resultOf(response)]
+    else failures.add(`${node.url}: ${errorOf(response).message}`)
+    return []
   }
-  return (await Promise.all(addresses.map(ask))).flat()
+  const cas = hasOwnCertificate ? [groupCa, undefined] : [groupCa]
+  const rosters = (await Promise.all(addresses.flatMap((each) => cas.map((ca) => ask(each, ca))))).flat()
+  signal.throwIfAborted()
+  if (rosters.length > 0 || failures.size === 0) return rosters
+  throw new Error(
+    plain(`No host has returned its node list (${[...failures].sort().join('; ')}). See "quorate doctor"`),
+  )
 }
 
 /** Combines rosters of which some may be outdated. */
@@ -52,7 +63,7 @@ export function mergeRosters(rosters: readonly NodeListChanges[]): NodeListChang
 /**
  * Brings corosync.conf up to date before Corosync starts. Returns the number of hosts that have responded.
  *
- * @throws {Error} the editor has rejected the changes
+ * @throws {Error} as `fetchRosters`, or the editor has rejected the changes
  */
 export async function refreshNodeList(
   { peerAccess, conf, editor }: HostPaths,

@@ -182,9 +182,14 @@ test('only nodes get the roster, and a joining host trusts only the authority th
   )
   const { cert: ca = '', key = '' } = findCa(node.replica) ?? {}
   const ask = (token: string) =>
-    fetchRosters({ nodeid: 2, port, ca, token }, ['127.0.0.1'], new AbortController().signal)
+    fetchRosters(
+      { nodeid: 2, port, ca, token, hasOwnCertificate: false },
+      ['127.0.0.1'],
+      new AbortController().signal,
+    )
   await until(async () => (await ask(derivePeerToken(key))).length === 1)
-  equal([await ask('secret'), await ask(derivePeerToken('other'))], [[], []])
+  for (const token of ['secret', derivePeerToken('other')])
+    match(`${await ask(token).catch(String)}`, /Only nodes of the cluster/)
   const url = new URL(`https://127.0.0.1:${port}`)
   is(await fetchCa(url, createToken(clusterId, ca)), ca)
   const rejection = await fetchCa(url, createToken(clusterId, 'other')).catch(({ message }) => message)

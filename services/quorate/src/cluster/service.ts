@@ -2,21 +2,21 @@
 
 import type { Routes, ServiceNode } from '@quorate/server'
 import { findClusterId, hostPaths, readIfExists } from './conf.ts'
-import { followRoster } from './follower.ts'
+import { type FollowerOptions, followRoster } from './follower.ts'
 import { clusterRoutes } from './routes.ts'
 
-/**
- * Does nothing unless `quorate cluster` manages this host's corosync.conf.
- *
- * @param port port at which the other nodes listen
- */
-export function serveCluster(app: Routes, node: ServiceNode, port: number): void {
+/** Does nothing unless `quorate cluster` manages this host's corosync.conf. */
+export function serveCluster(
+  app: Routes,
+  node: ServiceNode,
+  options: Omit<FollowerOptions, 'paths' | 'log'>,
+): void {
   const clusterId = node.nodeList.length === 0 ? null : readClusterId(hostPaths.conf)
   if (clusterId === null) return
   clusterRoutes(app, node, clusterId, hostPaths)
   const stop = new AbortController()
   app.addHook('preClose', async () => stop.abort())
-  void followRoster(node, { paths: hostPaths, port, log: app.log }, stop.signal)
+  void followRoster(node, { ...options, paths: hostPaths, log: app.log }, stop.signal)
 }
 
 function readClusterId(path: string): string | null {

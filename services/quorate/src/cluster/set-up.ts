@@ -105,7 +105,7 @@ async function restoreFirstNode(backup: string, isNew: boolean, io: Io): Promise
   if (existsSync(storage)) chownSync(storage, 0, 0)
   const { restoreFile } = await import('../storage/actions.ts')
   await restoreFile(backup, storage, { nodeid: 1, voters: [1], policy: 'majority', group: 'quorate' }, io)
-  io.problem('Restored the backup. No jobs run until "quorate cluster resume"')
+  io.problem('Restored the backup, with the policy majority. No jobs run until "quorate cluster resume"')
 }
 
 export interface JoinOptions {
