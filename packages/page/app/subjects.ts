@@ -31,6 +31,8 @@ const byCode = new Map<string, readonly Subject[]>(
     'locks-full': [{ title: 'Locks', names: ['locks'] }, ...toSubjects('settings', 'locks.bytesMax')],
     restored: [{ title: 'Jobs', names: ['jobs'] }],
     drained: [allNodes],
+    'fixed-voters': [allNodes],
+    'no-tolerance': [allNodes],
     'node-lists': [allNodes],
     'ring-stalled': [allNodes],
   }),

@@ -1,6 +1,6 @@
 // One node of a service in this process: its replica, its configuration, and its HTTP application.
 
-import { liveConfig, MemoryMap, nodeList } from '@quorate/cmap-config'
+import { liveConfig, MemoryMap, nodeList, quorum } from '@quorate/cmap-config'
 import {
   type Machine,
   openReplica,
@@ -32,6 +32,7 @@ import { Settings } from '../settings/settings.ts'
 import { GroupStatus } from '../status/group-status.ts'
 import { recordReplica } from '../status/replica-events.ts'
 import { Timeline } from '../status/timeline.ts'
+import { findToleranceProblems } from '../status/tolerance.ts'
 import type { Endpoint } from '../tls/endpoint.ts'
 import { Autopilot } from '../voters/autopilot.ts'
 import { voterSettings } from '../voters/plan.ts'
@@ -219,6 +220,11 @@ async function open<M extends Machine>(
   }, {})
   if (listed !== null)
     keep(new Autopilot({ replica, nodes, settings: settings.addForServer('voters.', voterSettings), log }))
+  if (map !== undefined) {
+    const configured = keep(await liveConfig({ map, ...quorum }))
+    const listIds = (): number[] => listNodes().map(({ nodeid }) => nodeid)
+    status.problems.add(() => findToleranceProblems(replica.status.voters, listIds(), configured.value), {})
+  }
   listed?.on('change', ({ value }) => {
     const nodeids = value.nodes.map(({ nodeid }) => nodeid)
     const message = `corosync.conf now lists ${nameNodes(nodeids)}`

@@ -8,8 +8,11 @@ import { findServiceProblem, hasServiceUnit, unresponsive } from '../service-uni
 import { GroupClient } from '../status.ts'
 import { judgeGroupClock } from './clocks.ts'
 import { checkTimeoutMs, failed, ok, skipped, type Verdict, type Verdicts, warning } from './findings.ts'
+import { checkFencing, checkPeers } from './safeguards.ts'
 
-export async function checkGroup(connection: ClientOptions): Promise<Verdicts> {
+const needsStatus = skipped('This needs the status of the service')
+
+export async function checkGroup(connection: ClientOptions, signal: AbortSignal): Promise<Verdicts> {
   await using client = new GroupClient({ ...connection, deadlineMs: 1, responseTimeoutMs: checkTimeoutMs })
   try {
     const askedMs = Date.now()
@@ -18,6 +21,9 @@ export async function checkGroup(connection: ClientOptions): Promise<Verdicts> {
       service: ok(`Node ${status.node} responds`),
       'group-clock': judgeGroupClock(status, askedMs, Date.now()),
       direct: judgeDirectChannel(status),
+      quorum: judgeQuorum(status),
+      peers: await checkPeers(status, client.nodes),
+      ...(status.voters.policy === 'votequorum' && { fencing: await checkFencing(signal) }),
     }
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error
@@ -29,7 +35,9 @@ export async function checkGroup(connection: ClientOptions): Promise<Verdicts> {
       service:
         error.code === 'unavailable' ? (judgeSilence(connection) ?? reason) : ok('The service responds'),
       'group-clock': reason,
-      direct: skipped('The direct channel is checked only if the service responds'),
+      direct: needsStatus,
+      quorum: needsStatus,
+      peers: needsStatus,
     }
   }
 }
@@ -40,6 +48,15 @@ function judgeSilence({ urls }: ClientOptions): Verdict | null {
   // A user without the socket may not know the port.
   const problem = findServiceProblem() ?? (urls.includes(`unix:${operatorSocket}`) ? unresponsive : null)
   return problem && failed(problem.message, problem.hint)
+}
+
+function judgeQuorum({ node, quorum, voters, problems }: Status): Verdict {
+  const outage = problems.find((each) => each.node === node && each.isCritical)
+  if (!quorum)
+    return failed(outage?.message ?? `Node ${node} has no majority`, outage?.hint ?? 'See "quorate status"')
+  const risk = problems.find(({ code }) => code === 'no-tolerance' || code === 'fixed-voters')
+  if (risk !== undefined) return warning(risk.message, risk.hint)
+  return ok(`The group has a quorum. Voters: ${voters.nodeids.join(', ')}; policy: ${voters.policy}`)
 }
 
 function judgeDirectChannel({ node, problems }: Status): Verdict {
