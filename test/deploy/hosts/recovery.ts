@@ -122,16 +122,21 @@ test('a backup goes through pipes to a new cluster with other node ids, which ru
   await untilReady()
 })
 
-test('`restore` takes its node and at most five voters from the node list', async () => {
+test('`restore` takes its node and its voters from the node list: at most five, or all with votequorum', async () => {
   const nodes = [11, 12, 13, 14, 15, 16].map(
     (id) => `node {\n nodeid: ${id}\n ring0_addr: 10.0.0.${id === 16 ? 1 : id}\n}`,
   )
   host(1).write(`${home}/six.conf`, `nodelist {\n${nodes.join('\n')}\n}\n`)
-  const { owner, voters } = JSON.parse(
-    await host(1).run(`unshare --mount sh -ec 'mount --bind six.conf /etc/corosync/corosync.conf
-      quorate backup - | quorate restore - /tmp/six --json'`),
-  )
-  equal([owner.nodeid, voters.nodeids], [16, [11, 12, 13, 14, 16]])
+  for (const [policy, expected] of [
+    ['majority', [11, 12, 13, 14, 16]],
+    ['votequorum', [11, 12, 13, 14, 15, 16]],
+  ]) {
+    const { owner, voters } = JSON.parse(
+      await host(1).run(`unshare --mount sh -ec 'mount --bind six.conf /etc/corosync/corosync.conf
+        quorate backup - | quorate restore - /tmp/${policy} --policy ${policy} --json'`),
+    )
+    equal([owner.nodeid, voters.nodeids], [16, expected])
+  }
 })
 
 test('purging the package empties a dedicated disk', async () => {

@@ -120,7 +120,10 @@ export async function restoreFile(
     const nodeids = nodes.map(({ nodeid }) => nodeid)
     const nodeid = given.nodeid ?? findOwnEntry(nodes)?.nodeid ?? stored.owner.nodeid
     // The backup's `voters.max` applies once the group runs, and may then add further voters.
-    const votersMax = Math.max(defaultVotersMax, stored.record.voters.nodeids.length)
+    // With `votequorum`, none can be added later, so all nodes vote.
+    const { policy, nodeids: before } = stored.record.voters
+    const votersMax =
+      (given.policy ?? policy) === 'votequorum' ? nodeids.length : Math.max(defaultVotersMax, before.length)
     const listed = nodeids.includes(nodeid)
       ? [...new Set([nodeid, ...nodeids])].slice(0, votersMax)
       : undefined

@@ -101,6 +101,7 @@ export function restoreText({ path, owner, voters, group, index }: RestoredStora
     `${path}: storage ${ownerText(owner)}, with the state after entry ${count(index)}`,
     `new group id ${group?.random}`,
     `voters ${votersText(voters)}`,
+    `The group keeps this policy. Each node needs it, too: QUORATE_POLICY=${voters.policy}`,
     `${start} Never start a replica of the old group again.`,
     'Warning: tokens and certificates that were revoked after this backup are valid again. Check "quorate token ls".',
   ].join('\n')
