@@ -12,7 +12,7 @@ import { run } from '../../../scripts/tools.ts'
 import { clusterTest } from '../../support/cluster-test.ts'
 import { installDebian } from '../../support/deploy/debian.ts'
 import { Host, home } from '../../support/deploy/host.ts'
-import { type Block, readPage } from '../../support/deploy/page-blocks.ts'
+import { type Block, readCases, readPage } from '../../support/deploy/page-blocks.ts'
 import { hangLimitMs } from '../../support/wait-until.ts'
 
 const missing = missingPackages([...buildTools, ...hostTools])
@@ -30,7 +30,7 @@ export function hostSuite(name: string): ReturnType<typeof clusterTest> {
 
 export const deployPage = readPage('deploy.md')
 export const clusterPage = readPage('cluster.md')
-const cases = [...deployPage, ...clusterPage].filter((block) => block.case !== undefined)
+const cases = ['deploy.md', 'cluster.md', 'pacemaker.md'].flatMap(readCases)
 const casesRun = new Set<string>()
 
 export const casesNotRun = (): string[] =>
@@ -73,18 +73,22 @@ export async function bootFresh(ids: readonly number[]): Promise<void> {
   await Promise.all(ids.map(boot))
 }
 
+/** Installs pcs on these hosts, and lets host 1 manage them. */
+export async function installPcs(ids: readonly number[]): Promise<void> {
+  const install = `apt install --no-install-recommends pcs pacemaker pacemaker-cli-utils
+    echo hacluster:secret | chpasswd; pcs cluster destroy`
+  await Promise.all(ids.map((id) => host(id).run(install)))
+  const names = ids.map((id) => `${'abcd'[id - 1]} addr=10.0.0.${id}`).join(' ')
+  await until(
+    'pcsd',
+    async () => (await host(1).exec(`pcs host auth ${names} -u hacluster -p secret`)).code === 0,
+  )
+}
+
 /** Lets pcs make a cluster of two fresh hosts. It does not run yet. */
 export async function bootPcsCluster(): Promise<void> {
   await bootFresh([1, 2])
-  const install =
-    'apt install --no-install-recommends pcs pacemaker; echo hacluster:secret | chpasswd; pcs cluster destroy'
-  await Promise.all(hosts.map((each) => each.run(install)))
-  await until('pcsd', async () => {
-    const { code } = await host(1).exec(
-      'pcs host auth a addr=10.0.0.1 b addr=10.0.0.2 -u hacluster -p secret',
-    )
-    return code === 0
-  })
+  await installPcs([1, 2])
   await host(1).run('pcs cluster setup demo a addr=10.0.0.1 b addr=10.0.0.2')
 }
 
@@ -102,9 +106,12 @@ export function freshCluster(): Promise<void> {
   return fresh
 }
 
+/** Waits until all nodes take work, and the group has no problem. Two hosts with the default policy always have one. */
 export const untilReady = (): Promise<void> =>
   until('nodes that take work', async () =>
-    /^All nodes are ready\. \(/.test((await host(1).exec('quorate status')).stdout),
+    /^All nodes are ready(\. \(|, but 1 problem needs attention\. \(.*Add a third host)/s.test(
+      (await host(1).exec('quorate status')).stdout,
+    ),
   )
 
 /** Returns the statuses of a job's runs. */
@@ -145,7 +152,7 @@ export const runCase = (name: string): Promise<void> => runBlocks(caseOf(name))
 export const runPage = (page: readonly Block[]): Promise<void> =>
   runBlocks(page.filter((block) => block.case === undefined && !block['not-run']))
 
-async function runBlocks(blocks: readonly Block[]): Promise<void> {
+export async function runBlocks(blocks: readonly Block[]): Promise<void> {
   let before: Block | undefined
   for (const block of blocks) {
     if (block.file !== undefined) for (const each of hosts) each.write(block.file, block.text)

@@ -43,5 +43,10 @@ export function readBlocks(page: string): readonly Block[] {
   })
 }
 
-export const readPage = (name: string): readonly Block[] =>
-  readBlocks(readFileSync(join(root, 'docs', name), 'utf8'))
+const readText = (name: string): string => readFileSync(join(root, 'docs', name), 'utf8')
+
+export const readPage = (name: string): readonly Block[] => readBlocks(readText(name))
+
+/** Returns only the blocks that belong to a case. The other blocks of the page need no marks. */
+export const readCases = (name: string): readonly Block[] =>
+  (readText(name).match(/^```[^\n]* case=.*?^```$/gms) ?? []).flatMap(readBlocks)

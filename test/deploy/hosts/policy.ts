@@ -1,0 +1,106 @@
+// Follows docs/pacemaker.md: chooses the policy on two hosts of a running cluster, changes it, and adds a third host.
+
+import type { Status } from '@quorate/client'
+import { equal, is, match, not } from 'uvu/assert'
+import {
+  boot,
+  bootPcsCluster,
+  caseOf,
+  greeting,
+  healthOf,
+  host,
+  hostSuite,
+  hosts,
+  installPcs,
+  runBlocks,
+  runCase,
+  until,
+  untilReady,
+} from './set-up.ts'
+
+const test = hostSuite('policy')
+
+const install = (id: number): Promise<string> => host(id).run('apt install ./quorate_0.1.0_amd64.deb 2>&1')
+const status = async (id: number): Promise<string> => (await host(id).exec('quorate status')).stdout
+const doctor = async (id: number): Promise<string> => (await host(id).exec('quorate doctor')).stdout
+
+async function readVoters(): Promise<string> {
+  const { voters }: Status = JSON.parse((await host(1).exec('quorate status --json')).stdout)
+  return `${voters.nodeids} by ${voters.policy}`
+}
+
+test('on the first host of a running cluster, the installation names the missing host and the choice of the policy', async () => {
+  await bootPcsCluster()
+  await host(1).run('pcs cluster start --all')
+  const printed = await install(1)
+  not.match(printed, /timed out|Could not execute/)
+  match(printed, /Start node 2/)
+  match(printed, /survives no failure.*QUORATE_POLICY=votequorum/s)
+})
+
+test('with the default policy, `status` and `doctor` say that two hosts survive no failure', async () => {
+  await install(2)
+  await host(1).run('quorate kv put app/greeting hello')
+  await until('the problem', async () => /survives no failure.*restore/s.test(await status(1)))
+  match(await doctor(1), /^warning +quorum .*survives no failure/m)
+})
+
+test('a policy that is set too late stops the service with advice, and a restore changes it', async () => {
+  await host(2).exec('echo QUORATE_POLICY=votequorum >>/etc/default/quorate; systemctl restart quorate')
+  await until('the cause', async () => /keeps failing.*restore a backup/.test(await doctor(2)))
+  await runBlocks(
+    caseOf('change-policy').map((block) => ({
+      ...block,
+      text: block.text.replace('majority', 'votequorum'),
+    })),
+  )
+  await untilReady()
+  equal([await readVoters(), await greeting(2)], ['1,2 by votequorum', 'hello'])
+})
+
+test('pacemaker.md starts a group with the policy votequorum', async () => {
+  await Promise.all(hosts.map((each) => each.run('apt purge quorate; rm -f /var/backups/quorate*')))
+  await runCase('policy')
+  await untilReady()
+  is(await readVoters(), '1,2 by votequorum')
+})
+
+test('`doctor` tries each part of the way that a report of fencing takes', async () => {
+  match(await doctor(1), /^warning +fencing .*no alert/m)
+  await host(1).run('pcs alert create id=quorate path=/usr/share/quorate/alert_fenced')
+  const file = '/etc/quorate/fencer.token'
+  await host(1).run(`umask 077; echo wrong >${file}`)
+  match(await doctor(1), /^FAILED +fencing .*Permission denied/m)
+  await host(1).run(`chown hacluster ${file}`)
+  match(await doctor(1), /^FAILED +fencing .*unknown/m)
+  for (const each of hosts)
+    await each.run(`quorate token create "pacemaker-$(hostname)" --role fencer >${file}`)
+  match(await doctor(1), /^ok +fencing /m)
+})
+
+test('a third host with another policy is told to change its own, and the others keep working', async () => {
+  await boot(3)
+  await installPcs([3])
+  await runCase('third-host')
+  for (const id of [1, 3]) {
+    await until('the obstacle', async () => /another policy/.test(await status(id)))
+    const text = await status(id)
+    match(text, /Keep the data of nodes 1, 2/)
+    not.match(text, /empty|away/)
+  }
+  match((await host(3).exec('quorate force --missing 1,2 --voters 3')).stderr, /is part of a majority/)
+  await host(2).run('quorate kv put app/greeting last')
+})
+
+test('pacemaker.md leads to three voters, which have all data, and survive the loss of a host', async () => {
+  await runCase('change-policy')
+  await runCase('no-alert')
+  await untilReady()
+  is(await readVoters(), '1,2,3 by majority')
+  await host(1).powerOff()
+  await until('a majority', async () => (await healthOf(3)) === 'ok')
+  is(await greeting(3), 'last')
+  await host(3).run('quorate kv put app/greeting hello')
+})
+
+test.run()
