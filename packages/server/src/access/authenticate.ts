@@ -75,13 +75,11 @@ export class Admission {
   readonly close: () => void
   readonly #node: ServiceNode
   readonly #insecure: boolean
-  readonly #authenticate: Authenticate | undefined
   /** The responses that are not complete yet: streams, long polls, and reads that wait for this node to catch up. */
   readonly #open = new TransientMap<(denial: RequestError) => void, Admitted['checkAgain']>()
 
   /** @param insecure whether requests without a valid credential count as those of an operator */
-  constructor(node: ServiceNode, insecure: boolean, authenticate?: Authenticate) {
-    this.#authenticate = authenticate
+  constructor(node: ServiceNode, insecure: boolean) {
     this.#node = node
     this.#insecure = insecure
     const timer = setInterval(() => this.#endInvalid(), expiryCheckMs).unref()
@@ -93,24 +91,20 @@ export class Admission {
   }
 
   /**
-   * @param admitsUsers whether the service's own users may make the request
+   * @param services the functions of those services whose users may make the request
    * @throws {RequestError} `unauthorized`, `no-quorum`
    */
   async admit(
     socket: Socket,
     token: string | undefined,
     mayChange: boolean,
-    admitsUsers = false,
+    services: readonly Authenticate[] = [],
   ): Promise<Admitted> {
     const node = this.#node
     if (operatorConnections.has(socket)) return { identity: operator, isDeliberate: true, ...lasting }
     const presented: Presented | null =
       token === undefined ? readCertificate(socket) : { kind: 'token', sha256: hashToken(token) }
-    const user =
-      admitsUsers &&
-      token !== undefined &&
-      this.#authenticate &&
-      (await this.#admitUser(this.#authenticate, token))
+    const user = services.length > 0 && token !== undefined && (await this.#admitUser(services, token))
     if (user) return user
     const isCurrent =
       presented !== null && needsCurrentState(node, mayChange, presented) && (await catchUp(node))
@@ -127,9 +121,9 @@ export class Admission {
   }
 
   /** Returns `null` unless the token belongs to a user. The service never sees a token that this node knows. */
-  async #admitUser(authenticate: Authenticate, token: string): Promise<Admitted | null> {
+  async #admitUser(services: readonly Authenticate[], token: string): Promise<Admitted | null> {
     if (this.#node.identities.find('token', hashToken(token)) !== undefined) return null
-    const identity = await findUser(authenticate, token)
+    const identity = await findUser(services, token)
     if (identity === null) return null
     const { expiresAtMs = Number.POSITIVE_INFINITY } = identity.user
     const checkAgain = () => (Date.now() < expiresAtMs ? undefined : unauthorized('The token has expired'))
@@ -162,6 +156,10 @@ export const readToken = (header: string | undefined): string | undefined =>
 export function authenticate(app: FastifyInstance, admission: Admission, names: OwnNames): void {
   const checks = new WeakMap<FastifyRequest, Admitted['checkAgain']>()
   app.decorateRequest('identity')
+  const services = new Set<Authenticate>()
+  app.addHook('onRoute', ({ config }) => {
+    if (typeof config?.users === 'function') services.add(config.users)
+  })
   // A client can delay its request until after a revocation: it can hold back the body, or send it behind a long poll.
   // The hooks of a route follow those of the application, in which a request waits for its turn.
   app.addHook('onRoute', (route) => {
@@ -184,11 +182,16 @@ export function authenticate(app: FastifyInstance, admission: Admission, names: 
     request.identity = identity
   }
   app.addHook('onRequest', (request, { raw: response }, done) => {
-    const { role = 'operator', admitsUsers = false } = request.routeOptions.config
+    const { role = 'operator', users = [] } = request.routeOptions.config
     if (role === null || request.is404) return done()
     const { socket, headers, method } = request
     admission
-      .admit(socket, readToken(headers.authorization), method !== 'GET', admitsUsers)
+      .admit(
+        socket,
+        readToken(headers.authorization),
+        method !== 'GET',
+        users === 'any' ? [...services] : [users].flat(),
+      )
       .then((admitted) => {
         identifyRequest(request, response, admitted)
         checkRole(request.identity, role)

@@ -3,13 +3,17 @@
 import { inspect } from 'node:util'
 import type { Identity } from '@quorate/client'
 import type { Caller } from '@quorate/core'
+import type { FastifyContextConfig } from 'fastify'
 import { z } from 'zod'
 import { ServiceBug } from '../http/failures.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** True if the service's users may call the route. All other routes reject their tokens. */
-    admitsUsers?: boolean
+    /**
+     * The users who may call the route: those of the service with this function, or those of `any` service on the node.
+     * Default: none.
+     */
+    users?: Authenticate | 'any' | undefined
   }
 }
 
@@ -28,6 +32,8 @@ export type Authenticate = (token: string) => User | null | Promise<User | null>
 
 export interface UserIdentity extends Identity {
   readonly user: User
+  /** The function that has admitted the user. It stands for the user's service. */
+  readonly admittedBy: Authenticate
 }
 
 const result = z
@@ -38,8 +44,25 @@ const result = z
   })
   .nullable()
 
-/** @throws {ServiceBug} `authenticate-failed` */
-export async function findUser(authenticate: Authenticate, token: string): Promise<UserIdentity | null> {
+/**
+ * Returns the user of the first service that knows the token. A bug in one service does not lock out the users of another.
+ *
+ * @throws {ServiceBug} `authenticate-failed`
+ */
+export async function findUser(
+  services: readonly Authenticate[],
+  token: string,
+): Promise<UserIdentity | null> {
+  const bugs: unknown[] = []
+  for (const authenticate of services) {
+    const user = await askService(authenticate, token).catch((bug) => void bugs.push(bug))
+    if (user) return user
+  }
+  if (bugs.length > 0) throw bugs[0]
+  return null
+}
+
+async function askService(authenticate: Authenticate, token: string): Promise<UserIdentity | null> {
   try {
     const found = await authenticate(token)
     const { data: user, error } = result.safeParse(found)
@@ -48,13 +71,26 @@ export async function findUser(authenticate: Authenticate, token: string): Promi
         `authenticate must return a user or null (got ${inspect(found)}): ${z.prettifyError(error)}`,
       )
     // The names of the group's identities cannot contain a colon, so no user shares their keys or limits.
-    return user && { name: `user:${user.name}`, role: 'client', prefixes: null, isProven: true, user }
+    return (
+      user && {
+        name: `user:${user.name}`,
+        role: 'client',
+        prefixes: null,
+        isProven: true,
+        user,
+        admittedBy: authenticate,
+      }
+    )
   } catch (cause) {
     throw new ServiceBug(500, 'authenticate-failed', "The service's function authenticate has failed", cause)
   }
 }
 
 const isUser = (identity: Identity): identity is UserIdentity => 'user' in identity
+
+/** Whether the identity is a user whom a route does not admit. */
+export const isForeignUser = (identity: Identity, { users }: FastifyContextConfig): boolean =>
+  isUser(identity) && users !== 'any' && users !== identity.admittedBy
 
 /** Returns what reducers, queries and watches learn about a client. */
 export function callerOf(identity: Identity): Caller {

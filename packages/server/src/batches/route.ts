@@ -10,6 +10,7 @@ import { z } from 'zod'
 import { type Audit, auditRoute, type RouteAudit } from '../access/audit.ts'
 import { checkUnrestricted } from '../access/prefixes.ts'
 import { checkRole } from '../access/rules.ts'
+import { isForeignUser } from '../access/users.ts'
 import { findClient } from '../bounds/bound-clients.ts'
 import type { FairScheduler } from '../bounds/fair-scheduler.ts'
 import { describeFailure } from '../http/failures.ts'
@@ -23,7 +24,7 @@ export type PrepareCall = (request: CallRequest) => (reply: FastifyReply) => Pro
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** Admits the route to batches, which bypass its hooks, schemas and handler. The route must admit users. */
+    /** Admits the route to batches, which bypass its hooks, schemas and handler. */
     prepareCall?: PrepareCall | undefined
   }
 }
@@ -95,6 +96,8 @@ export function batchRoute(app: Routes, { scheduler, audit, observe }: BatchOpti
     // The connection is closed if the client has gone, or if its credential was revoked.
     if (target === undefined || raw.socket.destroyed) return 'not-run'
     const { config = {}, bodyLimit = bodyBytesMax } = target.route
+    // The target's service may know the token, too. It decides when the call comes alone.
+    if (isForeignUser(identity, config)) return 'not-run'
     const parsed = parseBody(reply.request, given, bodyLimit)
     if (parsed === null) return 'not-run'
     const { body } = parsed
@@ -117,7 +120,7 @@ export function batchRoute(app: Routes, { scheduler, audit, observe }: BatchOpti
       },
       // A character has at most three bytes.
       bodyLimit: 4 * batchLimits.lengthMax,
-      config: { role: 'reader', prefixes: 'scoped', admitsUsers: true },
+      config: { role: 'reader', prefixes: 'scoped', users: 'any' },
     },
     async (request, reply) => {
       const { calls } = request.body

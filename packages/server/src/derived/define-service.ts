@@ -229,7 +229,6 @@ export function defineService<
     machine,
     interfaces,
     prefixKinds,
-    authenticate,
     ...(version !== undefined && { version }),
     async routes(app, node) {
       const { error: report } = limitErrors(app.log)
@@ -237,7 +236,7 @@ export function defineService<
       app.addHook('preClose', async () => host.topics.close())
       await app.register(async (derived: Routes) => {
         handleRejections(derived, statuses)
-        addDerivedRoutes(derived, host as Host, interfaces)
+        addDerivedRoutes(derived, host as Host, interfaces, authenticate)
       })
       host.context = await setup?.(app, node, host.topics)
       performEffects(node.replica, interfaces)

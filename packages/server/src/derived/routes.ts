@@ -10,6 +10,7 @@ import { jsonSchemaTransform } from 'fastify-type-provider-zod'
 import { z } from 'zod'
 import { checkUnrestricted, Scope } from '../access/prefixes.ts'
 import { checkRole, describeRule, type Role, roles } from '../access/rules.ts'
+import type { Authenticate } from '../access/users.ts'
 import type { PrepareCall } from '../batches/route.ts'
 import { RequestError } from '../http/failures.ts'
 import { idempotencyHeaders } from '../http/idempotency.ts'
@@ -39,14 +40,28 @@ const isStream = ({ kind }: Endpoint): boolean => kind === 'watches' || kind ===
 /** Returns the part of a path after its kind, such as `locks/acquire`. */
 export const nameOf = (path: string): string => path.replace(/^\/(\w+\/)?/, '')
 
-/** @param interfaces the newest first */
-export function addDerivedRoutes(app: Routes, host: Host, interfaces: readonly Interface[]): void {
+/**
+ * @param interfaces the newest first
+ * @param users admits the users of this service
+ */
+export function addDerivedRoutes(
+  app: Routes,
+  host: Host,
+  interfaces: readonly Interface[],
+  users: Authenticate | undefined,
+): void {
   addJsonParser(app, typedJson)
   for (const url of new Set(interfaces.flatMap(({ endpoints }) => [...endpoints.keys()])))
-    addRoute(app, host, interfaces, url)
+    addRoute(app, host, interfaces, url, users)
 }
 
-function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url: string): void {
+function addRoute(
+  app: Routes,
+  host: Host,
+  interfaces: readonly Interface[],
+  url: string,
+  users: Authenticate | undefined,
+): void {
   const name = nameOf(url)
   const versions = interfaces.map(({ endpoints }) => endpoints.get(url))
   const newest = versions.findIndex((each) => each !== undefined)
@@ -110,7 +125,7 @@ function addRoute(app: Routes, host: Host, interfaces: readonly Interface[], url
       role,
       prefixes,
       isSafe,
-      admitsUsers: true,
+      users,
       isOneCommand: true,
       prepareCall: isStream(shown) ? undefined : (prepare as PrepareCall),
       swaggerTransform,

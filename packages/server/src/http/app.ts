@@ -21,7 +21,6 @@ import { delegationRoutes } from '../access/delegations.ts'
 import { enforcePrefixes } from '../access/prefixes.ts'
 import { identityRoutes } from '../access/routes.ts'
 import { allow, describeRule } from '../access/rules.ts'
-import type { Authenticate } from '../access/users.ts'
 import { batchRoute } from '../batches/route.ts'
 import { Backlog } from '../bounds/backlog.ts'
 import { Backpressure } from '../bounds/backpressure.ts'
@@ -68,7 +67,6 @@ export interface AppOptions<M extends Machine> extends AccessOptions {
   readonly timeline: Timeline
   readonly scheduler: FairScheduler
   readonly prefixKinds?: readonly string[] | undefined
-  readonly authenticate?: Authenticate | undefined
   /** Title of the OpenAPI document. */
   readonly title: string
   readonly log: FastifyBaseLogger | null
@@ -136,7 +134,7 @@ export async function openApp<M extends Machine>(
   })
   const names = { hosts: allowedHosts, urls: () => status.urls.concat(options.pageUrl ?? []) }
   await allowOwnPages(app, names)
-  const admission = new Admission(node, insecure, options.authenticate)
+  const admission = new Admission(node, insecure)
   app.addHook('onClose', async () => admission.close())
   authenticate(app, admission, names)
   enforcePrefixes(app)

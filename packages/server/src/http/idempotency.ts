@@ -60,7 +60,7 @@ export function timeRoute(app: Routes, node: ServiceNode): void {
         summary: "Returns the cluster time, the group's monotonic clock, for the header Quorate-Deadline",
         response: { 200: time, ...failures },
       },
-      config: { role: 'reader', prefixes: 'nameless', admitsUsers: true, prepareCall },
+      config: { role: 'reader', prefixes: 'nameless', users: 'any', prepareCall },
     },
     readTime,
   )

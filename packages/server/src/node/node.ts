@@ -16,7 +16,6 @@ import { Registry } from 'prom-client'
 import { Audit } from '../access/audit.ts'
 import { watchCredentials } from '../access/expiry.ts'
 import { Identities } from '../access/identities.ts'
-import type { Authenticate } from '../access/users.ts'
 import { FairScheduler } from '../bounds/fair-scheduler.ts'
 import { type AccessOptions, openApp, type ServiceRoutes } from '../http/app.ts'
 import { EventStreams } from '../http/event-streams.ts'
@@ -46,8 +45,6 @@ export interface Service<M extends Machine> {
   readonly version?: string
   /** Kinds of names to which an identity can be restricted by prefixes, such as `keys`. Default: none. */
   readonly prefixKinds?: readonly string[]
-  /** Admits the service's own users: see `defineService`. */
-  readonly authenticate?: Authenticate | undefined
 }
 
 export interface NodeOptions extends AccessOptions {
@@ -139,7 +136,7 @@ export async function openNode<M extends Machine>(
 
 /** @param opened receives everything that the caller must close, in the order of opening. Close the last one first */
 async function open<M extends Machine>(
-  { machine, routes, version, prefixKinds, authenticate }: Service<M>,
+  { machine, routes, version, prefixKinds }: Service<M>,
   options: NodeOptions,
   opened: Closable[],
 ): Promise<Omit<OpenNode<M>, 'close'>> {
@@ -256,7 +253,6 @@ async function open<M extends Machine>(
     machine,
     routes,
     prefixKinds,
-    authenticate,
     status,
     timeline,
     scheduler,
