@@ -13,7 +13,8 @@
  * 5. The rules treat all nodes alike. So each step ends by sorting them, unless `KEEP_NAMES` is defined.
  *
  * The model leaves out learners, bootstrap, `force`, the policy `votequorum`, reads, time and versions, the messages
- * that a merge loses (F2, F5), and a disk that returns after it was replaced. The simulation covers these.
+ * that a merge loses (F2, F5), reserved ballots (R5.46), and a disk that returns after it was replaced. The simulation
+ * covers these.
  *
  * Each `WITHOUT_…` removes one rule, and Spin then finds a loss. To see its schedule:
  *

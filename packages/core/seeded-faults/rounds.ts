@@ -61,7 +61,7 @@ export const faultsInRounds = {
   },
   'no-doubling': {
     rule: 'R5.7',
-    fault: 'A slow disk causes one round after another, because the collection timeout never grows.',
+    fault: 'A slow network causes one round after another, because the collection timeout never grows.',
     file: 'protocol/round/coordinator.ts',
     text: 'raiseCollectionTimeout(state, 2 * state.collectionMs)',
     also: {
@@ -69,6 +69,38 @@ export const faultsInRounds = {
       text: 'if (state.causedRounds === 1)',
       becomes: 'if (state.causedRounds > 0)',
     },
+  },
+  'no-reserved-ballots': {
+    rule: 'R5.46',
+    fault: 'Each PROMISE waits for the disk, so a member with a slow disk never takes part again.',
+    file: 'protocol/engine.ts',
+    text: 'promiseIfReserved(state)',
+  },
+  'reservation-not-stored': {
+    rule: 'R5.46',
+    fault: 'After a restart, a replica can promise a lower ballot than a reserved one that it has promised.',
+    file: 'protocol/disk.ts',
+    text: 'ballotToStore(state)',
+    becomes: 'state.promised',
+  },
+  'promise-despite-backlog': {
+    rule: 'R5.46',
+    fault: 'A replica whose disk hangs, or whose backlog is full, takes part in rounds.',
+    file: 'protocol/disk.ts',
+    text: 'if (!isHung && !mustPauseFetching(state))',
+  },
+  'no-wait-budget': {
+    rule: 'R5.47',
+    fault: 'One round after another waits for a member that is always late.',
+    file: 'protocol/round/coordinator.ts',
+    text: 'chargeWait(state, state.promise, from)',
+  },
+  'pauses-ignored': {
+    rule: 'R5.48',
+    fault: 'A process that pauses takes over from a healthy coordinator, and the group waits for it.',
+    file: 'protocol/round/slow-members.ts',
+    text: 'if (lateMs <= pauseCollectionsMin * state.timeouts.collectionMs) return',
+    becomes: 'return',
   },
   'no-promise-check': {
     rule: 'R5.8, R5.12',

@@ -8,17 +8,26 @@ import { bytesOf } from './log.ts'
 import { notify } from './output.ts'
 import { sendPromise } from './round/promise.ts'
 import { refuse } from './round/refuse.ts'
+import { ballotToStore } from './round/slow-members.ts'
 import { resetTakeover } from './round/takeover.ts'
 import { dropInstall, leaveEpoch } from './round/view.ts'
 import type { Backlog, Covered, State, WriteState } from './state.ts'
 import { wallAhead } from './time.ts'
+
+/** A disk counts as hung once a write has waited for this long. Reserved ballots then do not apply (R5.46). */
+const hungMs = 30_000
 
 /** Writes what has changed since the last write, in one transaction. */
 export function persist(state: State): void {
   const { log, written, unsavedSnapshot, unsavedForget, unsavedBegin } = state
   if (!state.unsaved && written === log.last) return
   const append = log.slice(written, log.last)
-  const covers = { promised: state.promised, adoption: state.adoptions, last: log.last }
+  const covers = {
+    promised: state.promised,
+    reserved: state.reserved,
+    adoption: state.adoptions,
+    last: log.last,
+  }
   state.outputs.push({
     type: 'persist',
     token: addWrite(state, covers, { entries: append.length, bytes: bytesOf(append) }),
@@ -44,7 +53,7 @@ export function persistChunk(state: State, offset: number, bytes: Uint8Array): v
 /** Adds a write to the backlog, and returns its token. */
 function addWrite(state: State, covers: Covered | null, backlog: Backlog): number {
   state.lastToken += 1
-  state.writes.push({ token: state.lastToken, covers, backlog })
+  state.writes.push({ token: state.lastToken, atMs: state.nowMs, covers, backlog })
   state.backlog.entries += backlog.entries
   state.backlog.bytes += backlog.bytes
   return state.lastToken
@@ -71,7 +80,8 @@ export function onSave(state: State, { digest = state.savedDigest }: InputOf<'sa
 export function onStored(state: State, { token }: InputOf<'stored'>): void {
   let newest: Covered | null = null
   while (state.writes[0] !== undefined && state.writes[0].token <= token) {
-    const { covers, backlog } = state.writes.shift() as WriteState
+    const { atMs, covers, backlog } = state.writes.shift() as WriteState
+    noteWriteTime(state, atMs)
     newest = covers ?? newest
     state.backlog.entries -= backlog.entries
     state.backlog.bytes -= backlog.bytes
@@ -80,15 +90,34 @@ export function onStored(state: State, { token }: InputOf<'stored'>): void {
   returnIfStored(state)
 }
 
+/** Skips a write that overlaps the last noted one, so that one slow sync does not count twice. */
+function noteWriteTime(state: State, startMs: number): void {
+  const { nowMs, writeTimes } = state
+  if (startMs < writeTimes.endMs) return
+  state.writeTimes = { previousMs: writeTimes.lastMs, lastMs: nowMs - startMs, endMs: nowMs }
+}
+
+/** Returns for how long the oldest write has waited for the disk, or 0 if none waits. */
+export const oldestWriteMs = ({ writes }: State, nowMs: number): number => nowMs - (writes[0]?.atMs ?? nowMs)
+
 /** Sends the PROMISE and the ack that waited for a write, unless they are outdated (R9.1, R9.2). */
-function sendWhatIsStored(state: State, { promised, adoption, last }: Covered): void {
+function sendWhatIsStored(state: State, { promised, reserved, adoption, last }: Covered): void {
+  state.reservedOnDisk = reserved
   const pending = state.promise?.pending ?? null
   if (pending !== null && compareBallots(promised, pending.ballot) === 0) sendPromise(state)
   if (adoption === state.adoptions) sendAck(state, last)
 }
 
+/** Sends the PROMISE of a reserved ballot without waiting for the disk, unless the disk is too far behind (R5.46). */
+export function promiseIfReserved(state: State): void {
+  if (state.promise?.pending == null || compareBallots(state.promised, state.reservedOnDisk) > 0) return
+  const isHung = oldestWriteMs(state, state.nowMs) >= hungMs
+  if (!isHung && !mustPauseFetching(state)) sendPromise(state)
+}
+
 export function recordOf(state: State): StorageRecord {
-  const { storeId, group, voters, promised, epoch, blank, certain, commit, source, savedDigest } = state
+  const { storeId, group, voters, epoch, blank, certain, commit, source, savedDigest } = state
+  const promised = ballotToStore(state)
   return {
     storeId,
     group,

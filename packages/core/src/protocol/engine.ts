@@ -8,7 +8,7 @@ import { onPropose } from './append.ts'
 import { participantOf } from './counting.ts'
 import { onDigest, onOwnDigest } from './digests.ts'
 import { noteConnections } from './direct.ts'
-import { leaveIfDiskLags, onCompact, onSave, onStored, persist } from './disk.ts'
+import { leaveIfDiskLags, onCompact, onSave, onStored, persist, promiseIfReserved } from './disk.ts'
 import {
   dropSnapshot,
   forgetOld,
@@ -36,6 +36,7 @@ import { decide, doubleCollectionTimeout, onPromise, onRefuse, startRound } from
 import { onInstall } from './round/install.ts'
 import { onPrepare } from './round/promise.ts'
 import { refuse } from './round/refuse.ts'
+import { holdBackMs, notePause } from './round/slow-members.ts'
 import { isImpostor } from './round/strangers.ts'
 import { mayTakeOver, rankOf, resetTakeover } from './round/takeover.ts'
 import { onTrial, onTried, requestTrial } from './round/trial.ts'
@@ -78,6 +79,7 @@ export class Engine {
     if (state.stopped) return []
     state.nowMs = nowMs
     state.epochKnownMs ??= nowMs
+    if (!state.active) notePause(state, nowMs - Math.min(collectedMs(state), takeoverMs(state)))
     try {
       const handle = handlers[input.type] as (state: State, input: Input) => void
       handle(state, input)
@@ -234,6 +236,7 @@ function flush(state: State): void {
   sendReads(state)
   sendProposals(state)
   persist(state)
+  promiseIfReserved(state)
   // The trial comes last, because it may block the process for seconds.
   requestTrial(state)
 }
@@ -266,13 +269,13 @@ function onTime(state: State): void {
   if ((readsDueMs(state) ?? never) <= nowMs) onReadsLate(state, state.installed as InstalledState)
 }
 
-/** Returns the time at which the collection timeout of this replica's own round expires. */
-function collectedMs({ round }: State): number {
-  return round !== null && round.install === null && !round.expired ? round.deadlineMs : never
+/** Returns the time at which the collection timeout of this replica's own round expires. Pauses extend it (R5.48). */
+function collectedMs({ round, pauseMs }: State): number {
+  return round !== null && round.install === null && !round.expired ? round.deadlineMs + 2 * pauseMs : never
 }
 
 function takeoverMs(state: State): number {
-  return mayTakeOver(state) ? (state.takeoverMs ?? never) : never
+  return mayTakeOver(state) ? (state.takeoverMs ?? never) + holdBackMs(state) : never
 }
 
 /** Coordinates a round, because no epoch was installed in time (R5.4). */

@@ -47,6 +47,10 @@ export interface PromiseState {
   readonly atMs: number
   /** The PROMISE, while it waits for the disk (R9.1). */
   pending: PendingPromise | null
+  /** When the last PROMISE of this ballot, or else the PREPARE, was delivered here (R5.47). */
+  lastDeliveryMs: number
+  /** True once the INSTALL of this ballot has arrived, whether it lists this replica or not. */
+  isInstalled: boolean
   /** Keys (`memberKey`) of the members whose PROMISE of this ballot was delivered here (R5.10). */
   readonly delivered: Set<string>
   /** The highest epoch that a voter's PROMISE has shown (R5.33). */
@@ -211,6 +215,8 @@ export interface ChunksWanted {
 /** A write that was handed to the storage and is not on disk yet. */
 export interface WriteState {
   readonly token: number
+  /** When the storage received the write. */
+  readonly atMs: number
   /** `null` for a chunk of a snapshot, because no PROMISE or ACK waits for such a write. */
   readonly covers: Covered | null
   readonly backlog: Backlog
@@ -219,6 +225,7 @@ export interface WriteState {
 /** The promise and the last entry that PROMISE and ACK may report once a write is on disk (R9.1, R9.2). */
 export interface Covered {
   readonly promised: Ballot
+  readonly reserved: Ballot
   /** Value of `adoptions` at the time of the write. After another adoption, the write causes no ack. */
   readonly adoption: number
   readonly last: Index
@@ -322,6 +329,11 @@ export class State {
   readonly backlog = { entries: 0, bytes: 0 }
   /** True after the backlog has exceeded its limit, until everything is on disk or another round starts (R9.6). */
   lagging = false
+  /** Durations of the last two writes that did not overlap, and the end of the second. Only for reports. */
+  writeTimes = { previousMs: 0, lastMs: 0, endMs: 0 }
+  /** The highest reserved ballot, and the highest one whose reservation is on disk (R5.46). */
+  reserved: Ballot = noBallot
+  reservedOnDisk: Ballot = noBallot
 
   // The machine
   applied: Index
@@ -394,8 +406,14 @@ export class State {
   lastCoordinator: string | null = null
   /** Keys of the members that have coordinated in this view without result (R5.4). */
   readonly failedCoordinators: Set<string> = new Set()
+  /** By member key: when the member's wait budget is full again, and whether its last PROMISE was prompt (R5.47). */
+  readonly waitBudgets: Map<string, { fullAtMs: number; wasPrompt: boolean }> = new Map()
+  /** The longest pause that this process has noticed in the rounds of this view, or 0 (R5.48). */
+  pauseMs = 0
   /** When the takeover timer expires (R5.4). */
   takeoverMs: number | null = null
+  /** True if the last restart of that timer was due to a pause. The next pause then does not restart it (R5.48). */
+  isTakeoverDeferred = false
   /**
    * Why this replica sends neither PREPARE nor REFUSE in this view, or `null` (R5.6). An operator can still order a
    * round here. `left-out`: it cannot run the agreed versions, or another process claims its node's vote.

@@ -9,28 +9,6 @@ import { rankOf } from './takeover.ts'
 
 const test = suite('rounds')
 
-/** Number of rounds in 30 s while the disk of node `slow` stores its writes only every `syncMs`. */
-function roundsWith(slow: number, syncMs: number, protocol?: Protocol): number {
-  const ensemble = Ensemble.running({ voters: [1, 2, 3], protocol }, 1, 2, 3)
-  ensemble.actor(slow).slow = true
-  ensemble.view([1, 2, 3])
-  for (let ms = 0; ms < 30_000; ms += syncMs) {
-    ensemble.pass(syncMs)
-    ensemble.sync(slow)
-  }
-  return ensemble.takeTranscript().filter((line) => line.includes('prepare')).length
-}
-
-testRule(test, 'a slow disk does not cause endless rounds', 'no-doubling', (protocol) => {
-  const rounds = roundsWith(3, 1000, protocol)
-  assert.ok(rounds <= 10, `${rounds} rounds in 30 s`)
-})
-
-test('a slow disk of the coordinator does not cause endless rounds', () => {
-  const rounds = roundsWith(1, 1000)
-  assert.ok(rounds <= 12, `${rounds} rounds in 30 s`)
-})
-
 test('one more round lets a member with a late PROMISE join', () => {
   const ensemble = Ensemble.running({ voters: [1, 2, 3] }, 1, 2, 3)
   ensemble.actor(3).slow = true
@@ -112,7 +90,8 @@ test('a postponed round is cancelled when the coordinator promises a higher ball
   ensemble.view([1, 2, 3])
   for (let i = 0; i < 2; i++) {
     ensemble.pass(150)
-    ensemble.sync(3)
+    // The first time, the PROMISE reaches the disk without the reservation (R5.46).
+    ensemble.sync(3, 2)
     ensemble.deliver()
   }
   assert.ok(state.delayedRoundMs)

@@ -16,6 +16,7 @@ import { chooseTime } from './choose-time.ts'
 import { forcedBase } from './force.ts'
 import { type Attendance, attendanceOf, judgeView, roleIn, votersOf, votingIn } from './primary.ts'
 import { learnUncounted } from './refuse.ts'
+import { chargeWait, mayWaitFor } from './slow-members.ts'
 import {
   claimantsOf,
   countable,
@@ -78,6 +79,7 @@ export function onPromise(state: State, from: Process, promise: PromiseMessage):
   if (state.promise !== null && sameBallot(state.promise.ballot, promise.ballot)) {
     state.promise.delivered.add(memberKey(from))
     if (promise.isLeaving && promise.role === 'voter') state.leaving.set(from.nodeid, from.incarnation)
+    chargeWait(state, state.promise, from)
     learnUncounted(state, state.promise, from, promise)
   }
   const { round } = state
@@ -137,7 +139,7 @@ interface Deciding {
 export function decide(state: State): void {
   const { round, view } = state
   if (round === null || view === null || round.install !== null) return
-  if (!round.expired && !haveAllResponded(round, view)) return
+  if (!round.expired && !haveAllResponded(state, round, view)) return
   const responses = countable(state, round, view)
   const group = groupOf(state, round, responses)
   if (responses.length === 0) return
@@ -148,11 +150,15 @@ export function decide(state: State): void {
   else installForced(deciding, responses, round.force)
 }
 
-/** Whether each member has sent a PROMISE, is a stranger, or was named as missing by the operator. */
-function haveAllResponded({ promises, refusals, force }: RoundState, { members }: ViewState): boolean {
+/** Whether each member has sent a PROMISE, is a stranger, has no wait budget (R5.47), or was named as missing by the operator. */
+function haveAllResponded(
+  state: State,
+  { promises, refusals, force }: RoundState,
+  { members }: ViewState,
+): boolean {
   return members.every((member) => {
     const key = memberKey(member)
-    const isGivenUp = force?.missing.includes(member.nodeid) ?? false
+    const isGivenUp = force?.missing.includes(member.nodeid) ?? !mayWaitFor(state, key)
     return promises.has(key) || refusals.get(key)?.stranger === true || isGivenUp
   })
 }

@@ -60,9 +60,11 @@ testRule(test, "an operator's order survives an interrupted round", 'force-forgo
   ensemble.pass(1000)
   ensemble.input(1, { type: 'force', force: { missing: [2, 3], logOf: null, voters: null } })
   // The takeover timer expires before the PREPARE is delivered, and this replica starts another round.
-  const { takeoverMs } = ensemble.actor(1).state
-  ensemble.now = takeoverMs as number
-  ensemble.input(1, { type: 'time' })
+  const { state, engine } = ensemble.actor(1)
+  for (const { round } = state; state.round === round; ) {
+    ensemble.now = engine.deadlineMs
+    ensemble.input(1, { type: 'time' })
+  }
   ensemble.pass(1000)
   assert.ok(ensemble.actor(1).state.active)
 })

@@ -9,10 +9,11 @@ import { serveEarlyFetches } from '../donor.ts'
 import { adopt } from '../epoch.ts'
 import { beginJoining } from '../joiner.ts'
 import { stop } from '../output.ts'
-import { memberKey, type State } from '../state.ts'
+import { memberKey, type PromiseState, type State } from '../state.ts'
 import { beginTime } from '../time.ts'
 import { archiveState, isOfLaterGeneration } from './force.ts'
 import { checkVersions, refuse } from './refuse.ts'
+import { reserveIfLate } from './slow-members.ts'
 import { isStranger, mayNeverHaveStarted } from './strangers.ts'
 import { resetTakeover } from './takeover.ts'
 
@@ -83,10 +84,13 @@ function mayAccept(state: State, install: Install): boolean {
     return false
   }
   if (state.installed !== null && sameBallot(state.installed.install.ballot, ballot)) return false
+  const promise = state.promise as PromiseState
+  promise.isInstalled = true
   if (!isListed(state, install)) {
     if (!checkVersions(state, install.versions)) return false
+    reserveIfLate(state)
     // No REFUSE is needed while the PROMISE waits for the disk. That PROMISE will cause the next round (R5.14).
-    if (state.promise?.pending !== null) resetTakeover(state)
+    if (promise.pending !== null) resetTakeover(state)
     else refuseInstall(state, ballot, 'unlisted')
     return false
   }

@@ -9,6 +9,7 @@ import { memberKey, type PendingPromise, type State } from '../state.ts'
 import { promisedTime, promisedWall, timesOfLog } from '../time.ts'
 import { promiseBallot } from '../transitions.ts'
 import { refuse } from './refuse.ts'
+import { reserveIfLate } from './slow-members.ts'
 import { isStranger, noteStranger } from './strangers.ts'
 import { raiseCollectionTimeout, resetTakeover } from './takeover.ts'
 import { dropInstall, leaveEpoch } from './view.ts'
@@ -37,18 +38,22 @@ function promise(state: State, from: Process, ballot: Ballot): void {
   leaveEpoch(state, othersMayMissPrepare(state, from) ? 'sent' : 'delivered-here')
   noteCoordinator(state, from)
   dropInstall(state)
-  // A round has started, so this replica need not ask for one (R9.6). If its disk is too slow to store the PROMISE in
-  // time, the coordinator starts another round (R5.7).
+  // A round has started, so this replica need not ask for one (R9.6) or start one (R5.48). If its PROMISE is
+  // late, the coordinator starts another round (R5.7).
   state.lagging = false
+  state.roundWanted = false
   if (state.round !== null && compareBallots(state.round.ballot, ballot) < 0) {
     state.round = null
     state.delayedRoundMs = null
   }
+  reserveIfLate(state)
   promiseBallot(state, ballot)
   state.promise = {
     ballot,
     atMs: state.nowMs,
     pending: describe(state, ballot),
+    lastDeliveryMs: state.nowMs,
+    isInstalled: false,
     delivered: new Set(),
     shownEpoch: null,
     quorum: state.quorum,
@@ -104,7 +109,7 @@ function describe(state: State, ballot: Ballot): PendingPromise {
   }
 }
 
-/** Sends the PROMISE. To be called once its content is on disk (R9.1). */
+/** Sends the PROMISE. To be called once its content is on disk (R9.1), or its ballot is reserved (R5.46). */
 export function sendPromise(state: State): void {
   const { promise } = state
   if (promise === null || promise.pending === null) return

@@ -36,6 +36,7 @@ const isVoteless = (state: State, { nodeid }: Member): boolean => !allVoters(sta
 export function resetTakeover(state: State): void {
   const collections =
     takeoverCollections + rankCollections * rankOf(state) + jitterCollections * state.random.fraction()
+  state.isTakeoverDeferred = false
   state.takeoverMs = state.nowMs + collections * state.collectionMs
 }
 

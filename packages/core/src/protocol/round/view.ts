@@ -64,6 +64,8 @@ function endView(state: State): void {
   state.collectionMs = state.timeouts.collectionMs
   state.lastCoordinator = null
   state.failedCoordinators.clear()
+  state.waitBudgets.clear()
+  state.pauseMs = 0
   state.roundWanted = false
   state.delayedRoundMs = null
   state.causedRounds = 0

@@ -126,6 +126,11 @@ export class Census {
   }
 
   #sent({ input, state }: Step, message: Message): void {
+    if (
+      message.type === 'promise' &&
+      (state.writes[0]?.covers?.adoption ?? state.adoptions) < state.adoptions
+    )
+      this.count('PROMISE of a reserved ballot, before its epoch is on disk')
     if (message.type === 'prepare') {
       this.count('round started')
       if (input.type === 'time') this.count('round started by a timer')
@@ -279,6 +284,7 @@ export const replicaEventKinds = [
   'PROPOSE of another epoch dropped',
   'acks in flight at a PREPARE from a non-participant',
   'daemon death with acks in flight',
+  'PROMISE of a reserved ballot, before its epoch is on disk',
   'REFUSE: promised',
   'REFUSE: missed',
   'REFUSE: unlisted',

@@ -42,6 +42,10 @@ export class Disk {
   full = false
   /** Virtual time until which no write completes. */
   slowUntilUs = 0
+  /** Draws the duration of a sync in microseconds. `null` if a write can complete in any step. */
+  drawSyncUs: (() => number) | null = null
+  /** Number of pending writes that the running sync covers. Later writes wait for the next sync. */
+  #syncing = 0
 
   /** @param diskLives receives one array per disk, with a `DiskLife` for each process that opens the disk */
   constructor(environment: Environment, diskLives?: DiskLife[][]) {
@@ -69,15 +73,17 @@ export class Disk {
     const own = write.append ? { ...write, append: [...write.append] } : write
     this.#pending.push({ write: own, done })
     this.#life.writes.push(own)
+    if (this.#syncing === 0) this.#startSync()
   }
 
   complete(count: number): readonly Written[] {
     if (this.#pending.length === 0 || this.slowUntilUs > this.#environment.nowUs) return []
     const written = this.#pending
-      .splice(0, count)
+      .splice(0, this.#syncing || count)
       .map(({ write, done }) => ({ done, error: this.#finish(write) }))
     const { done, kept } = this.#life
     if (!this.#failed && done.at(-1) !== kept) done.push(kept)
+    this.#startSync()
     return written
   }
 
@@ -90,6 +96,7 @@ export class Disk {
     statistics.count('pending write survived a crash', surviving)
     statistics.count('pending write lost at a crash', this.#pending.length - surviving)
     this.#pending = []
+    this.#syncing = 0
   }
 
   /** Makes the disk fast again, and gives it room. The writes of a process that has seen an error still fail. */
@@ -101,6 +108,13 @@ export class Disk {
   wipe(): void {
     this.#image = new DiskImage()
     this.#life.isLost = true
+  }
+
+  #startSync(): void {
+    this.#syncing = 0
+    if (this.drawSyncUs === null || this.idle) return
+    this.#syncing = this.#pending.length
+    this.slowUntilUs = Math.max(this.slowUntilUs, this.#environment.nowUs + this.drawSyncUs())
   }
 
   #apply(write: StorageWrite): void {

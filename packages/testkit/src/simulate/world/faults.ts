@@ -42,6 +42,8 @@ const weights = {
   slowToSend: 3,
   slowToReceive: 3,
   slowDisk: 3,
+  /** Each sync of a disk takes long, or a process pauses again and again. Lasts until this fault hits the next node. */
+  slowNode: 2,
   fullDisk: 1,
   /** A wall clock jumps by up to a day, forwards or backwards. */
   wallJump: 1,
@@ -220,6 +222,11 @@ export class FaultInjector {
       disk.slowUntilUs = this.#soonUs()
       this.#environment.count('disk slow', nodeid)
     },
+    slowNode: (node) => {
+      const part = this.#environment.random.pick(['disk', 'disk', 'process'] as const)
+      for (const each of this.#nodes) each.speedUp()
+      node.slowDown(part, () => this.#soonUs() - this.#environment.nowUs)
+    },
     fullDisk: ({ nodeid, disk }) => {
       if (disk === null) return
       disk.full = true
@@ -285,6 +292,7 @@ export class FaultInjector {
       if (process !== null) Object.assign(process, { hungUntilUs: 0, daemonHungUntilUs: 0 })
       node.slowToSendUntilUs = 0
       node.slowToReceiveUntilUs = 0
+      node.speedUp()
       clock.drift(1)
       disk?.repair()
     }

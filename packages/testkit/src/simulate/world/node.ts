@@ -9,6 +9,8 @@ import { Process } from './process.ts'
 import { mixSeeds, Random } from './random.ts'
 import type { WorldOptions } from './world.ts'
 
+export type SlowPart = 'disk' | 'process'
+
 export class Node {
   readonly nodeid: number
   readonly daemon: Daemon
@@ -19,6 +21,8 @@ export class Node {
   slowToSendUntilUs = 0
   /** Virtual time until which the node receives nothing. */
   slowToReceiveUntilUs = 0
+  /** Draws the time in microseconds for which the process pauses whenever it has done its work. `null` if it does not. */
+  drawPauseUs: (() => number) | null = null
   readonly #environment: Environment
   readonly #options: WorldOptions
   #pid: number
@@ -68,6 +72,19 @@ export class Node {
     this.killDaemon()
     if (this.process !== null) this.#end()
     this.#pidIsFree = true
+  }
+
+  /** @param drawUs draws the duration of one sync or pause */
+  slowDown(part: SlowPart, drawUs: () => number): void {
+    if (part === 'process') this.drawPauseUs = drawUs
+    else if (this.disk === null) return
+    else this.disk.drawSyncUs = drawUs
+    this.#environment.count(`${part} stays slow`, this.nodeid)
+  }
+
+  speedUp(): void {
+    this.drawPauseUs = null
+    if (this.disk !== null) this.disk.drawSyncUs = null
   }
 
   killDaemon(): void {

@@ -105,6 +105,9 @@ export class Process {
     for (let each = 0; each < length; each++) {
       if (this.#sources[(first + each) % length]?.() !== true) continue
       this.settle()
+      const { drawPauseUs } = this.#node
+      if (drawPauseUs !== null && this.isIdle && this.timerUs > nowUs)
+        this.hungUntilUs = nowUs + drawPauseUs()
       return true
     }
     return false

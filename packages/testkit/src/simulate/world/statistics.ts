@@ -43,6 +43,8 @@ const ownKinds = [
   'direct channel slow',
   'ring lags behind the direct channel',
   'disk slow',
+  'disk stays slow',
+  'process stays slow',
   'disk full',
   'disk lost',
   'store lost, on disk or in memory',

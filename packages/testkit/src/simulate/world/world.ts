@@ -10,7 +10,7 @@ import type { DiskLife } from './disk.ts'
 import { Environment } from './environment.ts'
 import { denseFaults, drawTraits, FaultInjector, type FaultKind, type FaultPlan } from './faults.ts'
 import { Network } from './network.ts'
-import { Node } from './node.ts'
+import { Node, type SlowPart } from './node.ts'
 import type { StartSubject } from './process.ts'
 import type { Random } from './random.ts'
 
@@ -193,6 +193,12 @@ export class World {
     this.#faults.cause(kind, this.#node(nodeid))
   }
 
+  /** Makes each sync of a node's disk, or each pause of its processes, last for a time in this range until `calm`. */
+  slowDown(nodeid: number, part: SlowPart, [leastMs, mostMs]: readonly [number, number]): void {
+    const { random } = this.environment
+    this.#node(nodeid).slowDown(part, () => 1000 * (leastMs + random.below(mostMs - leastMs + 1)))
+  }
+
   /** Divides the network. `parts` has a number for each node, in order: nodes with equal numbers reach each other. */
   partition(parts: readonly number[]): void {
     this.#network.divide(parts)
@@ -273,6 +279,7 @@ export class World {
         direct.slowUntilUs[nodeid] ?? 0,
         process?.daemonHungUntilUs ?? 0,
         disk?.slowUntilUs ?? 0,
+        process?.hungUntilUs ?? 0,
         process === null ? 0 : Math.max(process.timerUs, process.hungUntilUs),
       ],
     )

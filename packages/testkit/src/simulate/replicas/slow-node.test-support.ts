@@ -1,0 +1,132 @@
+// A simulated group with the default timeouts, in which one node is slow and nothing else fails. A client writes at a
+// healthy node, and the run measures for how long that node cannot commit. All invariants are checked meanwhile.
+
+import { defaultReplicaLimits, defaultReplicaTimeouts, type ReplicaLimits } from '@quorate/core'
+import { defineMachine, type Loop, type State } from '@quorate/core/simulation'
+import { denseFaults } from '../world/faults.ts'
+import type { SlowPart } from '../world/node.ts'
+import type { Place } from '../world/process.ts'
+import { mixSeeds } from '../world/random.ts'
+import { World } from '../world/world.ts'
+import { Group } from './group.ts'
+import { TestWorkload } from './protocol-run.ts'
+import { Replica } from './replica.ts'
+import { drawSetting, nodeCount, type SettingChoice } from './setting.ts'
+
+export interface SlowNodeOptions
+  extends Pick<SettingChoice, 'nodes' | 'policy' | 'standbys' | 'learners' | 'upgrade'> {
+  readonly seed: number
+  /** Id of the slow node. */
+  readonly slow: number
+  readonly part: SlowPart
+  /** Range of the duration of one sync or pause. */
+  readonly delayMs: readonly [number, number]
+  readonly limits?: Partial<ReplicaLimits>
+  readonly Loop?: typeof Loop | undefined
+}
+
+/** The client's node, which is never the slow one. */
+const healthy = 2
+const healthySyncMs = [1, 4] as const
+const writeIntervalMs = 500
+/** A write that takes longer is stalled. */
+const writeMsMax = 25
+
+const definition = { name: 'slow', version: 1, initial: () => ({}), reducers: { write: () => null } }
+const machine = defineMachine({
+  ...definition,
+  version: 2,
+  previous: defineMachine(definition),
+  migrate: (old) => old,
+})
+
+export class SlowNodeRun {
+  readonly group: Group
+  /** Time for which the client's node was between two epochs, or waited too long for a write. */
+  stalledMs = 0
+  /** Time for which the slow node was in an epoch. */
+  participatedMs = 0
+  readonly #options: SlowNodeOptions
+  /** Start of each write that has no response yet, oldest first. */
+  #openMs: number[] = []
+  #steps = 0
+
+  /** Starts a healthy group, and then slows the node down. */
+  constructor(options: SlowNodeOptions) {
+    const { seed, slow, part, delayMs, limits } = options
+    const plain = { nodes: 3, policy: 'majority', standbys: 0, learners: 0, upgrade: false } as const
+    const setting = {
+      ...drawSetting(seed, { ...plain, ...options, disks: true, changes: false, strangers: 0 }),
+      limits: { ...defaultReplicaLimits, ...limits },
+      timeouts: defaultReplicaTimeouts,
+    }
+    this.#options = options
+    this.group = new Group(machine, setting, (group) => new TestWorkload(group, seed), options.Loop)
+    const world = new World({
+      seed,
+      nodes: nodeCount(setting),
+      faults: { weights: { ...denseFaults.weights, wallJump: 0 }, diskLossOneIn: 0, ghostOneIn: 0 },
+      start: (place) => this.#start(place),
+    })
+    this.group.world = world
+    for (const nodeid of this.group.replicas.keys()) world.slowDown(nodeid, 'disk', healthySyncMs)
+    this.pass(5000)
+    world.slowDown(slow, part, delayMs)
+    this.pass(2000)
+    this.stalledMs = 0
+    this.participatedMs = 0
+  }
+
+  replica(nodeid: number): Replica {
+    return this.group.replicas.get(nodeid) as Replica
+  }
+
+  /** Cuts the slow node off for a moment. */
+  changeView(): void {
+    this.group.world.cause('ringAlone', this.#options.slow)
+  }
+
+  changeVoters(to: readonly number[]): void {
+    const replica = this.replica(healthy)
+    replica.loop.input({ type: 'change', change: { from: replica.state.voters.nodeids, to } })
+    replica.settle()
+  }
+
+  /** Plays the world for this much virtual time. @throws {Violation} */
+  pass(ms: number): void {
+    const { seed, slow } = this.#options
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+      const beforeMs = this.#nowMs
+      const wasCommitting = isCommitting(this.replica(healthy).state)
+      const overdueMs = (this.#openMs[0] ?? Number.POSITIVE_INFINITY) + writeMsMax
+      const hasParticipated = this.replica(slow).state.active
+      this.group.world.step(mixSeeds(seed, ++this.#steps))
+      if (!wasCommitting || this.#nowMs > overdueMs) this.stalledMs += this.#nowMs - beforeMs
+      if (hasParticipated) this.participatedMs += this.#nowMs - beforeMs
+    }
+  }
+
+  get #nowMs(): number {
+    return this.group.world.environment.nowUs / 1000
+  }
+
+  #start(place: Place): Replica {
+    const replica = Replica.start(place, this.group)
+    this.group.replicas.set(place.nodeid, replica)
+    if (place.nodeid !== healthy) return replica
+    this.#openMs = []
+    const write = (): void => {
+      this.#openMs.push(this.#nowMs)
+      replica.submit('write', [{ input: null }], () => this.#openMs.shift())
+      place.clock.setTimer(writeIntervalMs, write)
+    }
+    place.clock.setTimer(writeIntervalMs, write)
+    return replica
+  }
+}
+
+const isCommitting = ({ active, installed, commit }: State): boolean =>
+  active &&
+  installed !== null &&
+  commit > installed.install.base &&
+  installed.install.upgrade?.isTrial !== true
