@@ -6,6 +6,7 @@ import { unite, type VoterSet } from '../model/group.ts'
 import { type Member, type Role, sameMember } from '../model/identity.ts'
 import type { Versions } from '../model/versions.ts'
 import type { Consumer } from '../ports/transport.ts'
+import { oldestWriteMs } from '../protocol/disk.ts'
 import type { Obstacle } from '../protocol/output.ts'
 import { judgeClock } from '../protocol/time.ts'
 import type { UnreadableReason } from '../wire/message-bytes.ts'
@@ -97,6 +98,10 @@ export interface ReplicaStatus {
     readonly logBytes: number
     /** Entries that are not on disk yet. */
     readonly waiting: { readonly entries: number; readonly bytes: number }
+    /** For how long the oldest write has waited for the disk; 0 if none waits. */
+    readonly waitingMs: number
+    /** Time that a write takes: the shorter of the last two measurements, so that a single slow one does not show. */
+    readonly writeMs: number
   } | null
   /** Other processes of this node that read their messages too slowly, as the warning `slow-consumer` reports. */
   readonly slowConsumers: readonly Consumer[]
@@ -106,7 +111,8 @@ export interface ReplicaStatus {
 
 export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
   const { loop, leader, submissions, ended } = runtime
-  const { self, role, voters, group, commit, written, backlog, installed, connections } = loop.engine.state
+  const { self, role, voters, group, commit, written, backlog, installed, connections, writeTimes } =
+    loop.engine.state
   const standbys = installed?.install.participants.filter((each) => each.role === 'standby') ?? []
   const { members, primary, obstacle, catchingUp } = runtime.participation
   const { index, timeMs, versions, effects } = loop.replicated
@@ -146,6 +152,8 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
       last: written - backlog.entries,
       logBytes: stored.logBytes,
       waiting: { ...backlog },
+      waitingMs: oldestWriteMs(loop.engine.state, runtime.options.clock.monotonicMs()),
+      writeMs: Math.min(writeTimes.previousMs, writeTimes.lastMs),
     },
     slowConsumers: runtime.consumerWatch.slowConsumers,
     pending: { ...submissions.pending, reads: runtime.reads.pending },

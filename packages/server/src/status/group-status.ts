@@ -10,7 +10,7 @@ import { Load } from './load.ts'
 import { Problems } from './problems.ts'
 import { intervalMs, Reports } from './reports.ts'
 import type { Report } from './schemas.ts'
-import { BlockedNodes, findGroupProblems, findNodeProblems, lagMs, sumUp } from './standing.ts'
+import { BlockedNodes, findGroupProblems, findNodeProblems, lagMs, Slowness, sumUp } from './standing.ts'
 import type { NewEvent, Timeline } from './timeline.ts'
 import { findUrl, recordUrl } from './urls.ts'
 
@@ -47,6 +47,8 @@ export class GroupStatus {
   readonly #events = new Map<string, string>()
   readonly #timeline: Timeline
   readonly #blocked = new BlockedNodes()
+  readonly #slowness = new Slowness()
+  #lastTickMs = performance.now()
   #drains = new Map<number, DrainEnd>()
   #ends: readonly (() => void)[] = []
 
@@ -68,6 +70,7 @@ export class GroupStatus {
     this.#timeline = timeline
     this.problems = new Problems(timeline)
     this.problems.add(() => this.#blocked.problems, { scope: 'node' })
+    this.problems.add(() => this.#slowness.findProblems(replica.status), { scope: 'node' })
     this.#listNodes = listNodes
     this.#replica = replica
     this.#machine = machine
@@ -183,6 +186,8 @@ export class GroupStatus {
 
   #tick(): void {
     const { applied, appliedCommands } = this.#replica.status
+    this.#slowness.check(performance.now() - this.#lastTickMs - intervalMs)
+    this.#lastTickMs = performance.now()
     this.load.sample(appliedCommands)
     this.#applied.push(applied)
     if (this.#applied.length > lagIntervals + 1) this.#applied.shift()
@@ -229,7 +234,7 @@ export class GroupStatus {
       version: this.#version,
       role,
       state: primary ? 'ready' : catchingUp === null ? 'no-quorum' : 'catching-up',
-      problems: [...findNodeProblems(status, this.#appliedBefore), ...this.problems.ofNode],
+      problems: [...findNodeProblems(status), ...this.problems.ofNode],
       nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
       settings: this.settings,
       applied,

@@ -5,7 +5,7 @@ import { QuorateError, type ReplicaStatus } from '@quorate/core'
 import { test } from 'uvu'
 import { equal, is, match } from 'uvu/assert'
 import { unheard } from './reports.ts'
-import { BlockedNodes, findGroupProblems, findNodeProblems, sumUp } from './standing.ts'
+import { BlockedNodes, findGroupProblems, findNodeProblems, Slowness, sumUp } from './standing.ts'
 
 const healthy = {
   self: { nodeid: 1 },
@@ -16,24 +16,40 @@ const healthy = {
   catchingUp: null,
   members: [{ nodeid: 1, pid: 1 }],
   applied: 100,
-  stored: { last: 100 },
+  stored: { waitingMs: 0 },
   divergences: 0,
   slowConsumers: [],
 } as unknown as ReplicaStatus
 
 test('a node that otherwise works reports a slow disk, a hanging consumer and a wrong state', () => {
   const codeOf = (changes: object): string =>
-    [...findNodeProblems({ ...healthy, ...changes }, 90)][0]?.code ?? 'ok'
+    [...findNodeProblems({ ...healthy, ...changes })][0]?.code ?? 'ok'
   is(codeOf({}), 'ok')
   is(codeOf({ stored: null }), 'ok')
-  is(codeOf({ stored: { last: 90 } }), 'ok')
-  is(codeOf({ stored: { last: 89 } }), 'slow-disk')
+  is(codeOf({ stored: { waitingMs: 5000 } }), 'ok')
+  is(codeOf({ stored: { waitingMs: 5001 } }), 'slow-disk')
   is(codeOf({ slowConsumers: [{ pid: 7, name: 'x', queued: 5_000 }] }), 'slow-consumer')
   is(codeOf({ divergences: 1 }), 'diverged')
   is(codeOf({ hasWrongClock: true }), 'wrong-clock')
   is(codeOf({ hasDisputedClock: true }), 'clocks-disagree')
   is(codeOf({ divergences: 1, primary: false }), 'no-quorum')
-  is(codeOf({ stored: { last: 89 }, ended: new QuorateError('StorageFailed', 'Disk full') }), 'StorageFailed')
+  is(
+    codeOf({ stored: { waitingMs: 5001 }, ended: new QuorateError('StorageFailed', 'Disk full') }),
+    'StorageFailed',
+  )
+})
+
+test('a process is slow if most of its checks are late, and its disk is then not blamed', () => {
+  const codesAfter = (delaysMs: readonly number[], writeMs: number): string[] => {
+    const slowness = new Slowness()
+    for (const delayMs of delaysMs) slowness.check(delayMs)
+    return slowness
+      .findProblems({ stored: { writeMs, waitingMs: 0 } } as ReplicaStatus)
+      .map(({ code }) => code)
+  }
+  equal(codesAfter([60_000, 1, 1], 5), [])
+  equal(codesAfter([60_000, 1, 1], 600), ['slow-disk'])
+  equal(codesAfter([900, 300, 1, 4000, 700, 900], 600), ['slow-process'])
 })
 
 const nodeOf = (node: number, changes: Partial<NodeReport> = {}): NodeReport => ({

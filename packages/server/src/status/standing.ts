@@ -7,6 +7,8 @@ import { describeFinding, explainOutage, type Finding } from '../operator/operat
 /** A disk or a node that lags by more than this is too slow. */
 export const lagMs = 5_000
 
+const diskHint = 'Check the disk, and what else uses it'
+
 const lagText = `${lagMs / 1000} s`
 
 /** Each node sends a report each second. If Corosync delivers none for this long, its ring is stalled. */
@@ -16,21 +18,13 @@ const critical = (node: number | null, finding: Finding): Problem => ({ ...findi
 
 const formatSeconds = (ms: number): string => `${Math.max(1, Math.round(ms / 1000))} s`
 
-/**
- * Yields the problems of this node, the worst first.
- *
- * @param appliedBefore index of the last entry that this node had applied `lagMs` ago
- */
-export function* findNodeProblems(status: ReplicaStatus, appliedBefore: number): Iterable<Problem> {
+/** Yields the problems of this node, the worst first. */
+export function* findNodeProblems(status: ReplicaStatus): Iterable<Problem> {
   const { self, stored, primary, ended, divergences, slowConsumers, hasWrongClock } = status
   const own = (code: string, message: string, hint: string): Problem =>
     critical(self.nodeid, { code, message, hint })
-  if (ended === null && stored !== null && stored.last < appliedBefore)
-    yield own(
-      'slow-disk',
-      `The disk lags by ${status.applied - stored.last} entries, and by more than ${lagText}`,
-      'Check the disk, and what else uses it',
-    )
+  if (ended === null && stored !== null && stored.waitingMs > lagMs)
+    yield own('slow-disk', `A write has waited for the disk for ${formatSeconds(stored.waitingMs)}`, diskHint)
   if (!primary || ended !== null) yield critical(self.nodeid, explainOutage(status))
   for (const { pid, name } of slowConsumers.slice(0, 1))
     yield own(
@@ -58,6 +52,37 @@ export function* findNodeProblems(status: ReplicaStatus, appliedBefore: number):
   yield {
     ...own('wrong-clock', "The clock of this host differs from the group's time by a minute or more", hint),
     isCritical: false,
+  }
+}
+
+/** A disk is slow from this duration of a write on, and a process from this usual delay of its checks. */
+const slowWriteMs = 500
+const slowProcessMs = 200
+/** The usual delay is the median of this many checks. */
+const delayChecks = 9
+
+/** Finds out whether this node works, but slowly. The group notices that only when it needs the node. */
+export class Slowness {
+  #delaysMs: readonly number[] = Array(delayChecks).fill(0)
+
+  /** @param delayMs by how much the timer of this check was late */
+  check(delayMs: number): void {
+    this.#delaysMs = [...this.#delaysMs.slice(1), delayMs]
+  }
+
+  /** A slow process comes first, because it also sees its writes complete late. */
+  findProblems({ stored }: Pick<ReplicaStatus, 'stored'>): Finding[] {
+    const delayMs = this.#delaysMs.toSorted((a, b) => a - b)[delayChecks >> 1] as number
+    if (delayMs >= slowProcessMs) {
+      const message = `The service is slow: its timers are late by ${Math.round(delayMs)} ms`
+      return [
+        { code: 'slow-process', message, hint: 'Check the CPU load, CPU limits and swapping of this host' },
+      ]
+    }
+    // `findNodeProblems` reports a write that waits for longer than `lagMs`.
+    if (stored === null || stored.writeMs < slowWriteMs || stored.waitingMs > lagMs) return []
+    const message = `The disk is slow: a write takes ${Math.round(stored.writeMs)} ms`
+    return [{ code: 'slow-disk', message, hint: diskHint }]
   }
 }
 

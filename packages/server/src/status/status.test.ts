@@ -1,7 +1,9 @@
 // The status that each node shows, while nodes, daemons and networks fail.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { NodeReport, Sample, Status } from '@quorate/client'
+import type { NodeReport, Problem, Sample, Status } from '@quorate/client'
+import { MemoryDisk } from '@quorate/core'
+import type { Storage } from '@quorate/core/ports'
 import { suite } from 'uvu'
 import { equal, is, match, ok } from 'uvu/assert'
 import { type CounterGroup, type counter, openCounters } from '../counter.test-support.ts'
@@ -112,6 +114,31 @@ test('a stream sends the status at once, and then each second, even without a ma
     if (times.length === 3) break
   }
   equal([...new Set(times)].length, 3)
+})
+
+test('the other nodes name a node with a slow disk, until it is fast again', async (context) => {
+  const disk = new MemoryDisk().open()
+  let isSlow = true
+  let synced: Promise<unknown> = Promise.resolve()
+  const storage: Storage = {
+    load: () => disk.load(),
+    write(write, done) {
+      synced = Promise.all([synced, isSlow && sleep(600)]).then(() => disk.write(write, done))
+    },
+    close: () => synced.then(() => disk.close()),
+  }
+  await context.group.close()
+  context.group = await openCounters({ optionsOf: (nodeid) => (nodeid === 3 ? { storage } : {}) })
+  const first = context.group.node(1)
+  const writeAndFind = async (): Promise<Problem | undefined> => {
+    await Promise.all([first.replica.submit.add(1), sleep(100)])
+    return (await statusOf(first)).problems.find(({ code }) => code === 'slow-disk')
+  }
+  let problem = await writeAndFind()
+  while (problem === undefined) problem = await writeAndFind()
+  is(problem.node, 3)
+  isSlow = false
+  while (problem !== undefined) problem = await writeAndFind()
 })
 
 test.run()
