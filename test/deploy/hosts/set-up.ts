@@ -75,7 +75,7 @@ export async function bootFresh(ids: readonly number[]): Promise<void> {
 
 /** Installs pcs on these hosts, and lets host 1 manage them. */
 export async function installPcs(ids: readonly number[]): Promise<void> {
-  const install = `apt install --no-install-recommends pcs pacemaker pacemaker-cli-utils
+  const install = `apt install --no-install-recommends pcs pacemaker pacemaker-cli-utils pacemaker-cli-utils
     echo hacluster:secret | chpasswd; pcs cluster destroy`
   await Promise.all(ids.map((id) => host(id).run(install)))
   const names = ids.map((id) => `${'abcd'[id - 1]} addr=10.0.0.${id}`).join(' ')

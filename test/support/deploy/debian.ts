@@ -21,7 +21,7 @@ const configureScript = `
 
 /** Downloads the dependencies of Quorate's package, and pcs, so that apt can install them without a network. */
 const downloadScript = `
-  APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get install --yes --quiet --download-only corosync adduser pcs pacemaker \\
+  APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get install --yes --quiet --download-only corosync adduser pcs pacemaker pacemaker-cli-utils \\
     pacemaker-cli-utils`
 
 /**
