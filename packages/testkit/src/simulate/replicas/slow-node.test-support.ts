@@ -44,8 +44,6 @@ export class SlowNodeRun {
   readonly group: Group
   /** Time for which the client's node was between two epochs, or waited too long for a write. */
   stalledMs = 0
-  /** Time for which the slow node was in an epoch. */
-  participatedMs = 0
   readonly #options: SlowNodeOptions
   /** Start of each write that has no response yet, oldest first. */
   #openMs: number[] = []
@@ -74,7 +72,6 @@ export class SlowNodeRun {
     world.slowDown(slow, part, delayMs)
     this.pass(2000)
     this.stalledMs = 0
-    this.participatedMs = 0
   }
 
   replica(nodeid: number): Replica {
@@ -94,15 +91,13 @@ export class SlowNodeRun {
 
   /** Plays the world for this much virtual time. @throws {Violation} */
   pass(ms: number): void {
-    const { seed, slow } = this.#options
+    const { seed } = this.#options
     for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
       const beforeMs = this.#nowMs
       const wasCommitting = isCommitting(this.replica(healthy).state)
       const overdueMs = (this.#openMs[0] ?? Number.POSITIVE_INFINITY) + writeMsMax
-      const hasParticipated = this.replica(slow).state.active
       this.group.world.step(mixSeeds(seed, ++this.#steps))
       if (!wasCommitting || this.#nowMs > overdueMs) this.stalledMs += this.#nowMs - beforeMs
-      if (hasParticipated) this.participatedMs += this.#nowMs - beforeMs
     }
   }
 

@@ -8,10 +8,8 @@ const isThorough = process.env['QUORATE_TEST_ALL'] === '1'
 const tenMinutesMs = 600_000
 /** A slow disk causes its stalls at the start, so the shorter run of `npm test` is no easier. */
 const diskRunMs = isThorough ? tenMinutesMs : 90_000
-const delaysMs = [
-  [600, 600],
-  [1000, 5000],
-] as const
+const delaysMs: SlowNodeOptions['delayMs'][] = [[1000, 5000]]
+if (isThorough) delaysMs.push([600, 600])
 
 /** Adds a test for each delay. By default, the disk is slow. */
 function testSlow(
