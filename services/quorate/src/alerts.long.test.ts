@@ -171,6 +171,13 @@ test('a setting that is refused: QuorateSettingRejected', async () => {
   await expectAlerts([before, hold(await scrapeAll(nodes, 'setting-rejected'))], ['QuorateSettingRejected'])
 })
 
+testIncident(
+  'clocks that disagree',
+  (nodes) => overrideStatus(nodes, 2, { hasDisputedClock: true }),
+  'clocks-disagree',
+  ['QuorateWrongClock'],
+)
+
 testIncident('a wrong clock', (nodes) => overrideStatus(nodes, 2, { hasWrongClock: true }), 'wrong-clock', [
   'QuorateWrongClock',
 ])
