@@ -11,13 +11,14 @@
 // - States are always frozen, in production too. Otherwise `Object.isFrozen` could return different results on
 //   different replicas, and readers could change the state.
 
-import { enableMapSet, freeze, Immer, isDraftable } from 'immer'
+import { freeze, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../errors.ts'
 import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
 import type { Machine } from './define-machine.ts'
 import { failOnViolation, isGuarded } from './determinism/guard.ts'
 import { forbidWrites, registerMutables } from './determinism/mutable-values.ts'
+import { createImmer } from './drafts.ts'
 import type { Placement } from './effects/effects.ts'
 import { fingerprintOf } from './fingerprint.ts'
 import { isDeterministic, type Phase, readable } from './machine-failure.ts'
@@ -33,8 +34,7 @@ import type { MembershipChange } from './sessions.ts'
 import { canServeAnotherCommand, checkDraft, checkState } from './state-check.ts'
 import { StateTables } from './tables/state-tables.ts'
 
-enableMapSet()
-const immer = new Immer({ autoFreeze: true })
+const immer = createImmer({ autoFreeze: true })
 
 /** After this many bytes of commands, the fingerprint is updated. An update takes up to 10 ms. */
 const newBytesMax = 4 * 1024 * 1024

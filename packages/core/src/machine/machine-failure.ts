@@ -59,6 +59,8 @@ export function explain(thrown: unknown): string {
 
 function hintFor(thrown: unknown, message: string): string {
   if (thrown instanceof Rejection) return 'only commands can be rejected'
+  if (message.endsWith(' could not be cloned.'))
+    return "the state of a reducer is a draft. Copy it with spread syntax, or clone the result of immer's current()"
   if (!isError(thrown)) return ''
   if (revoked.test(message))
     return (

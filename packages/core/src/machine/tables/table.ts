@@ -5,11 +5,12 @@
 // - A table that a reader received accepts no writes.
 
 import { type InspectOptions, inspect } from 'node:util'
-import { type Draft, enableMapSet, Immer, type Immutable } from 'immer'
+import type { Draft, Immutable } from 'immer'
 import { failOnProblem, namesOf, unknownName } from '../../check-options.ts'
 import { badOption, messageOf, QuorateError } from '../../errors.ts'
 import { describedAs } from '../data/encode.ts'
 import { lendMutables } from '../determinism/mutable-values.ts'
+import { createImmer } from '../drafts.ts'
 import { mayMakeTable } from '../journal.ts'
 import {
   type IndexBounds,
@@ -20,8 +21,7 @@ import {
 } from './table-indexes.ts'
 import { type ChangeLog, encodeEntry, type Pair, TableTree } from './table-tree.ts'
 
-enableMapSet()
-const immer = new Immer({ autoFreeze: false })
+const immer = createImmer({ autoFreeze: false })
 
 /** Maximum length of a key, in UTF-16 code units. */
 const keyLengthMax = 1024
