@@ -145,16 +145,26 @@ test(
 )
 
 testRule(
-  'an attempt fails if its result cannot be stored or sent',
+  'an effect whose result cannot be stored or sent fails, and is not repeated',
   'unfit-result-reported-for-ever',
   async (group) => {
     let deep: unknown = null
     for (let level = 0; level < 499; level++) deep = [deep]
-    const unfit = { symbol: Symbol('x'), long: 'x'.repeat(2 ** 24), deep }
-    group.replica(2).perform({ run: async (job) => unfit[job as 'long'] }, { concurrency: 3 })
+    const unfit = { symbol: Symbol('x'), long: 'x'.repeat(2 ** 24), deep, response: new Response() }
+    const calls: string[] = []
+    const failures: string[] = []
+    const run = async (job: string): Promise<string> => {
+      calls.push(job)
+      return unfit[job as 'long']
+    }
+    group.replica(2).on('effect-failed', ({ key }) => failures.push(key))
+    group.replica(2).perform({ run }, { concurrency: 4 })
+    // @ts-expect-error: no result of this type can be stored
+    group.replica(2).perform({ tidy: async () => new Response() })
     for (const job of Object.keys(unfit)) await group.submit('run', job)
     await group.cluster.clock.advance(1000)
-    equal(group.outcomes, { symbol: 'failed', long: 'failed', deep: 'failed' })
+    equal(group.outcomes, { symbol: 'failed', long: 'failed', deep: 'failed', response: 'failed' })
+    equal([calls, failures.sort()], [Object.keys(unfit), Object.keys(unfit).sort()])
   },
 )
 

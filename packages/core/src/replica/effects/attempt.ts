@@ -61,8 +61,8 @@ export const endingMs = 2000
 
 export class Attempt {
   readonly outcome: Promise<EffectOutcome>
-  /** True if the handler has thrown a `Rejection`: another attempt would fail in the same way. */
-  isRejected = false
+  /** True if no attempt may follow: the handler has done its work, or has thrown a `Rejection`. */
+  isLast = false
   readonly #options: AttemptOptions
   readonly #lease: Lease
   #end: (outcome: EffectOutcome) => void = () => {}
@@ -131,12 +131,22 @@ export class Attempt {
         ended.then(remove, remove)
       },
     }
+    let hasReturned = false
     try {
       const result = await handler(decode(effect.input), { signal, token, attempt, lease })
+      hasReturned = true
+      this.isLast = this.#abortedAs === null
       return { status: 'done', result: frozenCopy(result, `The result of the effect '${name}'`) }
     } catch (error) {
-      this.isRejected = error instanceof Rejection && this.#abortedAs === null
+      if (hasReturned) return unrecordable(error)
+      this.isLast = error instanceof Rejection && this.#abortedAs === null
       return { status: 'failed', error: messageOf(error) }
     }
   }
 }
+
+/** Returns the outcome of a handler whose result cannot be stored or sent (R14.6). */
+export const unrecordable = (error: unknown): Extract<EffectOutcome, { status: 'failed' }> => ({
+  status: 'failed',
+  error: `The handler has succeeded and is not repeated, but it must return plain data of limited size. ${messageOf(error)}`,
+})

@@ -7,10 +7,29 @@ import { concurrencyMax } from '../../machine/effects/effects.ts'
 import type { EffectAttempt, EffectHandler } from './attempt.ts'
 import type { Registration } from './worker.ts'
 
+/** Values that can be stored, as far as a type can tell. Instances of other classes, such as `Response`, do not match. */
+type Data =
+  // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing
+  | void
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | Date
+  | Uint8Array
+  | readonly unknown[]
+  | ReadonlySet<unknown>
+  | ReadonlyMap<unknown, unknown>
+  | { readonly [key: string]: unknown }
+
+/** The result that `done` declares, or else any data. */
+type Checked<Result> = unknown extends Result ? Data : Result
+
 /** Functions that perform effects, by the effects' names. They receive the effect's input, and return its result. */
 export type EffectHandlers<M> = {
   readonly [Name in keyof EffectsOf<M>]?: EffectsOf<M>[Name] extends (...input: infer Input) => infer Result
-    ? (input: Input[0], attempt: EffectAttempt) => Result | Promise<Result>
+    ? (input: Input[0], attempt: EffectAttempt) => Checked<Result> | Promise<Checked<Result>>
     : never
 }
 

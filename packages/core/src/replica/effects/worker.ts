@@ -23,7 +23,7 @@ import type { Incarnation } from '../../model/identity.ts'
 import type { CancelTimer, Clock } from '../../ports/clock.ts'
 import { leapMsMax } from '../../protocol/time.ts'
 import { leaseEnded } from '../call-errors.ts'
-import { Attempt, type EffectHandler, endingMs, graceMs } from './attempt.ts'
+import { Attempt, type EffectHandler, endingMs, graceMs, unrecordable } from './attempt.ts'
 
 interface Assignment {
   readonly effect: Effect
@@ -231,7 +231,7 @@ export class EffectWorker {
     const over = outcome.then((outcome) => {
       if (outcome.status === 'failed' && !isReserved(effect.name)) this.#options.failed(effect, outcome.error)
       // Leadership never ends, and needs its pause after every failure.
-      const isLast = attempt?.isRejected === true && !isReserved(effect.name)
+      const isLast = attempt?.isLast === true && !isReserved(effect.name)
       return this.#report(effect, outcome, work && isLast ? { ...work.rules, attempts: 0 } : work?.rules)
     })
     this.#assignments.set(effect.token, { effect, attempt, over })
@@ -252,9 +252,11 @@ export class EffectWorker {
         break
       } catch (error) {
         // The result is too large for a message, or nested too deeply.
-        if (error instanceof QuorateError && ['BadOption', 'Unserializable'].includes(error.code))
-          outcome = { status: 'failed', error: messageOf(error) }
-        else await this.#pause()
+        if (error instanceof QuorateError && ['BadOption', 'Unserializable'].includes(error.code)) {
+          outcome =
+            first.status === 'done' ? unrecordable(error) : { status: 'failed', error: messageOf(error) }
+          if (first.status === 'done') this.#options.failed(effect, outcome.error)
+        } else await this.#pause()
       }
     this.#assignments.delete(token)
   }
