@@ -7,7 +7,7 @@ import { electorates, majorityOf, type VoterSet } from './group.ts'
 /** The clocks of an epoch. */
 interface EpochClocks {
   readonly voters: VoterSet
-  /** One clock for each participant that votes. */
+  /** One clock for each node of the voter set that participates. */
   readonly clocks: readonly VoterClock[]
 }
 
@@ -51,7 +51,7 @@ export const agreedMax = (epoch: EpochClocks): number => -reachedByQuorum(epoch,
 export const isConfirmed = (timeOfDay: TimeOfDay, withinMs: number): boolean =>
   reachedByQuorum(timeOfDay, (aheadMs) => Number(Math.abs(aheadMs - timeOfDay.offsetMs) < withinMs)) === 1
 
-/** A quorum of clocks is a majority of each electorate, or with `votequorum`, of the participants that vote. */
+/** A quorum of clocks is a majority of each electorate, or with `votequorum`, of the voters that participate. */
 function reachedByQuorum({ voters, clocks }: EpochClocks, score: (aheadMs: number) => number): number {
   const reached = electorates(voters).map((electorate) => {
     const scores = clocks

@@ -11,6 +11,7 @@ import { refuse } from './round/refuse.ts'
 import { ballotToStore } from './round/slow-members.ts'
 import { resetTakeover } from './round/takeover.ts'
 import { dropInstall, leaveEpoch } from './round/view.ts'
+import { isNeededForCommits } from './round/votequorum.ts'
 import type { Backlog, Covered, State, WriteState } from './state.ts'
 import { wallAhead } from './time.ts'
 
@@ -86,6 +87,7 @@ export function onStored(state: State, { token }: InputOf<'stored'>): void {
     state.backlog.entries -= backlog.entries
     state.backlog.bytes -= backlog.bytes
   }
+  state.hasStoredSinceEpoch = !state.active
   if (newest !== null) sendWhatIsStored(state, newest)
   returnIfStored(state)
 }
@@ -111,6 +113,8 @@ function sendWhatIsStored(state: State, { promised, reserved, adoption, last }: 
 /** Sends the PROMISE of a reserved ballot without waiting for the disk, unless the disk is too far behind (R5.46). */
 export function promiseIfReserved(state: State): void {
   if (state.promise?.pending == null || compareBallots(state.promised, state.reservedOnDisk) > 0) return
+  // An epoch that needs a disk which has just died would have no witness (R5.21).
+  if (isNeededForCommits(state) && !state.hasStoredSinceEpoch) return
   const isHung = oldestWriteMs(state, state.nowMs) >= hungMs
   if (!isHung && !mustPauseFetching(state)) sendPromise(state)
 }

@@ -324,6 +324,8 @@ export class State {
   unsavedForget: Index | null = null
   /** If the log was started over since the last write, the position after which it starts. */
   unsavedBegin: Position | null = null
+  /** True if the last write was completed while this replica was in no epoch (R5.46). */
+  hasStoredSinceEpoch = false
   lastToken = 0
   readonly writes: WriteState[] = []
   readonly backlog = { entries: 0, bytes: 0 }

@@ -228,12 +228,14 @@ export class GroupStatus {
     const { status } = this.#replica
     const { role, primary, catchingUp, applied, stored, pending } = status
     const listed = this.#listNodes().map(({ nodeid }) => nodeid)
+    // With the policy `votequorum`, a voter that returns is first a standby (R5.45).
+    const isBehind = catchingUp !== null || (role === 'voter' && status.standbys.includes(status.self.nodeid))
     return {
       name: this.name ?? hostname(),
       url: this.url,
       version: this.#version,
       role,
-      state: primary ? 'ready' : catchingUp === null ? 'no-quorum' : 'catching-up',
+      state: isBehind ? 'catching-up' : primary ? 'ready' : 'no-quorum',
       problems: [...findNodeProblems(status), ...this.problems.ofNode],
       nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
       settings: this.settings,

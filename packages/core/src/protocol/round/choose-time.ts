@@ -38,15 +38,11 @@ export function chooseTime(
     return { ...response, isVoter, wallMs, timeMs }
   })
   const timeMs = toMessageTime(Math.max(logTimeMs, agreedTime(voters, readings)))
-  const voting = readings.filter(({ isVoter }) => isVoter)
-  return { timeMs, clocks: clocksOf(voting, ({ wallMs }) => wallMs - timeMs) }
+  return { timeMs, clocks: clocksOf(inVoterSet(voters, readings), ({ wallMs }) => wallMs - timeMs) }
 }
 
 function agreedTime(voters: Install['voters'], readings: readonly Reading[]): number {
-  // These include voters that take part as standbys (R5.45).
-  const ofVoters = readings.filter(
-    ({ from, promise }) => roleUnder(voters, from.nodeid, promise.role !== 'learner') === 'voter',
-  )
+  const ofVoters = inVoterSet(voters, readings)
   const estimates = { voters, clocks: clocksOf(ofVoters, ({ timeMs }) => timeMs) }
   const known = readings.filter(({ promise }) => hasEpoch(promise))
   const newest = highestEpoch(preferVoters(known))?.ballot ?? noBallot
@@ -58,6 +54,12 @@ function agreedTime(voters: Install['voters'], readings: readonly Reading[]): nu
   const confirmedMs = Math.max(agreedMin(estimates), earliestMs)
   return Math.min(confirmedMs, lowMedian(ofNewest), ...known.filter(hasLasted).map(({ timeMs }) => timeMs))
 }
+
+/** Returns the readings of the voters, including those that take part as standbys (R5.44, R5.45). */
+const inVoterSet = (voters: Install['voters'], readings: readonly Reading[]): Reading[] =>
+  readings.filter(
+    ({ from, promise }) => roleUnder(voters, from.nodeid, promise.role !== 'learner') === 'voter',
+  )
 
 const clocksOf = (readings: readonly Reading[], read: (reading: Reading) => number): Install['clocks'] =>
   readings.map((reading) => ({ nodeid: reading.from.nodeid, aheadMs: read(reading) }))

@@ -29,7 +29,7 @@ import {
 import { raiseCollectionTimeout } from './takeover.ts'
 import { nextVersions } from './upgrade.ts'
 import { agreedAt, canRun, commonNames, commonVersion, unableFor } from './versions.ts'
-import { markStandbys } from './votequorum.ts'
+import { awaitsVote, markStandbys } from './votequorum.ts'
 
 /** Minimum number of collection timeouts between an INSTALL and a postponed round (R5.7). */
 const causedRoundCollections = 10
@@ -158,6 +158,8 @@ function haveAllResponded(
 ): boolean {
   return members.every((member) => {
     const key = memberKey(member)
+    // A round in which this replica wants to vote again is useless without it (R5.45).
+    if (key === memberKey(state.self) && awaitsVote(state)) return promises.has(key)
     const isGivenUp = force?.missing.includes(member.nodeid) ?? !mayWaitFor(state, key)
     return promises.has(key) || refusals.get(key)?.stranger === true || isGivenUp
   })

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert'
 import { Ensemble } from '../ensemble.test-support.ts'
 import { testRule } from '../test-rule.test-support.ts'
 import { fence, isPrimary, meet, pair } from './votequorum.test-support.ts'
-import { type HandOver, handOverOf } from './votequorum.ts'
+import { awaitsVote, type HandOver, handOverOf } from './votequorum.ts'
 
 const test = suite('hand-over')
 
@@ -183,6 +183,61 @@ test('the only voter hands over to one that is still catching up', () => {
   meet(ensemble, [2])
   assert.ok(commits(ensemble, 2, 'later'))
   assert.is(ensemble.words(2), 'both alone later')
+})
+
+test('the only voter waits for one whose first PROMISE is late', () => {
+  const ensemble = pair()
+  maintainNode2(ensemble)
+  ensemble.actor(2).slow = true
+  meet(ensemble, [1, 2])
+  leave(ensemble, 1)
+  assert.is(handOver(ensemble, 1), 'pending')
+  ensemble.actor(2).slow = false
+  ensemble.sync(2)
+  ensemble.pass(5000)
+  assert.is(handOver(ensemble, 1), 'done')
+  meet(ensemble, [2])
+  assert.ok(commits(ensemble, 2, 'later'))
+})
+
+test('a voter whose PROMISEs are always late votes again', () => {
+  for (const delayMs of [80, 450, 700]) {
+    const ensemble = pair()
+    maintainNode2(ensemble)
+    const { state } = ensemble.actor(2)
+    ensemble.view([1, 2])
+    ensemble.quorum([1, 2], true)
+    ensemble.passSlowly(30_000, (message) =>
+      message.type === 'promise' && message.storeId === state.storeId ? delayMs : 0,
+    )
+    assert.not(awaitsVote(state), `${delayMs} ms`)
+  }
+})
+
+test('fencing helps if the disk of a voter with reserved ballots hangs', () => {
+  const ensemble = pair()
+  maintainNode2(ensemble)
+  const second = ensemble.actor(2)
+  second.slow = true
+  meet(ensemble, [1, 2])
+  second.slow = false
+  ensemble.sync(2)
+  ensemble.pass(60_000)
+  assert.ok(second.state.reservedOnDisk.number > second.state.promised.number)
+  second.slow = true
+  meet(ensemble, [1, 2])
+  meet(ensemble, [1])
+  fence(ensemble, 1, 2)
+  assert.ok(commits(ensemble, 1, 'later'))
+})
+
+test('the clock of a voter that returns counts for the time of day', () => {
+  const ensemble = pair()
+  maintainNode2(ensemble)
+  ensemble.start(1, { wallOffsetMs: 30 * 86_400_000 }, ensemble.crash(1))
+  meet(ensemble, [1, 2])
+  assert.ok(commits(ensemble, 2, 'later'))
+  assert.ok(ensemble.actor(2).state.timeOfDay.offsetMs < 60_000)
 })
 
 test('with policy majority, a leaving voter remains a voter', () => {

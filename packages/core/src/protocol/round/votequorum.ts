@@ -85,6 +85,10 @@ function successors({ epoch, voters, self, leaving }: State): Participant[] {
   )
 }
 
+/** Whether each commit of this replica's epoch needs its ack, and probably each one of the next epoch. */
+export const isNeededForCommits = (state: State): boolean =>
+  mayChangeRole(state) && !state.isLeaving && votesIn(state.epoch, state.self.nodeid)
+
 /** Whether this replica is a voter that has returned, and is still a standby in its epoch (R5.45). */
 export const awaitsVote = (state: State): boolean =>
   mayChangeRole(state) && !state.isLeaving && !votesIn(state.epoch, state.self.nodeid)
@@ -110,9 +114,12 @@ export type HandOver = 'pending' | 'done' | 'cut-off'
 export function handOverOf(state: State): HandOver {
   const { epoch, view, voters, self, uncounted } = state
   if (!mayChangeRole(state) || uncounted !== null) return 'done'
-  const isNeeded = votesIn(epoch, self.nodeid) && successors(state).length > 0
+  const others =
+    view?.members.filter(({ nodeid }) => nodeid !== self.nodeid && voters.nodeids.includes(nodeid)) ?? []
+  const hasLatecomer = others.some(({ nodeid }) => !epoch.participants.some((each) => each.nodeid === nodeid))
+  const isNeeded = votesIn(epoch, self.nodeid) && (hasLatecomer || successors(state).length > 0)
   if (isCommitted(state)) return isNeeded ? 'pending' : 'done'
-  if (view?.members.some(({ nodeid }) => nodeid !== self.nodeid && voters.nodeids.includes(nodeid))) {
+  if (others.length > 0) {
     // A standby that still catches up need not finish: the voters are in an epoch without its vote.
     const joined = state.joiner?.install
     return joined === undefined || votesIn(joined, self.nodeid) ? 'pending' : 'done'
