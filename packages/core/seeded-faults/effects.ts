@@ -28,6 +28,6 @@ export const faultsInEffects = {
     fault: 'An effect whose result is too large for a message never ends.',
     file: 'replica/effects/worker.ts',
     text: "['BadOption', 'Unserializable'].includes(error.code)",
-    becomes: 'false',
+    becomes: "error.message === ''",
   },
 } satisfies Record<string, FaultyRule>

@@ -77,9 +77,9 @@ function onPlain(use: Use): object | null {
 }
 
 /** Only these methods may fail. A state has no objects as members of a Set, or as keys of a Map. */
-const advice: Readonly<Record<string, string>> = {
+const advice: Readonly<Record<string, string | RegExp>> = {
   add: 'Use a string instead',
-  set: 'Use a string instead',
+  set: /Use a string instead|Copy what you want to keep/,
   getOrInsert: 'Use has, get, set',
   getOrInsertComputed: 'Use has, get, set',
 }
@@ -103,7 +103,7 @@ for (const kind of ['set', 'map', 'array'] as const) {
       for (const use of valid)
         for (const place of ['state', 'table'] as const) {
           const found = inReducer(use, place)
-          if (typeof found === 'string') match(found, advice[String(name)] ?? 'no failure')
+          if (typeof found === 'string') match(found, advice[String(name)] ?? 'no failure', found)
           else deepStrictEqual(found, onPlain(use))
         }
     })

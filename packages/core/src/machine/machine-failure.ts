@@ -48,7 +48,7 @@ const frozen =
   /^Cannot (assign to read only property|add property|delete property|define property|redefine property|set property)|^\[Immer\] This object has been frozen/
 
 /** Matches errors about a draft that was used after its reducer or `Table.update` had ended. */
-const revoked = /on a proxy that has been revoked/
+const revoked = /a proxy that has been revoked/
 
 /** Returns the message of an error that a machine threw. For common mistakes, adds a hint on how to fix them. */
 export function explain(thrown: unknown): string {
