@@ -16,6 +16,9 @@ import { findUrl, recordUrl } from './urls.ts'
 
 const lagIntervals = lagMs / intervalMs
 
+/** The first tick in a majority may come before the node has applied what it has missed. */
+const staleTicksMax = 2
+
 const drainTexts = {
   resume: 'is drained, and takes no new work until "quorate node resume"',
   restart: 'is stopping, and takes no new work',
@@ -50,6 +53,8 @@ export class GroupStatus {
   readonly #slowness = new Slowness()
   #lastTickMs = performance.now()
   #drains = new Map<number, DrainEnd>()
+  /** Number of ticks for which the last check of problems may be older than this node's return to the majority. */
+  #staleTicks = staleTicksMax
   #ends: readonly (() => void)[] = []
 
   /**
@@ -86,7 +91,10 @@ export class GroupStatus {
     const send = (): void => this.#reports.send()
     this.#ends = [
       () => clearInterval(timer),
-      this.#replica.on('primary', send),
+      this.#replica.on('primary', () => {
+        this.#staleTicks = staleTicksMax
+        send()
+      }),
       this.#replica.on('no-quorum', send),
     ]
   }
@@ -146,6 +154,7 @@ export class GroupStatus {
 
   /** Like `show`, for a client. The settings of a node and its lesser problems may contain names and values, too. */
   showTo(identity: Pick<Identity, 'prefixes'>): Status {
+    if (this.#staleTicks > 0) this.problems.check(this.#replica.status)
     const status = this.show(identity)
     if (identity.prefixes === null) return status
     const isVisible = ({ node, isCritical }: Problem): boolean => node === null || isCritical
@@ -195,6 +204,7 @@ export class GroupStatus {
     // A group without a node list runs in one process, so its nodes cannot miss each other's reports.
     if (this.#listNodes().length > 0) void recordUrl(this.#replica, this.url, intervalMs)
     this.problems.check(this.#replica.status)
+    if (this.#staleTicks > 0) this.#staleTicks -= 1
     this.#reports.send()
     this.#events.clear()
     const status = this.show({ prefixes: null })
