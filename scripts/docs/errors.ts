@@ -74,7 +74,7 @@ function formatResponses(): string {
 function formatOutages(): string {
   const sources =
     findPart(readSources('packages/core/src'), /type Obstacle =(.*?)\n\n/s) +
-    readFileSync(join(root, 'packages/server/src/operator/operator-messages.ts'), 'utf8')
+    readFileSync(join(root, 'packages/server/src/admin/status/operator-messages.ts'), 'utf8')
   const codes = [...sources.matchAll(/(?:reason|code): '([\w-]+)'/g)].map(([, code = '']) => code)
   return formatMeanings(explain(codes, outageMeanings))
 }

@@ -4,7 +4,7 @@
 import type { Identity } from '@quorate/client'
 import type { TableRange } from '@quorate/core'
 import type { FastifyInstance } from 'fastify'
-import { RequestError } from '../http/failures.ts'
+import { RequestError } from '../adapters/http/failures.ts'
 
 /**
  * How a route treats identities that have prefixes:

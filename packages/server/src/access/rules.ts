@@ -1,7 +1,7 @@
 // Roles, and the rule with which each route says who may use it.
 
 import type { Identity } from '@quorate/client'
-import { RequestError } from '../http/failures.ts'
+import { RequestError } from '../adapters/http/failures.ts'
 import type { PrefixRule } from './prefixes.ts'
 
 declare module 'fastify' {

@@ -5,7 +5,7 @@ import type { Identity } from '@quorate/client'
 import type { Caller } from '@quorate/core'
 import type { FastifyContextConfig } from 'fastify'
 import { z } from 'zod'
-import { ServiceBug } from '../http/failures.ts'
+import { ServiceBug } from '../adapters/http/failures.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {

@@ -20,6 +20,8 @@ import { suite } from 'uvu'
 import { equal, is, match, throws, unreachable } from 'uvu/assert'
 import { certify } from '../../../../test/support/self-signed-certificate.ts'
 import { allow } from '../access/rules.ts'
+import type { Routes } from '../adapters/http/schemas.ts'
+import { Tls } from '../adapters/tls/files.ts'
 import {
   type CounterGroup,
   counter,
@@ -27,8 +29,6 @@ import {
   openCounters,
   patientLimits,
 } from '../counter.test-support.ts'
-import type { Routes } from '../http/schemas.ts'
-import { Tls } from '../tls/files.ts'
 import { DevGroup, type DevOptions } from './dev-group.ts'
 import { openNode } from './node.ts'
 

@@ -1,0 +1,241 @@
+// gRPC over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
+//
+// The rules of HTTP hold here, too: each call is authenticated, each of its steps waits for the client's turn, and the
+// bytes that it keeps count in the node's backlog. `node:http2` needs half the CPU time of a gRPC library.
+
+import type { ServerHttp2Stream } from 'node:http2'
+import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
+import type { Socket } from 'node:net'
+import { TransientMap } from '@quorate/client/base'
+import type { FastifyBaseLogger } from 'fastify'
+import { type Admission, anybody, readToken } from '../../access/admission.ts'
+import { checkRole } from '../../access/rules.ts'
+import type { Backlog } from '../../overload/backlog.ts'
+import type { Backpressure } from '../../overload/backpressure.ts'
+import type { FairScheduler, Stage } from '../../overload/fair-scheduler.ts'
+import { PacedSocket } from '../../overload/paced-socket.ts'
+import { type Calls, type OpenCall, RpcError, type RpcInterface, type RpcMethod } from './calls.ts'
+import { Exchange } from './exchange.ts'
+
+export interface GrpcOptions {
+  readonly calls: Calls
+  readonly admission: Admission
+  readonly scheduler: FairScheduler
+  readonly backlog: Backlog
+  readonly backpressure: Backpressure
+  readonly log: FastifyBaseLogger
+  /** How long a call or a connection without an identity may make no progress, in milliseconds. */
+  readonly unreadMs: number
+  /** @throws the reason why this connection may not be used */
+  checkConnection(socket: Socket): void
+}
+
+/** Calls at the same time on one connection: before the first call with an identity, and after it. */
+const callsMax = { unknown: 100, known: 1_000 }
+
+/** A connection is closed after this many calls in a row without a valid credential. */
+const rejectionsMax = 100
+
+interface Connection {
+  readonly socket: Socket
+  readonly session: ServerHttp2Session
+  readonly address: string
+  readonly openedMs: number
+  readonly paced: PacedSocket
+  readonly uploads: Set<Exchange>
+  isKnown: boolean
+  rejections: number
+}
+
+export class GrpcServer {
+  readonly #options: GrpcOptions
+  readonly #server = createServer({
+    settings: { maxConcurrentStreams: callsMax.unknown, maxHeaderListSize: 16 * 1024 },
+    // In megabytes. With the default of 10, one unread response makes good calls fail. The backlog is our limit.
+    maxSessionMemory: 4_096,
+  })
+  readonly #connections = new Set<Connection>()
+  readonly #exchanges = new TransientMap<Exchange, true>()
+  readonly #timer: NodeJS.Timeout
+
+  constructor(options: GrpcOptions) {
+    this.#options = options
+    this.#timer = setInterval(() => this.#endStalled(), options.unreadMs / 4).unref()
+  }
+
+  /** Takes over a connection that speaks HTTP/2. */
+  serve(socket: Socket): void {
+    if (this.#options.calls.served === null) return void socket.destroy()
+    // A client whose host has died would otherwise keep its watches for ever.
+    socket.setKeepAlive(true, 30_000)
+    socket.allowHalfOpen = false
+    const paced = new PacedSocket(socket, this.#options.scheduler, this.#options.backlog)
+    this.#server.once('session', (session) => {
+      const address = socket.remoteAddress ?? 'socket'
+      const connection = {
+        socket,
+        paced,
+        uploads: new Set<Exchange>(),
+        session,
+        address,
+        openedMs: performance.now(),
+        isKnown: false,
+        rejections: 0,
+      }
+      this.#connections.add(connection)
+      socket.once('close', () => this.#connections.delete(connection))
+      session.on('stream', (stream, headers) => this.#accept(connection, stream, headers))
+    })
+    this.#server.emit('connection', paced)
+  }
+
+  /** Tells all clients to go elsewhere. Open calls get `deadlineMs` to end. */
+  close(deadlineMs: number): void {
+    clearInterval(this.#timer)
+    for (const { session } of this.#connections) session.close()
+    const destroy = (): void => {
+      for (const { socket } of this.#connections) socket.destroy()
+    }
+    setTimeout(destroy, deadlineMs).unref()
+  }
+
+  #accept(connection: Connection, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    // An error closes the stream, and concerns only its client.
+    stream.on('error', () => {})
+    if (
+      headers[':method'] !== 'POST' ||
+      !/^application\/grpc(\+proto)?$/.test(headers['content-type'] ?? '')
+    ) {
+      this.#noteRejection(connection)
+      stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
+      return
+    }
+    const { calls, scheduler, backlog } = this.#options
+    const served = calls.served as RpcInterface
+    const exchange = new Exchange(stream, headers, connection, backlog)
+    this.#exchanges.set(exchange, true)
+    exchange.onEnd(() => this.#exchanges.delete(exchange))
+    scheduler.run(connection.paced.client, 'begin', () => {
+      this.#run(connection, exchange, headers, served).catch((error) => {
+        const explained = error instanceof RpcError ? error : served.explain(error, headers)
+        if (explained === null) this.#options.log.error(error)
+        exchange.fail(
+          explained ?? new RpcError('internal', 'Internal error. The log of this node has the details'),
+        )
+      })
+    })
+  }
+
+  async #run(connection: Connection, exchange: Exchange, headers: IncomingHttpHeaders, served: RpcInterface) {
+    if (exchange.isOver) return
+    const { scheduler, backpressure } = this.#options
+    const [method, call] = await this.#admit(connection, exchange, headers, served)
+    exchange.onEnd(call.end)
+    const { client } = connection.paced
+    const bytesMax = method.requestBytesMax ?? served.requestBytesMax()
+    const decode = (bytes: Buffer): never => {
+      try {
+        return method.decode(bytes)
+      } catch (error) {
+        if (error instanceof RpcError) throw error
+        throw new RpcError('internal', `The request cannot be decoded: ${(error as Error).message}`)
+      }
+    }
+    if ('respond' in method) {
+      const bytes = await exchange.readOnly(bytesMax)
+      // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
+      const step = <Result>(stage: Stage, run: () => Result) =>
+        scheduler.call(client, stage, () => {
+          if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
+          return run()
+        })
+      const result = await step('handle', () => method.respond(decode(bytes), call))
+      if (typeof result !== 'function') return step('encode', () => exchange.finish(method.encode(result)))
+      return backpressure.respond(exchange, {
+        requestBytes: bytes.length,
+        async build(mustWait) {
+          const response: object = await step('handle', () => result())
+          return step('encode', () => {
+            // Responses that are encoded only to be dropped would be hundreds of megabytes of garbage.
+            const lengthMin = countBufferBytes(response)
+            return mustWait(lengthMin) ? lengthMin : method.encode(response)
+          })
+        },
+        send: (message) => void exchange.finish(message),
+      })
+    }
+    async function* requests(): AsyncIterable<never> {
+      for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax))
+        yield await scheduler.call(client, 'begin', () => decode(bytes))
+    }
+    const responses = method.stream(requests(), call)[Symbol.asyncIterator]()
+    try {
+      for (;;) {
+        const { done, value } = await scheduler.call(client, 'begin', () => responses.next())
+        if (done || !exchange.isOpen) return exchange.finish(null)
+        await scheduler.call(client, 'encode', () => exchange.write(method.encode(value)))
+      }
+    } finally {
+      await responses.return?.()
+    }
+  }
+
+  async #admit(
+    connection: Connection,
+    exchange: Exchange,
+    headers: IncomingHttpHeaders,
+    served: RpcInterface,
+  ): Promise<[RpcMethod, OpenCall]> {
+    const { calls, admission, checkConnection } = this.#options
+    const { socket, session, address } = connection
+    const path = headers[':path'] ?? ''
+    this.#noteRejection(connection)
+    checkConnection(socket)
+    const method = served.find(path, headers)
+    const request = { from: address, method: 'gRPC', url: path }
+    if (method.isPublic) {
+      connection.rejections -= 1
+      return [method, calls.begin({ ...request, identity: { ...anybody, role: 'reader', prefixes: {} } })]
+    }
+    // python-etcd3 sends its token twice, and Node.js joins both with a comma and a space.
+    const token = readToken(`${headers['token'] ?? headers.authorization ?? ''}`.split(', ')[0])
+    const { identity, watch } = await admission.admit(socket, token, true)
+    checkRole(identity, 'reader')
+    const call = calls.begin({ ...request, identity }, () => exchange.exempt())
+    const cutOff = (error: Error): void => {
+      exchange.fail(served.explain(error, headers) ?? new RpcError('unauthenticated', error.message))
+      call.end()
+    }
+    exchange.onEnd(watch(cutOff))
+    connection.rejections = 0
+    if (identity.isProven) connection.paced.client = `identity ${identity.name}`
+    if (!connection.isKnown && !session.destroyed) session.settings({ maxConcurrentStreams: callsMax.known })
+    connection.isKnown = true
+    return [method, call]
+  }
+
+  /**
+   * Each call counts as rejected until it has an identity. So many concurrent calls need a connection that has had one.
+   */
+  #noteRejection(connection: Connection): void {
+    connection.rejections += 1
+    if (connection.rejections > rejectionsMax + (connection.isKnown ? callsMax.known : 0))
+      connection.session.close()
+  }
+
+  #endStalled(): void {
+    const beforeMs = performance.now() - this.#options.unreadMs
+    for (const exchange of this.#exchanges.keys())
+      if (exchange.stalledSinceMs < beforeMs) exchange.disconnect()
+    // A session that is destroyed would wait for its client to read, and so keep its socket.
+    for (const { isKnown, openedMs, socket } of this.#connections)
+      if (!isKnown && openedMs < beforeMs) socket.destroy()
+  }
+}
+
+/** Returns the total length of the byte arrays in a message. */
+function countBufferBytes(value: unknown): number {
+  if (value instanceof Uint8Array) return value.length
+  if (typeof value !== 'object' || value === null) return 0
+  return Object.values(value).reduce((sum: number, each) => sum + countBufferBytes(each), 0)
+}

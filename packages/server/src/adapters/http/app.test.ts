@@ -1,0 +1,232 @@
+// Behaviour that the routes of all services share: errors, limits, the OpenAPI document, metrics.
+
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { suite } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { type CounterGroup, openCounters, patientLimits } from '../../counter.test-support.ts'
+
+interface Context {
+  group: CounterGroup
+}
+
+const test = suite<Context>('application')
+
+test.before(async (context) => {
+  const limits = { ...patientLimits, pollsPerClientMax: 2, streamsPerClientMax: 2 }
+  context.group = await openCounters({ limits })
+})
+test.after(({ group }) => group.close())
+
+const routes = [
+  '/broken',
+  '/changes',
+  '/drains/{nodeid}',
+  '/healthz',
+  '/identity',
+  '/log',
+  '/log/changes',
+  '/log/events',
+  '/log/{index}/state',
+  '/machine',
+  '/machine/effects',
+  '/machine/rows',
+  '/machine/timers',
+  '/machine/value',
+  '/metrics',
+  '/openapi.json',
+  '/readyz',
+  '/settings',
+  '/settings/{name}',
+  '/status',
+  '/status/events',
+  '/status/history',
+  '/status/replica',
+  '/time',
+  '/timeline',
+  '/timeline/events',
+  '/value',
+]
+
+test('the OpenAPI document describes every route', async ({ group }) => {
+  const { paths } = (await group.node(1).app.inject('/openapi.json')).json()
+  // These routes need a proven identity, or have no GET.
+  const others = /^\/(batch|delegations|fenced|force|voters|backup|identities|page-tokens|tls)/
+  const read: typeof paths = Object.fromEntries(Object.entries(paths).filter(([path]) => !others.test(path)))
+  is(paths['/force'].post.summary.length > 0, true)
+  equal(Object.keys(read).sort(), routes)
+  for (const [path, { get }] of Object.entries<{ get: { security?: object[] } }>(read)) {
+    is(get.security?.length === 0, /healthz|readyz|metrics|openapi/.test(path), path)
+  }
+})
+
+test('the OpenAPI document is made only once', async ({ group }) => {
+  const { app } = group.node(2)
+  const { payload } = await app.inject('/openapi.json')
+  const make = (): never => {
+    throw new Error('made again')
+  }
+  Object.assign(app, { swagger: make })
+  is((await app.inject('/openapi.json')).payload, payload)
+})
+
+test('every GET route answers HEAD without a body', async ({ group }) => {
+  const { app } = group.node(1)
+  // The counter has no table.
+  for (const route of routes.slice(1).filter((each) => each !== '/machine/rows')) {
+    const url = route.replace('{name}', 'most').replace(/\{\w+\}/, '1')
+    const { statusCode, payload } = await app.inject({ method: 'HEAD', url })
+    equal([statusCode, payload], [200, ''], url)
+  }
+})
+
+test('an unknown path is answered with 404, and a wrong method with 405 and the allowed methods', async ({
+  group,
+}) => {
+  const { app } = group.node(1)
+  const unknown = await app.inject({ method: 'POST', url: '/nothing' })
+  equal([unknown.statusCode, unknown.json().error.code], [404, 'no-such-route'])
+  match(unknown.json().error.message, 'POST /nothing')
+  const refused = await app.inject({ method: 'DELETE', url: '/value' })
+  equal([refused.statusCode, refused.json().error.code], [405, 'no-such-method'])
+  is(refused.headers.allow, 'POST, GET, HEAD')
+})
+
+test('the answer to an invalid URL is JSON and names the node', async ({ group }) => {
+  const { statusCode, headers, payload } = await group.node(2).app.inject('/%ff')
+  equal([statusCode, JSON.parse(payload).error.code, headers['quorate-node']], [400, 'bad-request', '2'])
+})
+
+test('a body that is invalid or too large is refused', async ({ group }) => {
+  const send = async (payload: string, type = 'application/json') => {
+    const headers = { 'content-type': type }
+    const response = await group.node(1).app.inject({ method: 'POST', url: '/value', headers, payload })
+    return [response.statusCode, response.json().error.code]
+  }
+  for (const payload of ['', '{', '[]', '{"by":"1"}']) equal(await send(payload), [400, 'bad-request'])
+  equal(await send('by=1', 'application/x-www-form-urlencoded'), [415, 'bad-request'])
+  equal(await send(' '.repeat(65_537)), [413, 'body-too-large'])
+})
+
+test('an unknown parameter is refused, and the answer lists the known ones', async ({ group }) => {
+  const { app } = group.node(1)
+  const unknown = await app.inject('/value?stal=1')
+  match(unknown.json().error.message, /unknown parameter stal; known parameters: stale, holdMs$/)
+  match((await app.inject('/changes?x=1')).json().error.message, /unknown parameter x$/)
+  is((await app.inject('/healthz?x=1')).statusCode, 200)
+})
+
+test('every JSON answer ends with a line feed', async ({ group }) => {
+  for (const url of ['/value', '/nothing', '/%ff', '/value?stale=x', '/openapi.json']) {
+    const { payload, headers } = await group.node(1).app.inject(url)
+    match(payload, /^\{.*\}\n$/, url)
+    is(Number(headers['content-length']), Buffer.byteLength(payload))
+  }
+})
+
+test('data that is not HTTP is answered with JSON', async ({ group }) => {
+  const { port } = new URL(group.url(2))
+  for (const [sent, status] of [
+    ['nonsense\r\n\r\n', 400],
+    [`GET / HTTP/1.1\r\nx: ${'x'.repeat(20_000)}\r\n\r\n`, 431],
+  ] as const) {
+    const response = await text(connect(Number(port), '127.0.0.1').end(sent))
+    match(
+      response,
+      new RegExp(`^HTTP/1.1 ${status} .*quorate-node: 2\r\n\r\n{"error":{"code":"bad-request".*}}\n$`, 's'),
+    )
+  }
+})
+
+test('a client that does not read its answers is disconnected', async () => {
+  // On a slow host, this short time could also end the connections of other tests.
+  const group = await openCounters({ limits: patientLimits, unreadMs: 200 })
+  const { port } = new URL(group.url(1))
+  const client = connect(Number(port), '127.0.0.1').on('error', () => {})
+  // These answers are longer than the buffers of a connection.
+  client.write('GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(30_000))
+  const [socket] = (await once(group.node(1).app.server, 'connection')) as [Socket]
+  await once(socket, 'close')
+  await group.close()
+})
+
+test('the answer to a rejected command has the data and HTTP status of the rejection', async ({ group }) => {
+  const refused = await group.node(1).app.inject({ method: 'POST', url: '/value', payload: { by: 1_001 } })
+  equal(
+    [refused.statusCode, refused.json().error],
+    [507, { code: 'too-high', message: 'The counter is full', most: 1_000 }],
+  )
+})
+
+test('an unexpected error is reported without its details', async ({ group }) => {
+  const { statusCode, payload } = await group.node(1).app.inject('/broken')
+  equal([statusCode, JSON.parse(payload).error.code], [500, 'internal'])
+  is(payload.includes('secret'), false)
+})
+
+test('each client has a limit for delayed answers and one for streams', async ({ group }) => {
+  const { app, service } = group.node(1)
+  const waiting = [1, 2].map(() => app.inject('/value?holdMs=50000'))
+  while (service.polls.count < 2) await sleep(2)
+  const refused = await app.inject('/value?holdMs=50000')
+  equal([refused.statusCode, refused.json().error.code], [429, 'too-many-polls'])
+  is((await app.inject('/value')).statusCode, 200)
+  await group.node(2).app.inject({ method: 'POST', url: '/value', payload: { by: 1 } })
+  for (const { statusCode } of await Promise.all(waiting)) is(statusCode, 200)
+  is(service.polls.count, 0)
+
+  const url = `${group.url(1)}/changes`
+  const streams = [await fetch(url), await fetch(url)]
+  equal(
+    [(await fetch(url)).status, (await app.inject('/changes')).json().error.code],
+    [429, 'too-many-streams'],
+  )
+  for (const { body } of streams) await body?.cancel()
+  for (let again = await fetch(url); ; again = await fetch(url)) {
+    await again.body?.cancel()
+    if (again.status === 200) break
+  }
+})
+
+test('streams that wait behind another answer are released when their connection ends', async ({ group }) => {
+  const url = new URL(`${group.url(3)}/changes`)
+  const socket = connect(Number(url.port), url.hostname)
+  socket.write('GET /changes HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(2))
+  await once(socket, 'data')
+  socket.destroy()
+  let statuses = ''
+  await waitUntil(async () => {
+    const streams = [await fetch(url), await fetch(url)]
+    for (const { body } of streams) await body?.cancel()
+    statuses = `${streams.map(({ status }) => status)}`
+    return statuses === '200,200'
+  })
+  is(statuses, '200,200')
+})
+
+test('metrics describe the replica and the requests', async ({ group }) => {
+  const { app, replica } = group.node(2)
+  await app.inject('/value')
+  const { payload, headers } = await app.inject('/metrics')
+  match(`${headers['content-type']}`, /^text\/plain; version=/)
+  match(payload, `\nquorate_applied_index ${replica.status.applied}\n`)
+  match(payload, '\nquorate_primary 1\n')
+  match(payload, /request_duration_seconds_count\{method="GET",route="\/value",status="200"\} [1-9]/)
+})
+
+test('while the ring stalls, reads succeed, but /healthz and /time wait', async ({ group }) => {
+  const { app } = group.node(2)
+  group.network.reform([1, 2, 3], { aborted: true })
+  const statuses: number[] = []
+  const probes = ['/healthz', '/time'].map(async (url) => statuses.push((await app.inject(url)).statusCode))
+  for (let count = 0; count < 3; count++) is((await app.inject('/value')).statusCode, 200)
+  equal(statuses, [])
+  group.network.reform([1, 2, 3])
+  await Promise.all(probes)
+  equal(statuses, [200, 200])
+})
+
+test.run()

@@ -1,0 +1,146 @@
+// Clients that send many requests at once, or read nothing. The sweep in services/quorate tries all routes.
+
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { connect, type Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
+import { MemoryNetwork } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { allow } from '../../access/rules.ts'
+import { counter, patientLimits } from '../../counter.test-support.ts'
+import { type OpenNode, openNode } from '../../node/node.ts'
+import { backlogBytesMax } from '../../overload/backlog.ts'
+import { turnMs } from '../../overload/fair-scheduler.ts'
+import { partLength } from '../../overload/parts.ts'
+import type { ServiceRoutes } from './app.ts'
+
+const test = suite('bounds for clients')
+let node: OpenNode<typeof counter>
+let port: number
+
+/** Requests that are between their handler's beginning and its end. */
+let running = 0
+let eventLoopTurns = 0
+let costlyReads = 0
+/** Longer than the buffers of a connection. */
+const longBytes = backlogBytesMax / 4
+
+/** The first part would end within a character. */
+const longText = `a${'😀'.repeat(partLength)}`
+
+const routes: ServiceRoutes<typeof counter> = (app, node) => {
+  app.all('/echo', allow(null), async ({ body = '', url }) => {
+    const others = running++
+    await turn()
+    running -= 1
+    return `[${url} ${body} ${others}]`
+  })
+  app.get('/costly', allow(null), () =>
+    node.read(() => {
+      costlyReads += 1
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, turnMs + 1)
+      return `${eventLoopTurns}`
+    }),
+  )
+  app.get('/text', allow(null), () => longText)
+  app.get('/long', allow(null), (_, reply) => reply.send(Buffer.alloc(longBytes)))
+}
+
+test.before(async () => {
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const options = { group: 'g', transport, voters: [1], insecure: true, log: null, limits: patientLimits }
+  node = await openNode({ machine: counter, routes }, options)
+  port = Number(new URL(await node.listen(0)).port)
+})
+test.after(async () => {
+  node.app.server.closeAllConnections()
+  await node.close()
+})
+
+const get = (path: string, headers = ''): string =>
+  `GET ${path} HTTP/1.1\r\nhost: localhost\r\n${headers}\r\n`
+const last = 'connection: close\r\n'
+
+function send(requests: string, localAddress = '127.0.0.1'): Socket {
+  const socket = connect({ port, host: '127.0.0.1', localAddress }).on('error', () => {})
+  socket.write(requests)
+  return socket
+}
+
+async function readBacklog(): Promise<number> {
+  return Number(/^quorate_backlog_bytes (\d+)/m.exec(await node.service.metrics.metrics())?.[1])
+}
+
+test('pipelined requests are all answered, in order and one at a time', async () => {
+  const post = 'POST /echo HTTP/1.1\r\nhost: localhost\r\ncontent-type: text/plain\r\n'
+  const round = `${post}content-length: 2\r\n\r\nab${get('/echo?a')}${post}transfer-encoding: chunked\r\n\r\n1\r\nc\r\n0\r\n\r\n`
+  const responses = await text(send(round.repeat(30) + get('/echo?z', last)))
+  equal(
+    responses.match(/\[.*?\]/g)?.join(''),
+    `${'[/echo ab 0][/echo?a  0][/echo c 0]'.repeat(30)}[/echo?z  0]`,
+  )
+})
+
+test('a long text arrives unchanged', async () => {
+  ok((await text(send(get('/text', last)))).endsWith(`\r\n\r\n${longText}`))
+})
+
+test('requests after an unread answer are not even parsed', async () => {
+  let parsed = 0
+  const count = (): number => parsed++
+  node.app.server.on('request', count)
+  const client = send(get('/long').repeat(1_000))
+  await once(client, 'readable')
+  node.app.server.off('request', count)
+  client.destroy()
+  is(parsed, 1)
+})
+
+test('a connection goes on after many answers that Node.js makes itself', async () => {
+  const responses = await text(send(get('/echo', 'expect: more\r\n').repeat(500) + get('/echo', last)))
+  equal([responses.match(/HTTP\/1.1 417/g)?.length, responses.endsWith('[/echo  0]')], [500, true])
+})
+
+test('costly reads that the group confirms together are made in different turns of the event loop', async () => {
+  let isOver = false
+  const counting = (async () => {
+    for (; !isOver; eventLoopTurns++) await turn()
+  })()
+  const responses = await Promise.all(Array.from({ length: 10 }, () => node.app.inject('/costly')))
+  isOver = true
+  await counting
+  is(new Set(responses.map(({ payload }) => payload)).size, 10)
+})
+
+test('the node does not make the reads of a client that has left', async () => {
+  const before = costlyReads
+  const leave = ({ socket }: IncomingMessage): void => void socket.destroy()
+  node.app.server.prependOnceListener('request', leave)
+  await once(send(get('/costly')).resume(), 'close')
+  await text(send(get('/costly', last)))
+  is(costlyReads, before + 1)
+})
+
+test('a plugin can take over a connection, and receives each further byte once', async () => {
+  node.app.server.once('upgrade', (_, socket) => socket.pipe(socket))
+  const client = send(`${get('/echo', 'connection: upgrade\r\nupgrade: echo\r\n')}early `)
+  await once(client, 'readable')
+  is(await text(client.end(get('/late'))), `early ${get('/late')}`)
+})
+
+test('a client with too many unread answers loses connections, and another client does not', async () => {
+  const other = send(get('/long', last), '127.0.0.2')
+  await once(other, 'readable')
+  for (let count = 0; count < 8; count++) {
+    await once(send(get('/long')), 'readable')
+    ok((await readBacklog()) <= backlogBytesMax)
+  }
+  ok((await readBacklog()) > longBytes)
+  ok((await text(other)).length > longBytes)
+  node.app.server.closeAllConnections()
+  while ((await readBacklog()) > 0) await sleep(5)
+})
+
+test.run()

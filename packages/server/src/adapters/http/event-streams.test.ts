@@ -1,0 +1,132 @@
+import { once } from 'node:events'
+import type { Readable } from 'node:stream'
+import { mock } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import type { Replica } from '@quorate/core'
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { test } from 'uvu'
+import { equal, is, throws } from 'uvu/assert'
+import { FairScheduler } from '../../overload/fair-scheduler.ts'
+import { defaultHttpLimits, type HttpLimits } from '../../overload/limits.ts'
+import { type EventFeed, EventStreams } from './event-streams.ts'
+
+const streamsOf = (limits: Partial<HttpLimits> = {}): EventStreams =>
+  new EventStreams({} as Replica, () => ({ ...defaultHttpLimits, ...limits }), new FairScheduler())
+
+/** Opens a stream, and returns it as a client would read it. */
+function open(feed: (wake: () => void) => EventFeed, streams = streamsOf()): Readable {
+  const request = {
+    raw: {},
+    identity: { name: 'reader' },
+    routeOptions: { config: {} },
+  } as unknown as FastifyRequest
+  let stream: unknown
+  const reply = {
+    headers: () => reply,
+    send: (given: unknown) => (stream = given),
+  } as unknown as FastifyReply
+  streams.send(request, reply, feed, { needsMajority: false })
+  return stream as Readable
+}
+
+/** Opens a stream whose events the test emits. */
+function openFed(streams: EventStreams) {
+  const unread: string[] = []
+  const received: string[] = []
+  let wake = (): void => {}
+  const stream = open((given) => {
+    wake = given
+    return { next: () => unread.splice(0).join(''), close() {} }
+  }, streams)
+  stream.on('data', (text) => received.push(String(text)))
+  const emit = (text: string): void => {
+    unread.push(text)
+    wake()
+  }
+  return { stream, received, emit }
+}
+
+for (const [load, others, padding, expected] of [
+  ['on an idle node, each event is sent immediately', 0, '', ['a', 'b', 'c', 'd']],
+  ['if many streams write, events are sent together', 100, '', ['a', 'bcd']],
+  ['after a long write, events are sent together', 0, ' '.repeat(100_000), ['a', 'bcd']],
+] as const)
+  test(load, async () => {
+    let nowMs = 0
+    mock.timers.enable({ apis: ['setTimeout'] })
+    mock.method(performance, 'now', () => nowMs)
+    const advance = async (ms: number): Promise<void> => {
+      await turn()
+      nowMs += ms
+      mock.timers.tick(ms)
+      await turn()
+    }
+    const streams = streamsOf()
+    const all = Array.from({ length: others + 1 }, () => openFed(streams))
+    await advance(50)
+    for (const text of [`a${padding}`, ...'bcd']) {
+      for (const { emit } of all) emit(text)
+      await advance(1)
+    }
+    await advance(46)
+    mock.reset()
+    for (const { stream } of all) stream.destroy()
+    equal(
+      all.at(-1)?.received.map((text) => text.trim()),
+      [':', ...expected],
+    )
+  })
+
+test('a stream without events sends a comment at once, and with it the headers', () => {
+  const stream = open(() => ({ next: () => '', close() {} }))
+  const first = stream.read()
+  stream.destroy()
+  is(`${first}`, ':\n\n')
+})
+
+test('a closed feed is not asked for events, even if a heartbeat was sent just before', async () => {
+  mock.timers.enable({ apis: ['setInterval', 'setTimeout'] })
+  mock.method(performance, 'now', () => 0)
+  let wake = (): void => {}
+  const stream: Readable = open((given) => {
+    wake = given
+    return {
+      next() {
+        is(stream.destroyed, false)
+        return ''
+      },
+      close() {},
+    }
+  })
+  stream.resume()
+  await turn()
+  mock.timers.tick(4_990)
+  // `wake` sets a timer, which would ask the feed after its pause. But the heartbeat is sent first, and then this
+  // test closes the stream.
+  wake()
+  mock.timers.tick(10)
+  await turn()
+  stream.destroy()
+  await once(stream, 'close')
+  mock.timers.tick(50)
+  mock.reset()
+})
+
+test('a stream that is opened while the node shuts down ends at once', async () => {
+  const streams = streamsOf()
+  streams.end()
+  const stream = open(() => ({ next: () => '', close() {} }), streams)
+  stream.resume()
+  await once(stream, 'end')
+})
+
+test('a refused stream does not count towards the limit of its client', () => {
+  const streams = streamsOf({ streamsPerClientMax: 1 })
+  const refuse = (): never => {
+    throw new Error('too many')
+  }
+  for (let count = 0; count < 2; count++) throws(() => open(refuse, streams), /^too many$/)
+  open(() => ({ next: () => '', close() {} }), streams).destroy()
+})
+
+test.run()

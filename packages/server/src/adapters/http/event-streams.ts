@@ -1,0 +1,225 @@
+// Server-sent events. A service writes the next events only when the client can receive them. So a slow client does not
+// fill the memory of the node.
+
+import { Readable } from 'node:stream'
+import type { Replica } from '@quorate/core'
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { FairScheduler } from '../../overload/fair-scheduler.ts'
+import { type HttpLimits, Quota } from '../../overload/limits.ts'
+import { findClient } from './bound-clients.ts'
+import { RequestError } from './failures.ts'
+
+/** Formats one server-sent event. */
+export const eventText = (name: string, data: unknown): string =>
+  `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
+
+/** The events for one client. */
+export interface EventFeed {
+  /**
+   * Returns the next events, in the format of `eventText`, or `''` if there are none at present. Called when the client
+   * can receive more. `null` ends the stream.
+   */
+  next(): string | null
+  /** Called when the stream ends: the client has disconnected or is no longer admitted, or this node shuts down. */
+  close(): void
+}
+
+export interface StreamOptions {
+  /**
+   * True if the events must be up to date. The client then receives only one event, `no-quorum`, while this node has
+   * no majority. Default: true.
+   */
+  readonly needsMajority?: boolean
+}
+
+/** These headers stop proxies from buffering a stream: nginx would delay events for minutes. */
+const headers = {
+  'content-type': 'text/event-stream',
+  'cache-control': 'no-store, no-transform',
+  'x-accel-buffering': 'no',
+} as const
+
+/** The event streams of a node. */
+export class EventStreams {
+  readonly #replica: Replica
+  readonly #scheduler: FairScheduler
+  readonly #quota: Quota
+  readonly #open = new Set<EventStream>()
+  #hasEnded = false
+  /** Time at which the recent writes of all streams are paid off: see `pacing`. */
+  #paidAtMs = 0
+
+  constructor(replica: Replica, limits: () => HttpLimits, scheduler: FairScheduler) {
+    this.#scheduler = scheduler
+    this.#replica = replica
+    this.#quota = new Quota(
+      () => limits().streamsPerClientMax,
+      (client, most) =>
+        new RequestError(
+          429,
+          'too-many-streams',
+          `'${client}' already reads ${most} streams here. Close one, or ask another node`,
+        ),
+    )
+  }
+
+  /**
+   * Responds to a request with server-sent events.
+   *
+   * @param open returns the feed for this client. The feed must call `wake` when it has new events. `open` can
+   *   throw a `RequestError` to reject the stream
+   * @throws {RequestError} `too-many-streams`
+   */
+  send(
+    request: FastifyRequest,
+    reply: FastifyReply,
+    open: (wake: () => void) => EventFeed,
+    { needsMajority = true }: StreamOptions = {},
+  ): FastifyReply {
+    // Without the empty stream, Fastify would send `content-length: 0`.
+    if (request.method === 'HEAD') return reply.headers(headers).send(Readable.from([]))
+    const giveBack = this.#quota.take(request.identity.name)
+    try {
+      const client = findClient(request)
+      const schedule = (task: () => void): void => this.#scheduler.run(client, 'begin', task)
+      const stream = new EventStream(open, schedule, this.#charge, needsMajority ? this.#replica : null)
+      this.#open.add(stream)
+      stream.once('close', () => {
+        this.#open.delete(stream)
+        giveBack()
+      })
+      if (this.#hasEnded) stream.finish()
+      return reply.headers(headers).send(stream)
+    } catch (error) {
+      // `open` has rejected the stream.
+      giveBack()
+      throw error
+    }
+  }
+
+  /** Ends all streams after their clients have received what is buffered. Later streams end immediately. */
+  end(): void {
+    this.#hasEnded = true
+    for (const stream of this.#open) stream.finish()
+  }
+
+  /** Accounts for a write. Returns the time until which its stream pauses. */
+  readonly #charge = (text: string): number => {
+    const nowMs = performance.now()
+    const costMs = pacing.writeMs + text.length / pacing.charactersPerMs
+    this.#paidAtMs = Math.min(Math.max(this.#paidAtMs, nowMs) + costMs, nowMs + pacing.pauseMsMax)
+    return this.#paidAtMs
+  }
+}
+
+/** While the client has this many unread bytes, the node writes no more events. */
+const unreadMax = 16 * 1024
+
+/**
+ * The streams of a node share a leaky bucket, because a write costs as much CPU time as a command. After a write, a stream
+ * pauses until the bucket has drained, and then sends its new events together. So streams coalesce events only under
+ * load: above about 2,000 writes or 10 MB per second. A backlog is sent without this pause.
+ */
+const pacing = { writeMs: 0.5, charactersPerMs: 10_000, pauseMsMax: 50 }
+
+/** Interval of heartbeats, in milliseconds. They show proxies and clients that the stream is alive. */
+const heartbeatMs = 5_000
+
+/** A comment, which clients ignore. */
+const heartbeat = ':\n\n'
+
+class EventStream extends Readable {
+  readonly #feed: EventFeed
+  readonly #schedule: (task: () => void) => void
+  readonly #charge: (text: string) => number
+  /** `null` if the events do not depend on a majority. */
+  readonly #replica: Replica | null
+  readonly #cleanups: readonly (() => void)[]
+  /** True while the client can receive more events: from a call of `_read` until the next write. */
+  #isWaiting = false
+  /** False after a `no-quorum` event, until the majority is back. */
+  #hasMajority = true
+  #isFinished = false
+  #awaitsTurn = false
+  /** Negative until the first write. */
+  #pausedUntilMs = -1
+  #timer: NodeJS.Timeout | undefined
+
+  /** @param schedule runs a task in the client's turn */
+  constructor(
+    open: (wake: () => void) => EventFeed,
+    schedule: (task: () => void) => void,
+    charge: (text: string) => number,
+    replica: Replica | null,
+  ) {
+    super({ highWaterMark: unreadMax })
+    this.#schedule = schedule
+    this.#charge = charge
+    this.#replica = replica
+    this.#feed = open(this.#wake)
+    const heartbeats = setInterval(() => this.#write(heartbeat), heartbeatMs)
+    const removals = (['primary', 'no-quorum'] as const).map((name) => replica?.on(name, this.#wake))
+    this.#cleanups = [() => clearInterval(heartbeats), ...removals.map((remove) => () => remove?.())]
+  }
+
+  finish(): void {
+    this.#isFinished = true
+    this.push(null)
+  }
+
+  override _read(): void {
+    this.#isWaiting = true
+    this.#send()
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    clearTimeout(this.#timer)
+    for (const cleanUp of this.#cleanups) cleanUp()
+    this.#feed.close()
+    done(error)
+  }
+
+  readonly #wake = (): void => {
+    if (!this.#isWaiting || this.#timer !== undefined) return
+    const pauseMs = this.#pausedUntilMs - performance.now()
+    if (pauseMs > 0) this.#timer = setTimeout(this.#send, pauseMs)
+    else this.#send()
+  }
+
+  readonly #send = (): void => {
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    if (this.#awaitsTurn) return
+    this.#awaitsTurn = true
+    this.#schedule(this.#sendNow)
+  }
+
+  readonly #sendNow = (): void => {
+    this.#awaitsTurn = false
+    if (!this.#isWaiting || this.#isFinished || this.destroyed) return
+    let text: string | null
+    try {
+      text = this.#next()
+    } catch (error) {
+      this.destroy(error as Error)
+      return
+    }
+    if (text === null) this.finish()
+    // The headers are sent with the first text. Clients expect them soon, even if there are no events yet.
+    else this.#write(text === '' && this.#pausedUntilMs < 0 ? heartbeat : text)
+  }
+
+  #next(): string | null {
+    const hadMajority = this.#hasMajority
+    this.#hasMajority = this.#replica?.status.primary !== false
+    if (this.#hasMajority) return this.#feed.next()
+    return hadMajority ? eventText('no-quorum', {}) : ''
+  }
+
+  #write(text: string): void {
+    if (text === '' || !this.#isWaiting || this.#isFinished) return
+    this.#isWaiting = false
+    this.#pausedUntilMs = this.#charge(text)
+    this.push(text)
+  }
+}

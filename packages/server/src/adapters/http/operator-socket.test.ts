@@ -1,0 +1,164 @@
+// Everybody who can open the operator's socket is an operator, even on a node with tokens and TLS.
+
+import { execFileSync, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { chmodSync, chownSync, mkdtempSync, rmSync, statSync } from 'node:fs'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { NodeRequest } from '@quorate/client/base'
+import { errorOf, follow, Nodes, resultOf } from '@quorate/client/base'
+import { MemoryNetwork } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import { hashToken } from '../../access/tokens.ts'
+import { openOperatorSocket } from '../../admin/members/force.ts'
+import { type CounterGroup, counter, counterRoutes, openCounters } from '../../counter.test-support.ts'
+import { openNode } from '../../node/node.ts'
+import { Tls } from '../tls/files.ts'
+
+interface Context {
+  path: string
+  group: CounterGroup
+  socket: AsyncDisposable
+  client: Nodes
+}
+
+const test = suite<Context>('operator socket')
+const folder = mkdtempSync(join(tmpdir(), 'quorate-operator-'))
+
+test.before(async (context) => {
+  context.path = join(folder, 'a socket')
+  // A killed process leaves its socket behind. `openOperatorSocket` must replace it.
+  const script = 'require("net").createServer().listen(process.argv[1], () => process.kill(process.pid, 9))'
+  spawnSync(process.execPath, ['-e', script, context.path])
+  is(statSync(context.path).isSocket(), true)
+  const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')]
+  const request = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
+  execFileSync('openssl', [...request, '-subj', '/CN=localhost', '-keyout', key, '-out', cert], {
+    stdio: 'ignore',
+  })
+  context.group = await openCounters({ insecure: false, tls: new Tls({ cert, key }) })
+  await context.group.createToken('ann', { role: 'operator', token: 'secret' })
+  context.socket = await openOperatorSocket(context.group.node(1).app, context.path)
+  context.client = new Nodes([`unix:${context.path.replace(' ', '%20')}`], { responseTimeoutMs: 60_000 })
+})
+test.after(async ({ group, socket, client }) => {
+  client.close()
+  await socket[Symbol.asyncDispose]()
+  await group.close()
+  rmSync(folder, { recursive: true })
+})
+
+const ask = ({ client }: Context, method: NodeRequest['method'], path: string, body?: object) =>
+  client.ask(() => ({ method, path, body }))
+
+test('only the owner of the socket can use it, and needs no token to be an operator', async (context) => {
+  is(statSync(context.path).mode & 0o777, 0o600)
+  const identity = { name: 'operator', role: 'operator', prefixes: null, isProven: true }
+  equal(resultOf(await ask(context, 'GET', '/identity')), identity)
+  equal(resultOf(await ask(context, 'POST', '/value', { by: 5 })), { value: 5 })
+  const stop = new AbortController()
+  for await (const { data } of follow(context.client, '/changes', stop.signal)) {
+    equal(data, { value: 5 })
+    break
+  }
+})
+
+test('a delegation has only the permissions that root has given it, and only its holder can renew or revoke it', async (context) => {
+  const { group, client } = context
+  const path = `/delegations/${hashToken('delegated')}`
+  const statusOf = async (
+    token: string,
+    method: 'GET' | 'PUT' | 'DELETE',
+    url: string,
+    payload?: object,
+  ): Promise<number> => {
+    const headers = { authorization: `Bearer ${token}` }
+    return (await group.node(2).app.inject({ method, url, headers, ...(payload && { payload }) })).statusCode
+  }
+  is(await statusOf('secret', 'PUT', path, { role: 'operator' }), 403)
+  await client.ask(() => ({ method: 'PUT', path, body: { role: 'reader' } }))
+  is(await statusOf('delegated', 'PUT', path, { role: 'operator' }), 200)
+  equal(
+    [await statusOf('delegated', 'GET', '/status'), await statusOf('delegated', 'GET', '/identities')],
+    [200, 403],
+  )
+  is(await statusOf('delegated', 'PUT', `/delegations/${hashToken('other')}`, { role: 'reader' }), 403)
+  is(await statusOf('secret', 'DELETE', path), 403)
+  is(await statusOf('delegated', 'DELETE', path), 204)
+  is(await statusOf('delegated', 'PUT', path, {}), 401)
+  is((await client.ask(() => ({ method: 'PUT', path, body: {} }))).status, 404)
+})
+
+test('only the socket answers POST /force', async ({ group }) => {
+  const headers = { authorization: 'Bearer secret' }
+  const { app } = group.node(1)
+  is((await app.inject({ url: '/value', headers })).statusCode, 200)
+  const response = await app.inject({ method: 'POST', url: '/force', headers, payload: {} })
+  equal([response.statusCode, response.json().error.code], [403, 'forbidden'])
+})
+
+test('a second process cannot take over the socket', async (context) => {
+  const error = await openOperatorSocket(context.group.node(2).app, context.path).catch((each) => each)
+  match(error.message, 'Another process listens')
+  is((await ask(context, 'GET', '/value')).status, 200)
+})
+
+test('a process cannot take over a socket to which it may not connect', async (context) => {
+  chmodSync(context.path, 0)
+  // Root may connect to every socket, so it becomes another user for a moment.
+  const isRoot = process.geteuid?.() === 0
+  if (isRoot) {
+    chownSync(folder, 65_534, 65_534)
+    process.seteuid?.(65_534)
+  }
+  const error = await openOperatorSocket(context.group.node(2).app, context.path).catch((each) => each)
+  if (isRoot) process.seteuid?.(0)
+  match(error.message, 'Another process may listen')
+  chmodSync(context.path, 0o600)
+  is((await ask(context, 'GET', '/value')).status, 200)
+})
+
+test('POST /force refuses an invalid body, and the error says what to change', async (context) => {
+  for (const [body, message] of [
+    [undefined, /expected object/],
+    [{ lost: [3] }, /unknown parameter lost; known parameters: missing/],
+    [{ missing: 3 }, /missing/],
+    [{ missing: [0] }, /missing/],
+  ] as const) {
+    const { code, message: found } = errorOf(await ask(context, 'POST', '/force', body))
+    is(code, 'bad-request')
+    match(found, message)
+  }
+})
+
+test('a forced node continues with its state after its majority is lost for good', async (context) => {
+  const { group } = context
+  await Promise.all([group.crash(2), group.crash(3)])
+  while (group.node(1).replica.status.obstacle?.reason !== 'no-quorum') await new Promise(setImmediate)
+  const refused = await ask(context, 'POST', '/force', {})
+  is(refused.status, 409)
+  const { order } = errorOf(refused).details
+  is((await ask(context, 'POST', '/force', order as object)).status, 200)
+  equal(resultOf(await ask(context, 'GET', '/value')), { value: 5 })
+})
+
+test('a closing node ends incomplete requests at the socket, so that its process can exit', async () => {
+  const path = join(folder, 'alone')
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const options = { group: 'alone', transport, voters: [1], limits: { deadlineMs: 50 }, log: null }
+  const { app, listen, close } = await openNode({ machine: counter, routes: counterRoutes }, options)
+  await listen(0)
+  const socket = await openOperatorSocket(app, path)
+  const arrived = once(app.server, 'request')
+  const client = connect(path).resume()
+  client.write('POST /value HTTP/1.1\r\nhost: localhost\r\ncontent-length: 15\r\n\r\n{')
+  await arrived
+  const closed = once(client, 'close')
+  await socket[Symbol.asyncDispose]()
+  await close()
+  await closed
+})
+
+test.run()

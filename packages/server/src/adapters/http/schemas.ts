@@ -1,0 +1,62 @@
+// Schemas that the routes of all services share. The OpenAPI document is generated from them.
+
+import type {
+  FastifyBaseLogger,
+  FastifyInstance,
+  RawReplyDefaultExpression,
+  RawRequestDefaultExpression,
+  RawServerDefault,
+} from 'fastify'
+import type { ZodTypeProvider } from 'fastify-type-provider-zod'
+import { z } from 'zod'
+import { holdMsMax } from '../../overload/limits.ts'
+
+/** The fastify application. It derives the types of requests and responses from their zod schemas. */
+export type Routes = FastifyInstance<
+  RawServerDefault,
+  RawRequestDefaultExpression,
+  RawReplyDefaultExpression,
+  FastifyBaseLogger,
+  ZodTypeProvider
+>
+
+/** An object that rejects unknown parameters. Otherwise a misspelt one would silently do nothing. */
+export const strict = <Shape extends z.core.$ZodLooseShape>(
+  shape: Shape,
+): z.ZodObject<Shape, z.core.$strict> => z.strictObject(shape, { error: unknownKeys })
+
+function unknownKeys(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code !== 'unrecognized_keys') return undefined
+  const known = Object.keys((issue.inst as z.ZodObject).shape)
+  return `unknown parameter ${issue.keys.join(', ')}${known.length === 0 ? '' : `; known parameters: ${known.join(', ')}`}`
+}
+
+/** The query of a read that may be served from this node's own state: see `ServiceNode.readMaybeStale`. */
+export const stale = strict({
+  stale: z
+    .stringbool()
+    .default(false)
+    .describe('true: this node responds from its own state, which may be out of date'),
+})
+
+/** The query of a request whose response may be delayed: see `Polls.hold`. */
+export const hold = strict({
+  holdMs: z.coerce
+    .number()
+    .int()
+    .min(0)
+    .max(holdMsMax)
+    .default(0)
+    .describe('How long the response may be delayed while there is no news, in milliseconds'),
+})
+
+const failure = z.object({ error: z.looseObject({ code: z.string(), message: z.string() }) })
+
+/** The errors of a route. Each route adds them to its `response`. */
+export const failures = { default: failure } as const
+
+/** The response of a route that returns server-sent events: see `EventStreams.send`. */
+export const events = { content: { 'text/event-stream': { schema: z.any() } } } as const
+
+/** A response without a body. */
+export const nothing = z.undefined().describe('Done')

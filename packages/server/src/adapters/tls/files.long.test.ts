@@ -1,0 +1,125 @@
+// Unusable certificates, keys and CAs, at each place that loads them.
+
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { Nodes, resultOf } from '@quorate/client/base'
+import { test } from 'uvu'
+import { equal, is, match, throws } from 'uvu/assert'
+import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { Tls, type TlsPaths } from './files.ts'
+
+const folder = temporaryFolder('pairs')
+const read = (path: string): string => readFileSync(path, 'utf8')
+
+function create(name: string, options: string): TlsPaths {
+  const [cert, key] = [join(folder, `${name}.crt`), join(folder, `${name}.key`)]
+  const args = `req -x509 -nodes -days 30 -subj /CN=${name} -addext subjectAltName=IP:127.0.0.1 -newkey ${options}`
+  execFileSync('openssl', [...args.split(' '), '-out', cert, '-keyout', key], { stdio: 'ignore' })
+  return { cert, key }
+}
+
+function write(name: string, text: string): string {
+  writeFileSync(join(folder, name), text)
+  return join(folder, name)
+}
+
+const curve = 'ec -pkeyopt ec_paramgen_curve:'
+const [rsa, ecdsa, other] = [
+  create('rsa', 'rsa:2048'),
+  create('ecdsa', `${curve}P-256`),
+  create('other', `${curve}P-256`),
+]
+const good = [rsa, ecdsa, other, create('ed25519', 'ed25519')]
+const empty = write('empty', '')
+
+/** No side of a connection can use these. */
+const broken: readonly TlsPaths[] = [
+  ...good.flatMap(({ cert }) => good.filter((each) => each.cert !== cert).map(({ key }) => ({ cert, key }))),
+  { ...ecdsa, cert: empty },
+  { ...ecdsa, key: empty },
+  { cert: ecdsa.key, key: ecdsa.cert },
+  { ...ecdsa, cert: write('wrong-order', read(rsa.cert) + read(ecdsa.cert)) },
+  { ...ecdsa, cert: write('truncated', read(ecdsa.cert) + read(rsa.cert).slice(0, 300)) },
+]
+
+function install({ cert, key }: TlsPaths): TlsPaths {
+  const paths = { cert: join(folder, 'used.crt'), key: join(folder, 'used.key') }
+  copyFileSync(cert, paths.cert)
+  copyFileSync(key, paths.key)
+  return paths
+}
+
+test('a node rejects an unusable pair at its start, and keeps the old pair at a reload', () => {
+  const tls = new Tls(install(rsa))
+  const { pair } = tls
+  const forClients = create('client', `${curve}P-256 -addext extendedKeyUsage=clientAuth`)
+  for (const paths of [...broken, forClients, create('koblitz', `${curve}secp256k1`)]) {
+    throws(() => new Tls(install(paths)), /^Cannot use certificate/, JSON.stringify(paths))
+    throws(() => tls.reload(), /old certificate stays in use/)
+    is(tls.pair, pair)
+  }
+  for (const paths of good) {
+    install(paths)
+    tls.reload()
+    equal([`${tls.pair.cert}`, tls.problem], [read(paths.cert), null])
+  }
+})
+
+test('a certificate that is not valid at this time replaces no other, but does not prevent a start', () => {
+  const { now } = Date
+  try {
+    for (const days of [-1, 31]) {
+      Date.now = () => now() + days * 86_400_000
+      const tls = new Tls(ecdsa)
+      throws(() => tls.reload(), /valid only from/)
+    }
+  } finally {
+    Date.now = now
+  }
+})
+
+test('a client rejects an unusable pair, and a CA without a certificate', () => {
+  const urls = ['https://127.0.0.1:1']
+  for (const { cert, key } of broken)
+    throws(() => new Nodes(urls, { cert: read(cert), key: read(key) }), /`cert` and `key`/, `${cert} ${key}`)
+  for (const ca of ['', '\n', read(rsa.key), rsa.cert]) throws(() => new Nodes(urls, { ca }), /The CA must/)
+})
+
+test('after SIGHUP with a key of another type, a node serves its old certificate and reports the problem', async () => {
+  const { cert, key } = install(rsa)
+  const program = fileURLToPath(new URL('../../cli/serve.test-support.ts', import.meta.url))
+  const args = ['--dev', '--port', '0', '--tls-cert', cert, '--tls-key', key]
+  const child = spawn(process.execPath, [...process.execArgv, program, ...args])
+  let log = ''
+  child.stdout.on('data', (more) => {
+    log += more
+  })
+  const isReported = async (ca: string): Promise<boolean> => {
+    const nodes = new Nodes([`${/listens on (\S+)/.exec(log)?.[1]}`], {
+      ca: read(ca),
+      responseTimeoutMs: 60_000,
+    })
+    const response = await nodes.ask(() => ({ method: 'GET', path: '/status' })).finally(() => nodes.close())
+    return JSON.stringify(resultOf(response)).includes('certificate-rejected')
+  }
+  try {
+    await waitUntil(() => log.includes('in a browser'))
+    install({ ...ecdsa, key: rsa.key })
+    child.kill('SIGHUP')
+    await waitUntil(() => isReported(rsa.cert))
+    match(log, /ERROR.*the key belongs to another certificate/)
+    install(ecdsa)
+    child.kill('SIGHUP')
+    await waitUntil(() => log.includes('Reloaded'))
+    await waitUntil(async () => !(await isReported(ecdsa.cert)))
+  } finally {
+    child.kill()
+    await once(child, 'exit')
+  }
+})
+
+test.run()

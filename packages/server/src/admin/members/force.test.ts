@@ -1,0 +1,219 @@
+// Messages for operators, and orders that force a group to continue without lost nodes.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { defineMachine, type ForceOrder, MemoryNetwork, openReplica, type Replica } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal, is, match } from 'uvu/assert'
+import type { RequestError } from '../../adapters/http/failures.ts'
+import { logQuorum } from '../status/operator-messages.ts'
+import { force } from './force.ts'
+
+const counter = defineMachine({
+  name: 'counter',
+  version: 1,
+  initial: () => ({ value: 0 }),
+  reducers: {
+    add(state, by: number) {
+      state.value += by
+    },
+  },
+})
+
+const voters = [1, 2, 3]
+const timeouts = { noQuorumMs: 120_000 }
+
+const open = (network: MemoryNetwork, node: number): Promise<Replica<typeof counter>> =>
+  openReplica({ machine: counter, group: 'counter', transport: network.node(node), voters, timeouts })
+
+interface Context {
+  network: MemoryNetwork
+  survivor: Replica<typeof counter>
+}
+
+const test = suite<Context>('operator')
+
+/** Closes nodes 2 and 3, so that node 1 waits for them. */
+test.before.each(async (context) => {
+  const network = new MemoryNetwork({ nodes: voters })
+  const [survivor, ...others] = await Promise.all(voters.map((node) => open(network, node)))
+  context.network = network
+  context.survivor = survivor as Context['survivor']
+  await Promise.all([survivor, ...others].map((replica) => replica?.ready()))
+  await Promise.all(others.map((replica) => replica.close()))
+  while (context.survivor.status.obstacle?.reason !== 'no-quorum') await sleep(5)
+})
+test.after.each(({ survivor }) => survivor.close())
+
+/** Returns the refusal of an order, or `null` if the group continues. */
+function rejection(
+  { survivor }: Context,
+  order: ForceOrder,
+  deadlineMs = 60_000,
+): Promise<RequestError | null> {
+  return force(survivor, order, deadlineMs).then(
+    () => null,
+    (error) => error,
+  )
+}
+
+for (const [given, why] of [
+  [{}, /not listed: 2, 3/],
+  [{ missing: [2] }, /not listed: 3/],
+  [{ missing: [2, 3] }, /would vote \(1, 2, 3\) must be in the view/],
+  [{ missing: [2, 3], voters: [1, 2] }, /would vote \(1, 2\) must be in the view/],
+] as const)
+  test(`the order ${JSON.stringify(given)} is refused at once, and the error contains an order that works`, async (context) => {
+    const error = await rejection(context, given)
+    equal([error?.status, error?.code], [409, 'no-quorum'])
+    match(error?.message ?? '', why)
+    const details = error?.details as { order: ForceOrder }
+    is(await rejection(context, details.order), null)
+    is(context.survivor.status.primary, true)
+  })
+
+test('an order is refused while the group has a majority', async (context) => {
+  await rejection(context, { missing: [2, 3], voters: [1] })
+  const standbys = await Promise.all([2, 3].map((node) => open(context.network, node)))
+  await Promise.all([context.survivor, ...standbys].map((replica) => replica.barrier()))
+  const error = await rejection(context, { voters })
+  equal([error?.status, error?.code, context.survivor.status.voters.nodeids], [409, 'rejected', [1]])
+  match(error?.message ?? '', 'quorate members')
+  await Promise.all(standbys.map((replica) => replica.close()))
+})
+
+test('an order that has taken effect succeeds, even if the group cannot commit yet', async ({ survivor }) => {
+  const { status } = survivor
+  const replica = {
+    status,
+    on: () => () => {},
+    force() {
+      replica.status = { ...status, generation: 'another' }
+    },
+  }
+  is((await force(replica, { missing: [2, 3], voters: [1] }, 10)).primary, false)
+})
+
+test('an order that is never carried out fails at its deadline, even if the group already has the voters that it lists', async (context) => {
+  await rejection(context, { missing: [2, 3], voters: [1] })
+  const { survivor } = context
+  const replica: Pick<Replica, 'on' | 'force' | 'status'> = {
+    status: survivor.status,
+    on: (name, listener) => survivor.on(name, listener),
+    force: () => {},
+  }
+  const error = await force(replica, { voters: [1] }, 10).catch((error) => error)
+  equal([error.status, error.code], [504, 'undecided'])
+})
+
+test('an order can succeed even if an earlier round fails while the order waits', async ({ survivor }) => {
+  const order = { missing: [2, 3], voters: [1] }
+  const replica: Pick<Replica, 'on' | 'force' | 'status'> = {
+    get status() {
+      return survivor.status
+    },
+    on(name, listener) {
+      // Simulates an old round that ends after `force` listens, and before the order has an effect.
+      const hear = listener as (event: object) => void
+      if (name === 'no-quorum') setImmediate(hear, { obstacle: survivor.status.obstacle })
+      return survivor.on(name, listener)
+    },
+    force: () => void setTimeout(() => survivor.force(order), 20),
+  }
+  const response = await force(replica, order, 60_000)
+  equal(response.voters.nodeids, [1])
+  is(survivor.status.primary, true)
+})
+
+test('if the old obstacle is reported again, and a new view then clears it, the order can still succeed', async ({
+  survivor,
+}) => {
+  const { status } = survivor
+  const listeners = new Map<string, (event: object) => void>()
+  const replica = {
+    status,
+    on(name: string, listener: (event: object) => void) {
+      listeners.set(name, listener)
+      return () => {}
+    },
+    force() {
+      listeners.get('no-quorum')?.({ obstacle: status.obstacle })
+      replica.status = { ...status, obstacle: null }
+      // The round takes longer than `forcedRoundMs`, after which `force` checks the obstacle again.
+      setTimeout(() => listeners.get('primary')?.({}), 2_500)
+    },
+  }
+  const response = await force(
+    replica as Pick<Replica, 'on' | 'force' | 'status'>,
+    { missing: [2, 3], voters: [1] },
+    60_000,
+  )
+  equal(response.members, status.members)
+})
+
+test('an order that cannot work is answered with the obstacle, at the latest after its deadline', async (context) => {
+  const order = { missing: [2, 3], voters: [3] }
+  for (const deadlineMs of [60_000, 100]) {
+    const error = await rejection(context, order, deadlineMs)
+    equal([error?.status, error?.code], [409, 'no-voter'])
+  }
+})
+
+test('an order to a replica without Corosync is refused', async (context) => {
+  context.network.crashNode(1)
+  while (context.survivor.status.members.length > 0) await sleep(5)
+  const error = await rejection(context, { missing: [2, 3], voters: [1] })
+  equal([error?.status, error?.code], [503, 'corosync-down'])
+  match(error?.message ?? '', 'systemctl start corosync')
+})
+
+test.run()
+
+const logTest = suite('log of whether the replica can commit')
+
+logTest('each change is logged as one line that says what is missing and what to do', async () => {
+  const nodes = [1, 2]
+  const network = new MemoryNetwork({ nodes })
+  const open = (nodeid: number) =>
+    openReplica({
+      machine: counter,
+      group: 'counter',
+      transport: network.node(nodeid),
+      voters: nodes,
+      timeouts: { noQuorumMs: 120_000 },
+    })
+  const first = await open(1)
+  const lines: string[] = []
+  const expected = [
+    /^Nothing can be committed here: the group has not started, .* Start node 2, or restart it if it already runs$/,
+    /^This node is part of a majority$/,
+    /^Nothing can be committed here: node 2 is missing, or this node is cut off from it\. Check the status there/,
+    /^This node is part of a majority/,
+    /^This node has left its group, and tries to rejoin: ./,
+  ]
+  const untilLogged = async (count: number): Promise<void> => {
+    while (lines.length < count) await sleep(5)
+    for (const [place, line] of lines.entries()) match(line, expected[place] ?? /^$/)
+  }
+  logQuorum(first, (line) => lines.push(line))
+  await untilLogged(1)
+  const second = await open(2)
+  await untilLogged(2)
+  const late: string[] = []
+  const endLate = logQuorum(first, (line) => late.push(line))
+  endLate()
+  network.partition([[1], [2]])
+  await untilLogged(3)
+  network.heal()
+  await untilLogged(4)
+  // The replica also reports `no-quorum`, but that logs no further line.
+  const lost = first.once('no-quorum')
+  first.tune({ timeouts: { noQuorumMs: 100 } })
+  network.crashNode(1)
+  await untilLogged(5)
+  await lost
+  await Promise.all([first.close(), second.close()])
+  await untilLogged(5)
+  equal(late, [lines[1]])
+})
+
+logTest.run()

@@ -1,0 +1,194 @@
+// The operator's socket. It is a file that only root and the user of the service can open, so everybody who uses it
+// counts as an operator. It serves the same requests as the port, and also POST /force, which lets a group continue
+// without nodes that are lost for good. Other clients must not be able to do that.
+
+import { createServer } from 'node:net'
+import { type ForceOrder, type Obstacle, QuorateError, type Replica, type ReplicaStatus } from '@quorate/core'
+import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import { trust, usesOperatorSocket } from '../../access/admission.ts'
+import { allow } from '../../access/rules.ts'
+import { RequestError } from '../../adapters/http/failures.ts'
+import { listenPrivately } from '../../adapters/http/listen.ts'
+import { servePlain } from '../../adapters/http/port.ts'
+import { failures, type Routes, strict } from '../../adapters/http/schemas.ts'
+import { describeObstacle, whyNot } from '../status/operator-messages.ts'
+
+const deadlineMs = 10_000
+
+/**
+ * Lets an application also serve requests at the socket file `path`, until the returned object is disposed.
+ *
+ * @throws {Error} as `listenPrivately`
+ */
+export async function openOperatorSocket(
+  { server }: FastifyInstance,
+  path: string,
+): Promise<AsyncDisposable> {
+  const socket = createServer((connection) => {
+    trust(connection)
+    // An error closes the socket, and concerns only its client.
+    connection.on('error', () => {})
+    // A connection that sends nothing would keep the process alive.
+    connection.unref().once('data', () => connection.ref())
+    servePlain(server, connection)
+  })
+  await listenPrivately(socket, path)
+  return {
+    async [Symbol.asyncDispose]() {
+      socket.close()
+    },
+  }
+}
+
+const nodeids = z.array(z.number())
+
+/** @param checkOthers throws if other nodes may have a majority, and otherwise returns warnings */
+export function forceRoute(app: Routes, replica: Replica, checkOthers: () => Promise<string[]>): void {
+  app.post(
+    '/force',
+    {
+      schema: {
+        summary: "Continues without nodes that are lost for good. Only the operator's socket serves this",
+        body: strict({
+          missing: nodeids.optional().describe('All voters that are lost'),
+          voters: nodeids.optional().describe('Nodes that vote from now on. Default: the same as before'),
+          logOf: z.number().optional().describe('Node whose log to use, if the logs differ'),
+          split: z.boolean().optional().describe('Forces the group without asking the other nodes'),
+        }),
+        response: { 200: z.looseObject({}), ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+      audit: ['missing', 'voters', 'logOf', 'split'],
+      onRequest: async (request) => {
+        if (!usesOperatorSocket(request)) throw new RequestError(403, 'forbidden', onlySocket)
+      },
+    },
+    async ({ body: { split, ...order } }) => {
+      const warnings = split || replica.status.primary ? [] : await checkOthers()
+      return { ...(await force(replica, order, deadlineMs)), warnings }
+    },
+  )
+}
+
+const onlySocket =
+  "Only the operator's socket serves POST /force. Run `quorate force` on the host of this node"
+
+/**
+ * Time that `force` waits if the replica reports the same kind of obstacle as before the order. That report may come
+ * from an older round. The round that carries out the order may still succeed.
+ */
+const forcedRoundMs = 2_000
+
+type ForcedReplica = Pick<Replica, 'on' | 'force' | 'status'>
+
+/**
+ * Forces a group to continue; see `replica.force`. Returns its members and voters. `primary` is `false` if the order
+ * has taken effect, but the group has no majority yet.
+ *
+ * @throws {RequestError} nothing is forced; says why
+ * @throws {QuorateError} the replica has ended
+ */
+export async function force(
+  replica: ForcedReplica,
+  order: ForceOrder,
+  deadlineMs: number,
+): Promise<Pick<ReplicaStatus, 'primary' | 'members' | 'voters'>> {
+  if (replica.status.members.length === 0) throw new RequestError(503, ...whyNot(replica.status))
+  // With a majority, no order is suggested: the replica rejects one that is needless.
+  if (!replica.status.primary) rejectHopeless(order, replica.status)
+  const { generation: before } = replica.status
+  const obstacle = await firstOutcome(replica, order, deadlineMs)
+  const { primary, members, voters, generation } = replica.status
+  // After the order has taken effect, the group can still have an obstacle, for example if a voter has just left.
+  if (obstacle === null || generation !== before) return { primary, members, voters }
+  if (obstacle === 'undecided') throw new RequestError(504, 'undecided', undecidedMessage(deadlineMs))
+  throw new RequestError(409, obstacle.reason, `Nothing is forced: ${describeObstacle(obstacle)}`)
+}
+
+/**
+ * Rejects an order that cannot work, and suggests one that can.
+ *
+ * @throws {RequestError} `no-quorum`
+ */
+function rejectHopeless(order: ForceOrder, { members, voters }: ReplicaStatus): void {
+  const isHere = (nodeid: number): boolean => members.some((member) => member.nodeid === nodeid)
+  const { missing = [], voters: voting = voters.next ?? voters.nodeids, logOf } = order
+  const unnamed = [...new Set([...voters.nodeids, ...(voters.next ?? [])])].filter(
+    (nodeid) => !isHere(nodeid) && !missing.includes(nodeid),
+  )
+  const present = voting.filter(isHere)
+  const isMinority = present.length > 0 && present.length * 2 <= voting.length
+  const isIncomplete = unnamed.length > 0 && logOf === undefined
+  if (!isIncomplete && !isMinority) return
+  const why = isIncomplete
+    ? `the order does not list all missing nodes (not listed: ${unnamed.join(', ')})`
+    : `a majority of the nodes that would vote (${voting.join(', ')}) must be in the view`
+  const better = { missing: [...missing, ...unnamed], logOf, voters: isMinority ? present : order.voters }
+  throw new RequestError(409, 'no-quorum', `Nothing is forced: ${why}. ${instead}`, {
+    details: { order: better },
+  })
+}
+
+const needless =
+  'Nothing is forced, because the group has a majority. To change its voters, see `quorate members --help`'
+
+const instead =
+  'Start the missing nodes. If they are lost for good, make sure that they cannot continue as a separate group, and then give the following order'
+
+/**
+ * Message if there is no outcome at the deadline. The order lapses when the view changes, an epoch starts, or a round
+ * has carried it out or rejected it (R5.30). If the group still has no majority after that, the operator must send the
+ * order again (docs/protocol.md, section 16).
+ */
+const undecidedMessage = (deadlineMs: number): string =>
+  `The order had no effect within ${deadlineMs} ms. If /healthz still reports an error, send the order again`
+
+/**
+ * Gives the order to the replica. Returns `null` once the replica is part of a majority. Otherwise, returns its
+ * obstacle, or `'undecided'` if it has none at the deadline.
+ *
+ * @throws {RequestError} `bad-request`, `rejected`
+ */
+async function firstOutcome(
+  replica: ForcedReplica,
+  order: ForceOrder,
+  deadlineMs: number,
+): Promise<Obstacle | null | 'undecided'> {
+  const ends: (() => void)[] = []
+  const { obstacle: before } = replica.status
+  try {
+    return await new Promise((resolve) => {
+      const after = (milliseconds: number, act: () => void): void => {
+        const timer = setTimeout(act, milliseconds)
+        ends.push(() => clearTimeout(timer))
+      }
+      const reportObstacle = (): void => {
+        const { obstacle } = replica.status
+        // `null` means that the replica may still become part of a majority before the deadline, for example in a new
+        // view. So keep waiting.
+        if (obstacle !== null) resolve(obstacle)
+      }
+      ends.push(replica.on('primary', () => resolve(null)))
+      ends.push(
+        replica.on('no-quorum', ({ obstacle }) => {
+          // Without an obstacle, the event only says that there is no epoch yet.
+          if (obstacle === null) return
+          if (obstacle.reason === before?.reason) after(forcedRoundMs, reportObstacle)
+          else resolve(obstacle)
+        }),
+      )
+      // In the same view, the replica does not report an unchanged obstacle again. So read the status at the deadline.
+      after(deadlineMs, () => resolve(replica.status.obstacle ?? 'undecided'))
+      replica.force(order)
+    })
+  } catch (error) {
+    if (error instanceof QuorateError && error.code === 'BadOption')
+      throw new RequestError(400, 'bad-request', error.message)
+    if (error instanceof QuorateError && error.code === 'Rejected')
+      throw new RequestError(409, 'rejected', needless)
+    throw error
+  } finally {
+    for (const end of ends) end()
+  }
+}

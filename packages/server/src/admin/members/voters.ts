@@ -1,0 +1,78 @@
+// The route with which an operator changes the voters of the group.
+
+import type { VotersResponse } from '@quorate/client'
+import { type ChangeVotersOptions, QuorateError } from '@quorate/core'
+import { z } from 'zod'
+import { allow } from '../../access/rules.ts'
+import { RequestError } from '../../adapters/http/failures.ts'
+import { failures, type Routes, strict } from '../../adapters/http/schemas.ts'
+import type { ServiceNode } from '../../node/service-node.ts'
+import { updateRemoved } from './removed.ts'
+
+/** Corosync supports far fewer nodes. */
+const listedMax = 256
+
+const given = z.array(z.int().min(1).max(0xffff_ffff)).max(listedMax).optional()
+
+const responseSchema = z
+  .object({
+    from: z.array(z.int()).readonly().describe('The voters before the change'),
+    to: z.array(z.int()).readonly().describe('The voters after the change'),
+    waitingFor: z.array(z.int()).readonly().describe('Nodes that must catch up before the change can start'),
+    isDone: z.boolean().describe('False after a dry run, and while nodes catch up'),
+  })
+  .meta({
+    title: 'VotersResponse',
+    description: 'The response of POST /voters. All lists are ascending node ids',
+  })
+
+export function votersRoute(app: Routes, node: ServiceNode): void {
+  app.post(
+    '/voters',
+    {
+      schema: {
+        summary:
+          'Adds and removes voters. While new voters catch up, returns 202: then send the request again',
+        body: strict({
+          add: given.describe('Nodes that vote after the change'),
+          remove: given.describe('Nodes that do not vote after the change'),
+          dryRun: z.boolean().optional().describe('Only checks the change'),
+        }),
+        response: { 200: responseSchema, 202: responseSchema, ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+      audit: ['add', 'remove', 'dryRun'],
+    },
+    async ({ body }, reply) => {
+      const response = await changeVoters(node, body)
+      return reply.code(response.isDone || body.dryRun ? 200 : 202).send(response)
+    },
+  )
+}
+
+/**
+ * Carries out an operator's change of the voters, unless nodes must first catch up: that can take longer than a request
+ * may. A removed node stays a standby until an operator adds it.
+ *
+ * @throws {RequestError} `rejected`, `bad-request`
+ */
+export async function changeVoters(
+  { replica, limits: { deadlineMs } }: Pick<ServiceNode, 'replica' | 'limits'>,
+  { add = [], remove = [], dryRun = false }: Pick<ChangeVotersOptions, 'add' | 'remove' | 'dryRun'>,
+): Promise<VotersResponse> {
+  const change = (dryRun: boolean) => replica.changeVoters({ add, remove, dryRun, deadlineMs }).catch(fail)
+  const planned = await change(true)
+  const isDone = !dryRun && planned.waitingFor.length === 0
+  // The record comes first. Otherwise, the autopilot could add a removed node again immediately.
+  const record = (removed: readonly number[]) => [...removed.filter((each) => !add.includes(each)), ...remove]
+  if (isDone) await updateRemoved(replica, record, deadlineMs)
+  const { from, to, waitingFor } = isDone ? await change(false) : planned
+  return { from: [...from], to: [...to], waitingFor: [...waitingFor], isDone }
+}
+
+function fail(error: unknown): never {
+  if (!(error instanceof QuorateError)) throw error
+  const message = error.message.replace('replica.changeVoters: n', 'N')
+  if (error.code === 'Rejected') throw new RequestError(409, 'rejected', message)
+  throw error.code === 'BadOption' ? new RequestError(400, 'bad-request', message) : error
+}

@@ -1,0 +1,84 @@
+// Health, metrics and the OpenAPI document. Load balancers and monitors need no token.
+
+import { QuorateError } from '@quorate/core'
+import { z } from 'zod'
+import { allow } from '../../access/rules.ts'
+import { RequestError } from '../../adapters/http/failures.ts'
+import { failures, type Routes } from '../../adapters/http/schemas.ts'
+import type { ServiceNode } from '../../node/service-node.ts'
+import { whyNot } from '../status/operator-messages.ts'
+
+export function monitoringRoutes(app: Routes, node: ServiceNode): void {
+  const { replica, metrics } = node
+  app.get(
+    '/healthz',
+    {
+      schema: {
+        summary: 'Performs a linearizable read to check that the group responds',
+        response: { 200: z.object({ healthy: z.literal(true) }), ...failures },
+      },
+      ...allow(null),
+    },
+    async () => {
+      try {
+        await node.probe()
+      } catch (error) {
+        if (!(error instanceof QuorateError)) throw error
+        // For `force` on another node: this one is certain to have no majority, and is not merely slow.
+        const { primary, obstacle, members } = replica.status
+        const isBlocked = !primary && (obstacle !== null || members.length === 0)
+        throw new RequestError(503, ...whyNot(replica.status), {
+          details: isBlocked ? { blockedNode: node.nodeid } : {},
+        })
+      }
+      return { healthy: true as const }
+    },
+  )
+
+  app.get(
+    '/readyz',
+    {
+      schema: {
+        summary: 'Tells load balancers whether to send clients here',
+        response: { 200: z.object({ ready: z.literal(true) }), ...failures },
+      },
+      ...allow(null),
+    },
+    () => {
+      const { primary, catchingUp, drainingUntil } = replica.status
+      if (!primary) throw new RequestError(503, 'not-ready', whyNot(replica.status)[1])
+      if (catchingUp !== null)
+        throw new RequestError(503, 'not-ready', 'This node is still fetching missing entries')
+      if (drainingUntil !== null) throw new RequestError(503, 'draining', 'This node is draining')
+      return { ready: true as const }
+    },
+  )
+
+  app.get(
+    '/metrics',
+    {
+      schema: {
+        summary: 'Metrics for Prometheus',
+        response: { 200: { content: { 'text/plain': { schema: z.string() } } }, ...failures },
+      },
+      ...allow(null),
+    },
+    async (_, reply) => reply.type(metrics.contentType).send(await metrics.metrics()),
+  )
+
+  let document: string | undefined
+  app.get(
+    '/openapi.json',
+    {
+      schema: { summary: 'This document', response: { 200: z.looseObject({}), ...failures } },
+      ...allow(null),
+    },
+    (_, reply) => {
+      // Creating the document keeps the node busy, and anybody may request it. So it is created only once.
+      document ??= JSON.stringify(app.swagger())
+      const text = document
+      reply.type('application/json; charset=utf-8').serializer(() => text)
+      return {}
+    },
+  )
+}

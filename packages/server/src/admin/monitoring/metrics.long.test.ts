@@ -1,0 +1,93 @@
+// The metrics of a group, through failures.
+
+import { defineMachine, MemoryNetwork, QuorateError } from '@quorate/core'
+import { openStorage } from '@quorate/storage'
+import { Registry } from 'prom-client'
+import { test } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { temporaryFolder } from '../../../../../scripts/temporary-folder.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { DevGroup } from '../../node/dev-group.ts'
+import { type OpenNode, openNode } from '../../node/node.ts'
+import { addGauges } from './metrics.ts'
+
+const machine = defineMachine({ name: 'idle', version: 1, initial: () => ({}), reducers: {} })
+const service = { machine, routes: () => {} }
+
+/** Returns the sum of the series that begin like this. */
+async function read({ app }: Pick<OpenNode<typeof machine>, 'app'>, series: string): Promise<number> {
+  const lines = (await app.inject('/metrics')).body.split('\n')
+  return lines
+    .filter((line) => line.startsWith(`quorate_${series}`))
+    .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0)
+}
+
+test('a service that restarts changes the present voters and begins epochs, but only a partition changes the ring', async () => {
+  await using group = await DevGroup.open(service, { log: null })
+  const first = group.node(1)
+  const [rings, epochs] = [await read(first, 'ring_changes_total'), await read(first, 'epochs_total')]
+  await group.crash(3)
+  await waitUntil(async () => (await read(first, 'voters_present')) === 2)
+  equal([await read(first, 'voters '), await read(first, 'voters_present')], [3, 2])
+  await group.restart(3)
+  await group.node(3).replica.ready()
+  is(await read(first, 'voters_present'), 3)
+  ok((await read(first, 'epochs_total')) > epochs)
+  is(await read(first, 'ring_changes_total'), rings)
+
+  await waitUntil(async () => (await read(group.node(3), 'transfers_total')) > 0)
+  is(await read(group.node(3), 'transfers_total'), 1)
+  ok((await read(group.node(3), 'transfer_bytes_total')) > 0)
+
+  group.network.partition([[1, 2], [3]])
+  await waitUntil(async () => (await read(first, 'ring_changes_total')) > rings)
+  is(await read(first, 'ring_changes_total'), rings + 1)
+})
+
+test('the ring in which a node starts is no change, but the next one is', async () => {
+  await using group = await DevGroup.open(service, { log: null })
+  const readRings = () => Promise.all(group.nodes.map((node) => read(node, 'ring_changes_total')))
+  equal(await readRings(), [0, 0, 0])
+  group.network.partition([[1, 2], [3]])
+  await waitUntil(async () => !(await readRings()).includes(0))
+  equal(await readRings(), [1, 1, 1])
+})
+
+test('problems are counted by their code, without their subjects, until they end', async () => {
+  await using group = await DevGroup.open(service, { log: null })
+  const node = group.node(1)
+  let names = ['secret-1', 'secret-2']
+  node.service.addProblems(() =>
+    names.map((name) => ({ code: 'sold-out', message: name, hint: name, subject: { kind: 'keys', name } })),
+  )
+  const series = 'problems{code="sold-out",critical="false",node=""}'
+  await waitUntil(async () => (await read(node, series)) > 0)
+  is(await read(node, series), 2)
+  is((await node.app.inject('/metrics')).body.includes('secret'), false)
+  names = []
+  await waitUntil(async () => (await read(node, series)) === 0)
+  is(await read(node, series), 0)
+})
+
+test('the syncs of a storage are measured', async () => {
+  const storage = await openStorage({ path: temporaryFolder('metrics') })
+  const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+  const node = await openNode(service, { group: 'idle', transport, voters: [1], storage, log: null })
+  try {
+    await waitUntil(async () => (await read(node, 'disk_sync_duration_seconds_count')) > 0)
+    ok((await read(node, 'disk_sync_duration_seconds_sum')) > 0)
+  } finally {
+    await node.close()
+  }
+})
+
+test('a gauge has no value while the state has another version, and the others keep theirs', async () => {
+  const registry = new Registry()
+  const refuse = (): never => {
+    throw new QuorateError('VersionTooNew', 'The group runs an older version')
+  }
+  addGauges(registry, 'test_', { size: ['Size', refuse], other: ['Other', () => 1] })
+  equal((await registry.metrics()).match(/^test_.*/gm), ['test_other 1'])
+})
+
+test.run()

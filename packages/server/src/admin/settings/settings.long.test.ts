@@ -1,0 +1,350 @@
+// Settings on nodes in this process. Each node has a map that is changed as Corosync changes its own.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Setting } from '@quorate/client'
+import { MemoryMap } from '@quorate/cmap-config'
+import { defineMachine, MemoryNetwork } from '@quorate/core'
+import { pino } from 'pino'
+import { test } from 'uvu'
+import { equal, is, match, not, ok } from 'uvu/assert'
+import { z } from 'zod'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import type { ServiceRoutes } from '../../adapters/http/app.ts'
+import { type OpenNode, openNode } from '../../node/node.ts'
+
+const schema = z
+  .object({
+    low: z.int().min(0).default(1).describe('Lowest size'),
+    high: z.int().default(100),
+    mode: z.enum(['a', 'b', 'c']).default('a'),
+    isOpen: z.boolean().default(false),
+  })
+  .refine(({ low, high }) => low <= high, 'low must be at most high')
+
+type Config = z.infer<typeof schema>
+
+function configure(state: { config: Config; changes: Partial<Config>[] }, changes: Partial<Config>): void {
+  state.config = schema.parse({ ...state.config, ...changes })
+  state.changes.push(changes)
+}
+
+const machine = defineMachine({
+  name: 'sizes',
+  version: 1,
+  initial: () => ({ config: schema.parse({}), changes: [] as Partial<Config>[] }),
+  reducers: { configure },
+})
+
+const routes: ServiceRoutes<typeof machine> = async (_, node) => {
+  node.shareConfig({
+    schema,
+    select: (state) => state.config,
+    submit: (changes) => node.submit.configure(changes),
+  })
+  await node.trackConfig(z.object({ tags: z.record(z.string(), z.string().max(3)).default({}) }))
+}
+
+/** The section `q` of a corosync.conf. */
+type File = Readonly<Record<string, string>>
+
+const addPrefix = (file: File): File =>
+  Object.fromEntries(Object.entries(file).map(([name, value]) => [`q.${name}`, value]))
+
+const nodeids = [1, 2, 3]
+
+async function until(holds: () => boolean): Promise<void> {
+  await waitUntil(holds)
+  ok(holds(), `${holds}`)
+}
+
+class Group {
+  readonly network = new MemoryNetwork({ nodes: nodeids })
+  readonly lines: string[] = []
+  readonly #maps = new Map<number, MemoryMap>()
+  readonly #nodes = new Map<number, OpenNode<typeof machine>>()
+
+  static async open(file: File = {}): Promise<Group> {
+    const group = new Group()
+    await Promise.all(nodeids.map((nodeid) => group.start(nodeid, file)))
+    return group
+  }
+
+  /** With a file, Corosync starts, too. */
+  async start(nodeid: number, file?: File, version = machine): Promise<void> {
+    if (file) this.#maps.set(nodeid, new MemoryMap(addPrefix({ 'http.deadlineMs': '60000', ...file })))
+    const log = pino({}, { write: (line) => void this.lines.push(`${nodeid}: ${JSON.parse(line).msg}`) })
+    const options = { group: 'sizes', prefix: 'q.', voters: nodeids, insecure: true, log }
+    const node = await openNode(
+      { machine: version, routes },
+      { ...options, transport: this.network.node(nodeid), map: this.map(nodeid) },
+    )
+    this.#nodes.set(nodeid, node)
+    await node.replica.ready()
+  }
+
+  node(nodeid: number): OpenNode<typeof machine> {
+    return this.#nodes.get(nodeid) as OpenNode<typeof machine>
+  }
+
+  map(nodeid: number): MemoryMap {
+    return this.#maps.get(nodeid) as MemoryMap
+  }
+
+  reload(file: File, hosts = nodeids): void {
+    for (const nodeid of hosts) this.map(nodeid).change(addPrefix(file), 'reload')
+  }
+
+  async ask(nodeid: number, method: 'GET' | 'PUT' | 'DELETE', name: string, value?: unknown) {
+    const request = { method, url: `/settings/${name}`, ...(value !== undefined && { payload: { value } }) }
+    const response = await this.node(nodeid).app.inject(request)
+    return { status: response.statusCode, ...response.json<Setting & { error?: { message: string } }>() }
+  }
+
+  /** Waits until these nodes have the values in their states, and have written them into their maps. */
+  async holds(values: Partial<Config>, hosts = nodeids): Promise<void> {
+    const isWritten = async (nodeid: number, name: string, value: unknown): Promise<boolean> => {
+      const [entry] = await this.map(nodeid).entries(`q.${name}`)
+      const expected = `${typeof value === 'boolean' ? Number(value) : value}`
+      const found = entry?.value instanceof Uint8Array ? Buffer.from(entry.value) : entry?.value
+      return ['int64', 'uint8', 'binary'].includes(`${entry?.type}`) && `${found}` === expected
+    }
+    for (const nodeid of hosts)
+      for (const [name, value] of Object.entries(values)) {
+        await until(() => this.node(nodeid).replica.state.config[name as keyof Config] === value)
+        while (!(await isWritten(nodeid, name, value))) await sleep(5)
+      }
+  }
+
+  logs(line: RegExp): Promise<void> {
+    return until(() => this.lines.some((each) => line.test(each)))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#nodes.values()].map((node) => node.close()))
+  }
+}
+
+test('a new group takes the values of the file, and each node writes all values back', async () => {
+  await using group = await Group.open({ low: '5', isOpen: 'yes' })
+  await group.holds({ low: 5, high: 100, mode: 'a', isOpen: true })
+  await until(() => group.node(1).service.settings.get('low').source === 'file')
+  const { change, ...setting } = await group.ask(1, 'GET', 'low')
+  const described = { name: 'low', key: 'q.low', description: 'Lowest size', type: 'integer', default: 1 }
+  equal(setting, {
+    status: 200,
+    ...described,
+    isAdvanced: false,
+    scope: 'group',
+    node: null,
+    value: 5,
+    source: 'file',
+    rejection: null,
+  })
+  is(change?.by, null)
+})
+
+test('a change on any node is one command, and changes of different settings at the same time all hold', async () => {
+  await using group = await Group.open()
+  await group.holds({ low: 1 })
+  group.map(2).change({ 'q.low': 7 })
+  group.map(3).change({ 'q.high': '70' })
+  is((await group.ask(1, 'PUT', 'mode', 'b')).source, 'command')
+  await group.holds({ low: 7, high: 70, mode: 'b' })
+  for (const nodeid of nodeids) await group.logs(new RegExp(`^${nodeid}: .* low of the group .* from 1 to 7`))
+  group.map(1).change({ 'q.low': undefined })
+  await group.holds({ low: 1 })
+  is(group.node(1).replica.state.changes.length, 4)
+})
+
+test('no start brings back an old value, not even after `unset`', async () => {
+  const file = { low: '5', high: '50' }
+  await using group = await Group.open(file)
+  await group.holds({ low: 5, high: 50 })
+  await group.ask(2, 'PUT', 'low', 6)
+  is((await group.ask(2, 'DELETE', 'high')).source, 'default')
+  for (const nodeid of nodeids) {
+    await group.node(nodeid).close()
+    await group.start(nodeid, file)
+    await group.holds({ low: 6, high: 100 })
+  }
+  await group.logs(/^3: This node has started with low = '5', but the group keeps 6/)
+  // The service is stopped while the group changes the value. Its map keeps the value that it wrote last.
+  await group.node(3).close()
+  await group.ask(1, 'PUT', 'low', 8)
+  await group.start(3)
+  await group.holds({ low: 8 })
+  // Corosync restarts while the service runs.
+  group.map(2).change({ ...addPrefix(file), 'q._inFile': undefined }, 'reconnect')
+  await group.holds({ low: 8, high: 100 })
+  equal(group.node(1).replica.state.changes.at(-1), { low: 8 })
+})
+
+test('a node that waits for a new group offers the values of its last start', async () => {
+  await using group = new Group()
+  const first = group.start(1, { low: '5' })
+  await group.logs(/^1: Nothing can be committed/)
+  group.map(1).change({ 'q.low': '6', 'q._inFile': undefined }, 'reconnect')
+  await Promise.all([first, group.start(2, {}), group.start(3, {})])
+  await until(() => group.node(1).replica.state.changes.length > 0)
+  equal(group.node(1).replica.state.changes, [{ low: 6 }])
+})
+
+test('a reload changes only what has changed in the file, also after a restart of the service', async () => {
+  await using group = await Group.open({ low: '5', high: '50' })
+  await group.holds({ low: 5, high: 50 })
+  await group.ask(1, 'PUT', 'low', 6)
+  // This node has a file of its own, which the group has never used.
+  await group.node(3).close()
+  await group.start(3, { low: '4' })
+  await group.holds({ low: 6 })
+  await group.node(3).close()
+  await group.start(3)
+  group.reload({ low: '5', high: '60' }, [1, 2])
+  group.reload({ low: '4', high: '60' }, [3])
+  await group.holds({ high: 60, low: 6 })
+  group.reload({ low: '3', high: '60' })
+  await group.holds({ low: 3 })
+})
+
+test('a file that was made equal to the group does not bring its value back later', async () => {
+  await using group = await Group.open({ mode: 'a' })
+  await group.ask(1, 'PUT', 'mode', 'b')
+  await group.holds({ mode: 'b' })
+  group.reload({ mode: 'b' })
+  await group.holds({ mode: 'b' })
+  await group.ask(1, 'PUT', 'mode', 'c')
+  await group.holds({ mode: 'c' })
+  group.reload({ mode: 'b', low: '2' })
+  await group.holds({ low: 2, mode: 'c' })
+})
+
+test('a node that has missed a reload does not repeat it later', async () => {
+  await using group = await Group.open({ low: '5' })
+  await group.holds({ low: 5 })
+  group.reload({ low: '6' }, [1])
+  await group.holds({ low: 6 })
+  await group.ask(2, 'PUT', 'low', 7)
+  await group.holds({ low: 7 })
+  group.reload({ low: '6', high: '60' }, [3])
+  await group.holds({ high: 60, low: 7 })
+})
+
+test('a change without a majority is reported and dropped, but settings of the node still change', async () => {
+  await using group = await Group.open()
+  await group.holds({ low: 1 })
+  group.network.partition([[1, 2], [3]])
+  group.map(3).change({ 'q.low': 9 })
+  await group.logs(/^3: The change of low to 9 is dropped/)
+  await group.holds({ low: 1 }, [3])
+  is((await group.ask(3, 'PUT', 'low', 9)).status, 503)
+  is((await group.ask(3, 'PUT', 'timeouts.snapshotMs', 200_000)).value, 200_000)
+  is((await group.ask(3, 'GET', 'low?stale=true')).value, 1)
+  group.network.heal()
+  await group.node(3).replica.ready()
+  await group.ask(3, 'PUT', 'high', 50)
+  equal(group.node(3).replica.state.changes, [{ high: 50 }])
+})
+
+test('a refused value stays in the map with its reason, until the setting is changed on any node', async () => {
+  await using group = await Group.open()
+  await group.holds({ low: 1 })
+  const rejection = (name: string): string | null => group.node(2).service.settings.get(name).rejection
+  group.map(2).change({ 'q.low': 500 })
+  group.map(2).change({ 'q.isOpen': 'maybe', 'q.isOpem': 'yes', 'q.limits.openBytesMax': 2 ** 30 })
+  await group.logs(/^2: low cannot be 500: low must be at most high/)
+  await group.logs(/^2: isOpen cannot be 'maybe'/)
+  await group.logs(/^2: .*q\.isOpem .* Did you mean isOpen/)
+  await group.logs(/^2: .*q\.limits\.openBytesMax .*queuedBytesMax must be at least/)
+  const problems = (): string[] =>
+    group.node(1).service.status.problems.map(({ code, node }) => `${code} ${node}`)
+  await until(() => problems().includes('setting-rejected 2'))
+  match(`${rejection('low')}`, /^q\.low is 500: low must be/)
+  await group.ask(1, 'DELETE', 'low')
+  await group.holds({ low: 1 })
+  is(rejection('low'), null)
+  is.not(rejection('isOpen'), null)
+  group.map(2).change({ 'q.isOpen': 'yes' })
+  await group.holds({ isOpen: true })
+  is(rejection('isOpen'), null)
+  group.map(2).change({ 'q.isOpem': undefined, 'q.limits.openBytesMax': undefined })
+  await until(() => !problems().includes('setting-rejected 2'))
+})
+
+test('a limit of the replica that is not a setting cannot be changed', async () => {
+  await using group = await Group.open()
+  is((await group.ask(2, 'PUT', 'limits.batchCommandsMax', 3)).status, 404)
+  group.map(2).change({ 'q.limits.batchCommandsMax': 3, 'q.limits.openCommandsMax': 300 })
+  await group.logs(/^2: .*q\.limits\.batchCommandsMax .*no such setting/)
+  const limits = () => group.node(2).replica.bounds.limits
+  await until(() => limits().openCommandsMax === 300)
+  is(limits().batchCommandsMax, 512)
+})
+
+test('requests change the settings of one node, and bad ones change nothing', async () => {
+  await using group = await Group.open()
+  const { value, source, node } = await group.ask(2, 'PUT', 'limits.openCommandsMax', '300')
+  equal([value, source, node], [300, 'map', 2])
+  equal(
+    nodeids.map((nodeid) => group.node(nodeid).replica.bounds.limits.openCommandsMax),
+    [16_384, 300, 16_384],
+  )
+  is((await group.ask(2, 'DELETE', 'limits.openCommandsMax')).value, 16_384)
+  is((await group.ask(2, 'PUT', 'tags.disk', 'ssd')).value, 'ssd')
+  await group.logs(/^2: The setting tags.disk of this node has changed from nothing to 'ssd'/)
+  is((await group.ask(2, 'DELETE', 'tags.disk')).value, null)
+  for (const [name, given, status, message] of [
+    ['lov', 1, 404, /Did you mean low/],
+    ['deadlineMs', 1, 404, /Did you mean http.deadlineMs/],
+    ['constructor', 1, 404, /no setting/],
+    ['low', '-1', 400, /^low cannot be '-1': .*>=0/],
+    ['low', '', 400, /expected number/],
+    ['low', 101, 400, /at most high/],
+    ['limits.queuedBytesMax', 1, 400, /must be at least/],
+    ['tags.disk', 'slow', 400, /cannot be 'slow'/],
+    ['tags.*', 'ssd', 400, /Replace the end/],
+    ['tags.0', 'ssd', 400, /Replace the end/],
+  ] as const) {
+    const response = await group.ask(2, 'PUT', name, given)
+    is(response.status, status, name)
+    match(`${response.error?.message}`, message)
+  }
+  equal(group.node(2).replica.state.changes, [])
+  not.match(group.lines.join('\n'), /rejected/)
+})
+
+test('an upgraded node shows the values of the group, and writes them back after the switch', async () => {
+  await using group = await Group.open()
+  await group.ask(1, 'PUT', 'low', 6)
+  const next = defineMachine({
+    name: 'sizes',
+    version: 2,
+    previous: machine,
+    initial: () => ({ config: schema.parse({}), changes: [] as Partial<Config>[] }),
+    migrate: ({ config }) => ({ config, changes: [] }),
+    reducers: { configure },
+  }) as unknown as typeof machine
+  for (const nodeid of nodeids) {
+    await group.node(nodeid).close()
+    await group.start(nodeid, { low: '5' }, next)
+    await until(() => group.node(nodeid).service.settings.get('low').value === 6)
+  }
+  await group.holds({ low: 6 })
+})
+
+test('a node does not start with a schema that cannot describe settings', async () => {
+  for (const [shape, message] of [
+    [{ size: z.int() }, /'size' needs a default/],
+    [{ sizes: z.array(z.int()).default([]) }, /'sizes' must be a number/],
+    [{ low: z.int().default(1) }, /'low' is declared twice/],
+  ] as const) {
+    const faulty: typeof routes = async (app, node) => {
+      await routes(app, node)
+      await node.trackConfig(z.object(shape))
+    }
+    const transport = new MemoryNetwork({ nodes: [1] }).node(1)
+    const opening = openNode({ machine, routes: faulty }, { group: 'g', voters: [1], transport, log: null })
+    match(await opening.then(({ close }) => close().then(() => 'opened'), String), message)
+  }
+})
+
+test.run()

@@ -1,0 +1,48 @@
+// Warns before the disk of a node is full. A replica whose disk is full stops.
+
+import { statfs } from 'node:fs/promises'
+import { formatBytes } from '@quorate/client/base'
+import type { ServiceNode } from '../../node/service-node.ts'
+import type { FoundProblem } from './problems.ts'
+
+/** A disk is nearly full if less than this share is free. A new snapshot needs as much room as the old one. */
+const freeShareMin = 0.1
+
+/** With this much room, a disk is never nearly full, however large it is. */
+const freeBytesEnough = 10 * 2 ** 30
+
+export function watchDisk(node: Pick<ServiceNode, 'addProblems'>, path: string): void {
+  let found: readonly FoundProblem[] = []
+  let isLooking = false
+  const look = async (): Promise<void> => {
+    isLooking = true
+    found = await checkDisk(path)
+    isLooking = false
+  }
+  // A disk that hangs must not block the node. So each check returns the result of an earlier look.
+  const find = (): readonly FoundProblem[] => {
+    if (!isLooking) void look()
+    return found
+  }
+  node.addProblems(find, { scope: 'node' })
+}
+
+async function checkDisk(path: string): Promise<FoundProblem[]> {
+  try {
+    const { bavail, blocks, bsize } = await statfs(path)
+    if (bavail >= freeShareMin * blocks || bavail * bsize >= freeBytesEnough) return []
+    const message = `The disk of ${path} has only ${formatBytes(bavail * bsize)} of ${formatBytes(blocks * bsize)} free`
+    return [
+      { code: 'disk-nearly-full', message, hint: 'Free some space. The node stops when the disk is full' },
+    ]
+  } catch (error) {
+    const message = `The disk of ${path} cannot be checked: ${(error as Error).message}`
+    return [
+      {
+        code: 'disk-unreadable',
+        message,
+        hint: 'Check that the folder exists, and see the log of the kernel',
+      },
+    ]
+  }
+}

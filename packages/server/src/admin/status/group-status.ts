@@ -1,0 +1,262 @@
+// The status of a group, as one of its nodes sees it.
+
+import { hostname } from 'node:os'
+import type { Identity, Problem, Status } from '@quorate/client'
+import type { ConfiguredNode } from '@quorate/cmap-config'
+import { type DrainEnd, describeRing, type Machine, type Replica, type Transport } from '@quorate/core'
+import { type EventFeed, eventText } from '../../adapters/http/event-streams.ts'
+import { findDrain } from '../members/drains.ts'
+import { Load } from './load.ts'
+import { Problems } from './problems.ts'
+import { intervalMs, Reports } from './reports.ts'
+import type { Report } from './schemas.ts'
+import { BlockedNodes, findGroupProblems, findNodeProblems, lagMs, Slowness, sumUp } from './standing.ts'
+import type { NewEvent, Timeline } from './timeline.ts'
+import { findUrl, recordUrl } from './urls.ts'
+
+const lagIntervals = lagMs / intervalMs
+
+/** The first tick in a majority may come before the node has applied what it has missed. */
+const staleTicksMax = 2
+
+const drainTexts = {
+  resume: 'is drained, and takes no new work until "quorate node resume"',
+  restart: 'is stopping, and takes no new work',
+  none: 'is resumed, and takes work again',
+}
+
+const roleOf = (votes: boolean): Report['role'] => (votes ? 'voter' : 'standby')
+
+export class GroupStatus {
+  readonly load: Load
+  /** The problems that services report. */
+  readonly problems: Problems
+  /** URL of this node for clients on other hosts; `null` if they cannot reach it. */
+  url: string | null = null
+  /** Name of this node. `null` stands for the current host name. */
+  name: string | null = null
+  /** See `NodeReport.settings`; `null` until they are known. */
+  settings: Report['settings'] = null
+  readonly #replica: Replica
+  readonly #machine: Machine
+  readonly #version: string | null
+  readonly #listNodes: () => readonly ConfiguredNode[]
+  readonly #reports: Reports
+  /** Index of the last applied entry at the end of each past interval, oldest first. */
+  readonly #applied: number[] = []
+  /** Functions that notify the event streams of a new status. */
+  readonly #subscribers = new Set<() => void>()
+  /** The current status as an event, which streams share. The key stands for the prefixes of an identity. */
+  readonly #events = new Map<string, string>()
+  readonly #timeline: Timeline
+  readonly #blocked = new BlockedNodes()
+  readonly #slowness = new Slowness()
+  #lastTickMs = performance.now()
+  #drains = new Map<number, DrainEnd>()
+  /** Number of ticks for which the last check of problems may be older than this node's return to the majority. */
+  #staleTicks = staleTicksMax
+  #ends: readonly (() => void)[] = []
+
+  /**
+   * @param version version of the build; `null` if it is unknown
+   * @param listNodes returns the current node list, which is empty if the node follows none
+   */
+  constructor(
+    replica: Replica,
+    machine: Machine,
+    version: string | null,
+    listNodes: () => readonly ConfiguredNode[],
+    timeline: Timeline,
+  ) {
+    this.#reports = new Reports(
+      () => this.#own(),
+      (event) => timeline.record(event),
+    )
+    this.#timeline = timeline
+    this.problems = new Problems(timeline)
+    this.problems.add(() => this.#blocked.problems, { scope: 'node' })
+    this.problems.add(() => this.#slowness.findProblems(replica.status), { scope: 'node' })
+    this.#listNodes = listNodes
+    this.#replica = replica
+    this.#machine = machine
+    this.#version = version
+    this.load = new Load(replica.status.appliedCommands)
+  }
+
+  /** Starts to exchange reports with the other nodes. @throws {Error} as `Transport.join` */
+  async open(transport: Transport): Promise<void> {
+    await this.#reports.join(transport, this.#replica.status.group)
+    const timer = setInterval(() => this.#tick(), intervalMs)
+    // The other nodes learn immediately whether this one can commit.
+    const send = (): void => this.#reports.send()
+    this.#ends = [
+      () => clearInterval(timer),
+      this.#replica.on('primary', () => {
+        this.#staleTicks = staleTicksMax
+        send()
+      }),
+      this.#replica.on('no-quorum', send),
+    ]
+  }
+
+  /** Lets the other nodes record an event that only this one can see. */
+  share(event: NewEvent): void {
+    this.#reports.share(event)
+  }
+
+  async close(): Promise<void> {
+    for (const end of this.#ends) end()
+    await this.#reports.close()
+  }
+
+  /** Returns the current status. The keys of effects may contain names, so an identity with prefixes sees none. */
+  show({ prefixes }: Pick<Identity, 'prefixes'>): Status {
+    const { self, group, nowMs, primary, voters, leader, leaseMs, failureDetectionMs } = this.#replica.status
+    const voting = [...voters.nodeids, ...(voters.next ?? [])]
+    const names = new Map(this.#listNodes().map(({ nodeid, name }) => [nodeid, name]))
+    const { view } = this.#reports
+    const { parts } = this.#machine as { readonly parts?: object }
+    const status = {
+      node: self.nodeid,
+      group,
+      services: parts === undefined ? [this.#machine.name] : Object.keys(parts),
+      timeMs: Date.now(),
+      clusterTimeMs: Math.round(nowMs),
+      quorum: primary,
+      voters: {
+        policy: voters.policy,
+        nodeids: [...voters.nodeids],
+        next: voters.next ? [...voters.next] : null,
+      },
+      leader: leader?.nodeid ?? null,
+      leaseMs,
+      ring: view && { id: describeRing(view.ring), nodeids: [...view.nodeids] },
+      first: this.#replica.history.first,
+      nodes: this.#reports.nodes(self.nodeid, [...voting, ...names.keys()]).map((each) => {
+        const drain = findDrain(this.#replica, each.node)
+        // A report may be older than the last change of the voters.
+        const role = each.role === 'learner' ? each.role : roleOf(voting.includes(each.node))
+        const name = each.name ?? names.get(each.node) ?? null
+        const url = each.heardMs === null ? findUrl(this.#replica, each.node) : each.url
+        return {
+          ...each,
+          name,
+          url,
+          role,
+          drain: drain && prefixes !== null ? { ...drain, effects: [] } : drain,
+        }
+      }),
+    }
+    const timing = { appliedBefore: this.#appliedBefore, quietMs: this.#reports.quietMs, failureDetectionMs }
+    const problems = [...findGroupProblems(status, timing), ...this.problems.ofGroup(prefixes)]
+    return { ...status, problems, standing: sumUp(problems, status.nodes) }
+  }
+
+  /** Like `show`, for a client. The settings of a node and its lesser problems may contain names and values, too. */
+  showTo(identity: Pick<Identity, 'prefixes'>): Status {
+    if (this.#staleTicks > 0) this.problems.check(this.#replica.status)
+    const status = this.show(identity)
+    if (identity.prefixes === null) return status
+    const isVisible = ({ node, isCritical }: Problem): boolean => node === null || isCritical
+    const problems = status.problems.filter(isVisible)
+    const nodes = status.nodes.map((each) => ({
+      ...each,
+      settings: null,
+      problems: each.problems.filter(isVisible),
+    }))
+    return { ...status, nodes, problems, standing: sumUp(problems, nodes) }
+  }
+
+  /** URLs of this node and of all nodes that have reported. */
+  get urls(): readonly string[] {
+    return this.url === null ? this.#reports.urls : [this.url, ...this.#reports.urls]
+  }
+
+  /** Returns the events of one stream: the status immediately, and then each second. */
+  follow(identity: Identity, wake: () => void): EventFeed {
+    let isNew = true
+    const notify = (): void => {
+      isNew = true
+      wake()
+    }
+    this.#subscribers.add(notify)
+    return {
+      next: () => {
+        if (!isNew) return ''
+        isNew = false
+        const key = JSON.stringify(identity.prefixes)
+        const text = this.#events.get(key) ?? eventText('status', this.showTo(identity))
+        this.#events.set(key, text)
+        return text
+      },
+      close: () => void this.#subscribers.delete(notify),
+    }
+  }
+
+  #tick(): void {
+    const { applied, appliedCommands } = this.#replica.status
+    this.#slowness.check(performance.now() - this.#lastTickMs - intervalMs)
+    this.#lastTickMs = performance.now()
+    this.load.sample(appliedCommands)
+    this.#applied.push(applied)
+    if (this.#applied.length > lagIntervals + 1) this.#applied.shift()
+    this.#recordDrains()
+    // A group without a node list runs in one process, so its nodes cannot miss each other's reports.
+    if (this.#listNodes().length > 0) void recordUrl(this.#replica, this.url, intervalMs)
+    this.problems.check(this.#replica.status)
+    if (this.#staleTicks > 0) this.#staleTicks -= 1
+    this.#reports.send()
+    this.#events.clear()
+    const status = this.show({ prefixes: null })
+    this.problems.recordChanges(status)
+    this.#blocked.check(this.#replica.status, status.nodes)
+    for (const notify of this.#subscribers) notify()
+  }
+
+  /** Records the drains and resumptions of all nodes. The first call also records a stored drain. */
+  #recordDrains(): void {
+    const { drains, primary } = this.#replica.status
+    if (!primary) return
+    const before = this.#drains
+    this.#drains = new Map(drains.map(({ nodeid, until }) => [nodeid, until]))
+    for (const node of new Set([...before.keys(), ...this.#drains.keys()])) {
+      const until = this.#drains.get(node) ?? null
+      if (until === (before.get(node) ?? null)) continue
+      const message = `Node ${node} ${drainTexts[until ?? 'none']}`
+      this.#timeline.record({ kind: 'drain', level: 'info', message, facts: { node, until } })
+    }
+  }
+
+  /** Last entry that this node had applied `lagMs` ago; 0 if that is not known. */
+  get #appliedBefore(): number {
+    // The oldest sample is usually the lowest. But indexes go down if an operator forces the group to use a shorter
+    // log. All nodes would then seem to lag behind the oldest sample, so take the lowest.
+    return this.#applied.length > lagIntervals ? Math.min(...this.#applied) : 0
+  }
+
+  #own(): Omit<Report, 'reaches'> {
+    const { status } = this.#replica
+    const { role, primary, catchingUp, applied, stored, pending } = status
+    const listed = this.#listNodes().map(({ nodeid }) => nodeid)
+    // With the policy `votequorum`, a voter that returns is first a standby (R5.45).
+    const isBehind = catchingUp !== null || (role === 'voter' && status.standbys.includes(status.self.nodeid))
+    return {
+      name: this.name ?? hostname(),
+      url: this.url,
+      version: this.#version,
+      role,
+      state: isBehind ? 'catching-up' : primary ? 'ready' : 'no-quorum',
+      problems: [...findNodeProblems(status), ...this.problems.ofNode],
+      nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
+      settings: this.settings,
+      applied,
+      stored: stored?.last ?? null,
+      machineVersion: this.#machine.version,
+      commitsPerSecond: this.load.samples.at(-1)?.commitsPerSecond ?? 0,
+      latencyMs: this.load.latencyMs,
+      openCommands: pending.commands,
+      memoryBytes: process.memoryUsage.rss(),
+      startedMs: Math.round(performance.timeOrigin),
+    }
+  }
+}

@@ -1,0 +1,36 @@
+// The status and the timeline show an identity nothing that other routes keep from it.
+
+import { MemoryMap } from '@quorate/cmap-config'
+import { defineMachine } from '@quorate/core'
+import { test } from 'uvu'
+import { match, not } from 'uvu/assert'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { DevGroup } from '../../node/dev-group.ts'
+
+const machine = defineMachine({ name: 'empty', version: 1, initial: () => ({}), reducers: {} })
+
+test("settings and problems of a node need an identity without prefixes, and errors an operator's", async () => {
+  const createMap = () => new MemoryMap({ 'q.http.deadlineMs': 654_321, 'q.http.pollsPerClientMax': 'wrong' })
+  await using group = await DevGroup.open(
+    { machine, routes: () => {}, prefixKinds: ['keys'] },
+    { log: null, optionsOf: () => ({ map: createMap() }), prefix: 'q.' },
+  )
+  const operator = await group.createToken('ann', { role: 'operator' })
+  const reader = await group.createToken('bob', { role: 'reader' })
+  const restricted = await group.createToken('eve', { role: 'reader', prefixes: { keys: ['a'] } })
+  const { app, service } = group.node(1)
+  const get = async (url: string, token: string): Promise<string> =>
+    (await app.inject({ url, headers: { authorization: `Bearer ${token}` } })).payload
+
+  await waitUntil(async () => /'wrong'.*"654321"/.test(await get('/status', reader)))
+  match(await get('/status', reader), /'wrong'.*"654321"/)
+  match(await get('/status', restricted), /"nodes"/)
+  not.match(await get('/status', restricted), /wrong|"654321"/)
+
+  service.record({ kind: 'effect', level: 'warn', message: 'No answer from https://secret' })
+  match(await get('/timeline', operator), /secret/)
+  match(await get('/timeline', reader), /"quorum"/)
+  not.match(await get('/timeline', reader), /secret/)
+})
+
+test.run()

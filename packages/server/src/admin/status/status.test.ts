@@ -1,0 +1,144 @@
+// The status that each node shows, while nodes, daemons and networks fail.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeReport, Problem, Sample, Status } from '@quorate/client'
+import { MemoryDisk } from '@quorate/core'
+import type { Storage } from '@quorate/core/ports'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { type CounterGroup, type counter, openCounters } from '../../counter.test-support.ts'
+import type { OpenNode } from '../../node/node.ts'
+
+interface Context {
+  group: CounterGroup
+}
+
+const test = suite<Context>('status')
+
+test.before.each(async (context) => {
+  context.group = await openCounters()
+})
+test.after.each(({ group }) => group.close())
+
+type Node = Pick<OpenNode<typeof counter>, 'app'>
+
+const statusOf = async ({ app }: Node): Promise<Status> => (await app.inject('/status')).json()
+
+/** Waits until a node's status fulfils a condition, and returns it. */
+async function until(node: Node, condition: (status: Status) => boolean): Promise<Status> {
+  for (;;) {
+    const status = await statusOf(node)
+    if (condition(status)) return status
+    await sleep(20)
+  }
+}
+
+const isFine = ({ standing }: Status): boolean => standing.ok
+const hasStates =
+  (...states: string[]) =>
+  ({ nodes }: Status): boolean =>
+    `${nodes.map(({ state }) => state)}` === `${states}`
+const hasProblem =
+  (code: string) =>
+  ({ standing }: Status): boolean =>
+    standing.code === code
+
+test('each node describes all nodes', async ({ group }) => {
+  for (const { app, service } of group.nodes) {
+    const status = await until({ app }, isFine)
+    equal([status.node, status.group, status.services], [service.nodeid, 'dev', ['counter']])
+    equal([status.quorum, status.voters.nodeids, status.ring?.nodeids], [true, [1, 2, 3], [1, 2, 3]])
+    for (const { node, url, reaches, state, role } of status.nodes)
+      equal([url, reaches, state, role], [group.url(node), [1, 2, 3], 'ready', 'voter'])
+  }
+})
+
+test('both sides of a partition say what is wrong, until the network is back', async ({ group }) => {
+  group.network.partition([[1, 2], [3]])
+  const majority = await until(group.node(1), hasStates('ready', 'ready', 'silent'))
+  equal([majority.quorum, majority.standing.code], [true, 'silent'])
+  match(majority.standing.message, /^Node 3 has not reported for \d+ s\. Start the node/)
+  const minority = await until(group.node(3), hasStates('silent', 'silent', 'no-quorum'))
+  equal([minority.quorum, minority.standing.ok], [false, false])
+  match(minority.standing.message, 'nodes 1, 2 are missing')
+  equal(minority.ring?.nodeids, [3])
+  group.network.heal()
+  for (const node of group.nodes) await until(node, isFine)
+})
+
+test('a node is reported as silent while its service is down', async ({ group }) => {
+  await group.crash(3)
+  const { standing } = await until(group.node(1), hasProblem('silent'))
+  match(standing.message, 'Corosync runs there, so start or restart the service')
+  await group.restart(3)
+  await until(group.node(1), isFine)
+})
+
+test('a node whose daemon has died says so, and reports again when the daemon is back', async ({ group }) => {
+  group.network.crashNode(3)
+  const { standing, ring } = await until(group.node(3), ({ quorum }) => !quorum)
+  equal([standing.code, ring], ['corosync-down', null])
+  await until(group.node(1), hasProblem('silent'))
+  group.network.restartNode(3)
+  for (const node of group.nodes) await until(node, isFine)
+})
+
+test('the load of each second is kept, and the status shows the load of the last second', async ({
+  group,
+}) => {
+  const { app } = group.node(1)
+  let isOver = false
+  const submitting = (async () => {
+    while (!isOver) await app.inject({ method: 'POST', url: '/value', payload: { by: 0 } })
+  })()
+  const isBusy = ({ commitsPerSecond }: NodeReport): boolean => commitsPerSecond > 0
+  const { nodes } = await until({ app }, (status) => status.nodes.every(isBusy))
+  isOver = true
+  await submitting
+  const { p50, p99 } = nodes[0]?.latencyMs ?? { p50: 0, p99: 0 }
+  ok(p50 > 0 && p99 >= p50)
+  is(nodes[1]?.latencyMs, null)
+  const samples: Sample[] = (await app.inject('/status/history')).json()
+  ok(samples.some((sample) => sample.p50 === p50 && sample.commitsPerSecond > 0))
+})
+
+test('a stream sends the status at once, and then each second, even without a majority', async ({
+  group,
+}) => {
+  group.network.partition([[1], [2], [3]])
+  const { body } = await fetch(`${group.url(1)}/status/events`)
+  const times: number[] = []
+  for await (const text of (body as ReadableStream<Uint8Array>).pipeThrough(new TextDecoderStream())) {
+    const [, data = ''] = /^event: status\ndata: (.*)\n\n$/.exec(text) ?? []
+    times.push((JSON.parse(data) as Status).timeMs)
+    if (times.length === 3) break
+  }
+  equal([...new Set(times)].length, 3)
+})
+
+test('the other nodes name a node with a slow disk, until it is fast again', async (context) => {
+  const disk = new MemoryDisk().open()
+  let isSlow = true
+  let synced: Promise<unknown> = Promise.resolve()
+  const storage: Storage = {
+    load: () => disk.load(),
+    write(write, done) {
+      synced = Promise.all([synced, isSlow && sleep(600)]).then(() => disk.write(write, done))
+    },
+    close: () => synced.then(() => disk.close()),
+  }
+  await context.group.close()
+  context.group = await openCounters({ optionsOf: (nodeid) => (nodeid === 3 ? { storage } : {}) })
+  const first = context.group.node(1)
+  const writeAndFind = async (): Promise<Problem | undefined> => {
+    await Promise.all([first.replica.submit.add(1), sleep(100)])
+    return (await statusOf(first)).problems.find(({ code }) => code === 'slow-disk')
+  }
+  let problem = await writeAndFind()
+  while (problem === undefined) problem = await writeAndFind()
+  is(problem.node, 3)
+  isSlow = false
+  while (problem !== undefined) problem = await writeAndFind()
+})
+
+test.run()

@@ -1,0 +1,352 @@
+// A group with its own authority: its nodes, its client certificates, and its secrets.
+
+import { generateKeyPairSync, type X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
+import { type RequestOptions, request } from 'node:https'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { TLSSocket } from 'node:tls'
+import { Nodes, resultOf } from '@quorate/client/base'
+import { MemoryDisk, MemoryNetwork } from '@quorate/core'
+import { pino } from 'pino'
+import { suite } from 'uvu'
+import { equal, is, match, not, ok } from 'uvu/assert'
+import { certify } from '../../../../../test/support/self-signed-certificate.ts'
+import { hashToken } from '../../access/tokens.ts'
+import { listen } from '../../adapters/http/listen.ts'
+import { ensureCa, findCa } from '../../adapters/tls/ca.ts'
+import { certifyClient, certifyNode } from '../../adapters/tls/certificates.ts'
+import { Tls } from '../../adapters/tls/files.ts'
+import {
+  type CounterGroup,
+  counter,
+  counterRoutes,
+  openCounters,
+  patientLimits,
+} from '../../counter.test-support.ts'
+import { type NodeOptions, type OpenNode, openNode } from '../../node/node.ts'
+
+type Pair = { readonly cert: string; readonly key: string }
+
+const secure = (url: string): string => url.replace('http:', 'https:')
+
+/** Sends a request on a new TLS connection. Resolves when the answer begins. */
+async function begin(url: string, options: RequestOptions): Promise<IncomingMessage> {
+  const [response] = await once(request(secure(url), { agent: false, ...options }).end(), 'response')
+  return response
+}
+
+async function ask(url: string, options: RequestOptions): Promise<[number | undefined, string]> {
+  const response = await begin(url, options)
+  return [response.statusCode, await text(response)]
+}
+
+/** Returns the node's certificate, or the code of the error. */
+async function lookAt(
+  url: string,
+  ca: string,
+  options: RequestOptions = {},
+): Promise<X509Certificate | string> {
+  try {
+    const response = await begin(`${url}/metrics`, { ca, ...options })
+    const certificate = (response.socket as TLSSocket).getPeerX509Certificate() as X509Certificate
+    await text(response)
+    return certificate
+  } catch (error) {
+    return `${(error as NodeJS.ErrnoException).code}`
+  }
+}
+
+async function untilSecure(url: string, ca: string, options: RequestOptions = {}): Promise<X509Certificate> {
+  for (;;) {
+    const found = await lookAt(url, ca, options)
+    if (typeof found !== 'string') return found
+    await sleep(10)
+  }
+}
+
+const createKeys = () =>
+  generateKeyPairSync('ec', {
+    namedCurve: 'P-256',
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+  })
+
+const test = suite('a group with TLS')
+let group: CounterGroup
+let operator: string
+let ca: string
+/** Everything that the nodes have logged. */
+let logged = ''
+
+const send = (method: string, path: string, body?: object, token = operator): Promise<Response> =>
+  fetch(group.url(1) + path, {
+    method,
+    headers: { authorization: `Bearer ${token}`, ...(body && { 'content-type': 'application/json' }) },
+    ...(body && { body: JSON.stringify(body) }),
+  })
+
+const enable = async (): Promise<string> => ((await (await send('PUT', '/tls')).json()) as { ca: string }).ca
+
+async function issue(name: string, fields: object = { role: 'client' }): Promise<Pair> {
+  const { publicKey, privateKey: key } = createKeys()
+  const response = await send('POST', `/identities/${name}/certificates`, { publicKey, ...fields })
+  is(response.status, 201)
+  return { cert: ((await response.json()) as Pair).cert, key }
+}
+
+const identify = (pair: Partial<Pair>, options: RequestOptions = {}) =>
+  ask(`${group.url(2)}/identity`, { ca, ...pair, ...options })
+
+test.before(async () => {
+  const write = (line: string): void => {
+    logged += line
+  }
+  const log = pino({ level: 'trace' }, { write })
+  group = await openCounters({ insecure: false, allowedHosts: ['counter.example'], log })
+  operator = await group.createToken('root', { role: 'operator' })
+})
+test.after(() => group.close())
+
+test('only an operator without restrictions manages TLS', async () => {
+  const client = await group.createToken('app', { role: 'client' })
+  const restricted = await group.createToken('admin', { role: 'operator', prefixes: {} })
+  const body = { publicKey: createKeys().publicKey, role: 'operator' }
+  for (const [token, status] of [
+    ['unknown', 401],
+    [client, 403],
+    [restricted, 403],
+  ] as const) {
+    is((await send('PUT', '/tls', undefined, token)).status, status)
+    is((await send('DELETE', '/tls', undefined, token)).status, status)
+    is((await send('POST', '/identities/x/certificates', body, token)).status, status)
+  }
+  match(await (await fetch(`${group.url(1)}/tls/ca`)).text(), 'no-ca')
+  match(await (await send('POST', '/identities/x/certificates', body)).text(), 'no-ca')
+})
+
+test('all nodes get a certificate and a key of their own from one authority, however often it is enabled', async () => {
+  const authorities = await Promise.all([enable(), enable()])
+  ca = await enable()
+  equal(authorities, [ca, ca])
+  const certificates = await Promise.all([1, 2, 3].map((nodeid) => untilSecure(group.url(nodeid), ca)))
+  is(new Set(certificates.map(({ publicKey }) => publicKey.export({ type: 'spki', format: 'pem' }))).size, 3)
+  await untilSecure(group.url(3), ca, { servername: 'counter.example' })
+  is(await lookAt(group.url(3), ca, { servername: 'other.example' }), 'ERR_TLS_CERT_ALTNAME_INVALID')
+  is(await (await fetch(`${group.url(3)}/tls/ca`)).text(), ca)
+})
+
+test('a blank node gets a certificate when it has joined', async () => {
+  await group.crash(3)
+  await group.restart(3)
+  await untilSecure(group.url(3), ca)
+})
+
+test('a client certificate stands for its identity until it is revoked, which also ends its streams', async () => {
+  const pair = await issue('shop')
+  const nodes = new Nodes([secure(group.url(2))], { ca, ...pair, responseTimeoutMs: 60_000 })
+  const identity = resultOf(await nodes.ask(() => ({ method: 'GET', path: '/identity' })))
+  equal(identity, { name: 'shop', role: 'client', prefixes: null, isProven: true })
+  const stream = await begin(`${group.url(2)}/changes`, { ca, ...pair })
+  const ended = text(stream).catch(({ code }) => code)
+  await send('DELETE', '/identities/shop')
+  equal([stream.statusCode, await ended], [200, 'ECONNRESET'])
+  // This request uses the connection that was opened before the revocation.
+  is((await nodes.ask(() => ({ method: 'GET', path: '/identity' }))).status, 401)
+  nodes.close()
+})
+
+test('a client certificate expires, and a token takes precedence over it', async () => {
+  const expired = await issue('brief', { role: 'client', ttlMs: 1 })
+  match((await identify(expired))[1], /certificate expired/)
+  const headers = { authorization: `Bearer ${operator}` }
+  match((await identify(await issue('both'), { headers }))[1], '"name":"root"')
+})
+
+test('not even the key of the authority makes a client certificate', async () => {
+  const issuer = findCa(group.node(1).replica) as Pair
+  const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const key = `${keys.privateKey.export({ type: 'pkcs8', format: 'pem' })}`
+  const forged = { cert: await certifyClient(issuer, 'root', keys.publicKey, null), key }
+  for (const pair of [{}, forged, issuer, await certifyNode(issuer, 1, ['localhost'])])
+    is((await identify(pair))[0], 401)
+})
+
+test('a foreign web page cannot use the certificate that a browser sends by itself', async () => {
+  const pair = await issue('browser')
+  const from = (site: string) => ({ headers: { origin: 'https://evil.example', 'sec-fetch-site': site } })
+  equal(
+    [(await identify(pair, from('cross-site')))[0], (await identify(pair, from('same-origin')))[0]],
+    [403, 200],
+  )
+})
+
+test('only a public key of P-256 is certified', async () => {
+  const other = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' })
+  for (const publicKey of [createKeys().privateKey, other, '-----BEGIN PUBLIC KEY-----\nx', '']) {
+    const response = await send('POST', '/identities/odd/certificates', { publicKey, role: 'client' })
+    is(response.status, 400)
+    not.match(await response.text(), 'PRIVATE')
+  }
+})
+
+test('no answer and no line of the log contains a private key, a token or its hash', async () => {
+  const { app, replica } = group.node(1)
+  const [, ...lines] = (findCa(replica) as Pair).key.trim().split('\n')
+  const paths = Object.entries(app.swagger().paths ?? {}).flatMap(([path, { get }]) =>
+    get && !/events$|^\/(changes|backup)$/.test(path) ? [path] : [],
+  )
+  const texts = [logged]
+  for (const path of paths)
+    for (let index = 1; index <= (path.includes('{index}') ? replica.history.last : 1); index++)
+      texts.push(await (await send('GET', path.replace(/\{\w+\}/, `${index}`))).text())
+  ok(paths.includes('/log') && logged.includes('PUT /tls'))
+  for (const secret of ['PRIVATE KEY', ...lines, operator, hashToken(operator)])
+    not.match(texts.join(), secret)
+})
+
+test('after the authority is replaced, clients need its new certificate, and keep their own', async () => {
+  const [old, pair] = [ca, await issue('lasting')]
+  is((await send('DELETE', '/tls')).status, 204)
+  is(await lookAt(group.url(1), old), 'EPROTO')
+  ca = await enable()
+  await untilSecure(group.url(2), ca)
+  is(typeof (await lookAt(group.url(2), old)), 'string')
+  is((await identify(pair))[0], 200)
+})
+
+test.run()
+
+// Every address of 127.0.0.0/8 reaches this host, but only if a node listens on all addresses.
+const second = '127.0.0.2'
+
+const alone = suite('the port of a node')
+let opened: OpenNode<typeof counter>[] = []
+alone.after.each(async () => {
+  await Promise.all(opened.map((node) => node.close()))
+  opened = []
+})
+
+async function open(options: Partial<NodeOptions> = {}, host?: string) {
+  const defaults = {
+    group: 'alone',
+    transport: new MemoryNetwork({ nodes: [1] }).node(1),
+    voters: [1],
+    log: null,
+  }
+  const node = await openNode(
+    { machine: counter, routes: counterRoutes },
+    { ...defaults, limits: patientLimits, addresses: [second], ...options },
+  )
+  opened.push(node)
+  const port = Number(new URL(await node.listen(0, host)).port)
+  const send = (method: string, path: string): Promise<Response> =>
+    fetch(`http://127.0.0.1:${port}${path}`, { method, headers: { authorization: 'Bearer secret' } })
+  return {
+    node,
+    port,
+    send,
+    own: `https://127.0.0.1:${port}`,
+    outer: `https://${second}:${port}`,
+    async enable(): Promise<{ ca: string; url: string | null; error?: { message: string } }> {
+      await node.replica.ready()
+      await node.service.identities.addToken('root', 'secret', { role: 'operator' })
+      return (await send('PUT', '/tls')).json() as never
+    },
+  }
+}
+
+alone('it opens with TLS, is advertised, and closes again', async () => {
+  const { enable, outer, send } = await open()
+  const advertised = async (): Promise<unknown> =>
+    ((await (await send('GET', '/status')).json()) as { nodes: { url: unknown }[] }).nodes[0]?.url
+  is(await lookAt(outer, ''), 'ECONNREFUSED')
+  const { ca, url } = await enable()
+  equal([url, await advertised(), typeof (await lookAt(outer, ca))], [outer, outer, 'object'])
+  await send('DELETE', '/tls')
+  equal([await advertised(), await lookAt(outer, ca)], [null, 'ECONNREFUSED'])
+})
+
+alone('it stays closed if the operator has chosen its address, or if it needs no token', async () => {
+  for (const { enable, own, outer } of [await open({}, '127.0.0.1'), await open({ insecure: true })]) {
+    const { ca } = await enable()
+    equal([typeof (await lookAt(own, ca)), await lookAt(outer, ca)], ['object', 'ECONNREFUSED'])
+  }
+})
+
+alone('an insecure node lets nobody enable TLS without a token', async () => {
+  const { send } = await open({ insecure: true })
+  for (const method of ['PUT', 'DELETE']) match(await (await send(method, '/tls')).text(), 'identity-needed')
+})
+
+alone(
+  'if another program is in the way, the node says so, still answers its host, and opens later',
+  async () => {
+    const { enable, own, outer, port, node } = await open()
+    const other = createServer()
+    await listen(other, port, second)
+    const { error } = await enable().finally(() => other.close())
+    match(`${error?.message}`, /already in use/)
+    is(typeof (await lookAt(own, `${findCa(node.replica)?.cert}`)), 'object')
+    is((await enable()).url, outer)
+  },
+)
+
+alone("a node with the operator's own certificate keeps it, and accepts client certificates", async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-tls-'))
+  const paths = certify(folder, 'own')
+  const [tls, ca] = [new Tls(paths), readFileSync(paths.cert, 'utf8')]
+  rmSync(folder, { recursive: true })
+  const { enable, own, outer, node } = await open({ tls })
+  is((await enable()).url, outer)
+  const { publicKey, privateKey: key } = createKeys()
+  const headers = { authorization: 'Bearer secret' }
+  const body = { publicKey, role: 'reader' }
+  const { cert } = (
+    await node.app.inject({ method: 'POST', url: '/identities/ann/certificates', headers, body })
+  ).json()
+  match((await ask(`${own}/identity`, { ca, cert, key }))[1], '"name":"ann"')
+})
+
+alone(
+  'without a majority, a node opens it after a restart, and renews its certificate as its clock demands',
+  async () => {
+    const [disk, network, voters] = [new MemoryDisk(), new MemoryNetwork({ nodes: [1, 2] }), [1, 2]]
+    const both = await Promise.all([
+      open({ voters, transport: network.node(1), storage: disk.open() }),
+      open({ voters, transport: network.node(2) }),
+    ])
+    const { cert: ca } = await ensureCa(both[0].node.replica, 60_000)
+    await Promise.all(both.map(({ node }) => node.close()))
+    const advertise = 'https://counter.example:444/below'
+    const { outer, node } = await open({
+      voters,
+      transport: network.node(1),
+      storage: disk.open(),
+      advertise,
+    })
+    let last = (await lookAt(outer, ca)) as X509Certificate
+    equal([last.checkHost('counter.example'), node.replica.status.primary], ['counter.example', false])
+    const { now } = Date
+    try {
+      for (const days of [31, 0]) {
+        Date.now = () => now() + days * 86_400_000
+        const before = last.serialNumber
+        while (last.serialNumber === before) {
+          await sleep(100)
+          last = await untilSecure(outer, ca, { rejectUnauthorized: false })
+        }
+        is(Math.round((Date.parse(last.validTo) - now()) / 86_400_000), days + 90)
+      }
+    } finally {
+      Date.now = now
+    }
+  },
+)
+
+alone.run()

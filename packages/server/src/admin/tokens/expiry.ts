@@ -1,0 +1,59 @@
+// Warns before tokens and certificates expire.
+
+import { X509Certificate } from 'node:crypto'
+import type { IdentityInfo } from '@quorate/client'
+import type { Endpoint } from '../../adapters/tls/endpoint.ts'
+import type { ServiceNode } from '../../node/service-node.ts'
+import type { FoundProblem } from '../status/problems.ts'
+
+const dayMs = 86_400_000
+
+/** Returns whether the last quarter of a TTL has begun, and at most 14 days are left. */
+const endsSoon = (startMs: number, endMs: number): boolean =>
+  endMs - Date.now() < Math.min(14 * dayMs, (endMs - startMs) / 4)
+
+const formatTime = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+
+export function watchCredentials(node: ServiceNode, endpoint: Endpoint): void {
+  let listed: { readonly records: unknown; readonly identities: readonly IdentityInfo[] } | undefined
+  node.addProblems(function* () {
+    // The list hashes each credential, which is too much work for every second.
+    const { records } = node.replica.metadata
+    if (listed?.records !== records) listed = { records, identities: node.identities.list() }
+    for (const identity of listed.identities) yield* findExpiring(identity)
+  })
+  node.addProblems(() => findTlsProblems(endpoint), { scope: 'node' })
+}
+
+/** Reports an identity whose last credential expires soon. One for less than a day, such as a link to the page, is meant to. */
+export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[] {
+  const [last] = credentials.toSorted(
+    (a, b) => (b.expiresAtMs ?? Number.MAX_VALUE) - (a.expiresAtMs ?? Number.MAX_VALUE),
+  )
+  if (last?.expiresAtMs == null) return []
+  const { kind, createdAtMs, expiresAtMs } = last
+  if (expiresAtMs - createdAtMs <= dayMs || expiresAtMs < Date.now() || !endsSoon(createdAtMs, expiresAtMs))
+    return []
+  const command = kind === 'token' ? 'token create' : 'tls client'
+  return [
+    {
+      code: 'credential-expiring',
+      message: `The ${kind} of '${name}' expires at ${formatTime(expiresAtMs)}`,
+      hint: `Give its user a new one from "${command}", or revoke it with "token revoke"`,
+      subject: { kind: 'identities', name },
+    },
+  ]
+}
+
+function* findTlsProblems({ ownFiles, problem }: Endpoint): Iterable<FoundProblem> {
+  if (problem !== null)
+    yield { code: 'tls-failed', message: problem, hint: 'Look for another process that uses the port' }
+  if (ownFiles === null) return
+  const hint = 'Replace the files, and run "systemctl reload quorate"'
+  if (ownFiles.problem !== null) yield { code: 'certificate-rejected', message: ownFiles.problem, hint }
+  const { validFrom, validTo } = new X509Certificate(ownFiles.pair.cert)
+  const [startMs, endMs] = [Date.parse(validFrom), Date.parse(validTo)]
+  if (Date.now() >= startMs && !endsSoon(startMs, endMs)) return
+  const message = `The certificate of --tls-cert is valid only from ${formatTime(startMs)} until ${formatTime(endMs)}`
+  yield { code: 'certificate-expiring', message, hint }
+}

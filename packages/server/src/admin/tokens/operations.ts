@@ -1,0 +1,214 @@
+// The routes with which operators manage identities. A client makes its token itself, and sends only the hash. So the
+// token never crosses the network here, and a request can be repeated safely.
+
+import type { Permissions } from '@quorate/client'
+import { z } from 'zod'
+import { anybody, checkProven, operator, usesOperatorSocket } from '../../access/admission.ts'
+import { delegationPrefix } from '../../access/identities.ts'
+import { allow, identityRoles } from '../../access/rules.ts'
+import { RequestError } from '../../adapters/http/failures.ts'
+import { failures, type Routes, stale, strict } from '../../adapters/http/schemas.ts'
+import type { ServiceNode } from '../../node/service-node.ts'
+
+// A colon is not allowed, because it ends the client's name in session ids such as `ann:backup`.
+export const identityName = z
+  .string()
+  .regex(
+    /^\w[\w.@-]{0,59}$/,
+    'must be a name of 1 to 60 letters, digits and _ . @ -, and start with none of . @ -',
+  )
+  .describe('Name of the identity')
+
+const prefixes = z.record(z.string(), z.array(z.string()).readonly()).meta({
+  title: 'Prefixes',
+  description:
+    "Prefixes of the names that an identity may use, by kind: `{ keys: ['app/'], locks: ['app/'] }`. It may use no name of a kind that is missing",
+})
+
+const permissions = {
+  role: z
+    .enum(identityRoles)
+    .describe(
+      'A reader may read, a client may also change data, and an operator may do everything. A fencer may only report fenced nodes',
+    ),
+  prefixes: prefixes.nullable().describe('`null` if the identity may use all names'),
+}
+
+const credentialInfo = z
+  .object({
+    id: z.string().describe('Names the credential in a request to revoke it'),
+    kind: z.enum(['token', 'certificate']),
+    expiresAtMs: z.number().nullable().describe('Milliseconds since 1970; `null` if it never expires'),
+    createdAtMs: z.number().describe('Milliseconds since 1970'),
+    createdBy: z.string().describe('Name of the identity that created it'),
+  })
+  .meta({ title: 'CredentialInfo', description: 'A token or a client certificate, without its secret' })
+
+export const identityInfo = z
+  .object({ name: z.string(), ...permissions, credentials: z.array(credentialInfo).readonly() })
+  .meta({ title: 'IdentityInfo', description: 'An identity with its credentials' })
+
+export const sha256 = z
+  .string()
+  .regex(/^[0-9a-f]{64}$/, 'must be 64 hexadecimal digits in lower case')
+  .describe('SHA-256 of the token, which must be long and random')
+
+/** A hundred years. */
+const ttlMsMax = 36_500 * 86_400_000
+
+/** The fields of a request for a new credential. */
+export function credentialFields(prefixKinds: readonly string[]) {
+  const list = z.array(z.string().max(1_024)).max(100).optional()
+  return {
+    role: z
+      .enum(identityRoles)
+      .optional()
+      .describe('Default: the identity exists, and keeps its permissions'),
+    prefixes: strict(Object.fromEntries(prefixKinds.map((kind) => [kind, list])))
+      .optional()
+      .describe(
+        'Restricts the identity to names with these prefixes. It gets nothing of a kind that is left out',
+      ),
+    ttlMs: z.int().min(1).max(ttlMsMax).optional().describe('Default: no limit'),
+  }
+}
+
+type CredentialFields = z.output<z.ZodObject<ReturnType<typeof credentialFields>>>
+
+/**
+ * Returns the permissions that a request names, in a form that can be compared; `null` if it names none.
+ *
+ * @throws {RequestError} `bad-request`
+ */
+export function readPermissions(name: string, { role, prefixes }: CredentialFields): Permissions | null {
+  if (name === operator.name || name === anybody.name || name.startsWith(delegationPrefix))
+    throw new RequestError(400, 'bad-request', `The name '${name}' is reserved. Choose another one`)
+  if (role === undefined && prefixes !== undefined)
+    throw new RequestError(400, 'bad-request', 'Prefixes need a role: reader, client or operator')
+  if (role === undefined) return null
+  if (prefixes === undefined) return { role, prefixes: null }
+  const lists = Object.entries(prefixes).map(
+    ([kind, list = []]) => [kind, [...new Set(list)].sort()] as const,
+  )
+  return { role, prefixes: Object.fromEntries(lists.filter(([, list]) => list.length > 0)) }
+}
+
+const pageTokenMs = 3_600_000
+
+const pageAccess = z
+  .object({
+    url: z.string().nullable().describe('URL of the web page; `null` if the node does not listen at a port'),
+    expiresAtMs: z.number().describe('Milliseconds since 1970'),
+    isLocal: z.boolean().describe('Whether only this node accepts the token, because it has no majority'),
+  })
+  .meta({ title: 'PageAccess', description: 'The response of POST /page-tokens' })
+
+/** @param prefixKinds kinds of names to which an identity can be restricted */
+export function identityRoutes(app: Routes, node: ServiceNode, prefixKinds: readonly string[]): void {
+  const { identities } = node
+  const params = strict({ identity: identityName })
+  const own = z
+    .object({
+      name: z.string(),
+      ...permissions,
+      isProven: z
+        .boolean()
+        .describe(
+          "Whether a credential or the operator's socket proves this identity. Otherwise, the client may be anybody",
+        ),
+    })
+    .meta({ title: 'Identity', description: 'An authenticated client' })
+
+  app.get(
+    '/identity',
+    {
+      schema: {
+        summary: 'Returns the name and the permissions of the client',
+        response: { 200: own, ...failures },
+      },
+      ...allow('reader', 'nameless'),
+    },
+    ({ identity }) => identity,
+  )
+
+  app.get(
+    '/identities',
+    {
+      schema: {
+        summary: 'Lists all identities with their tokens and certificates. Needs a proven identity',
+        querystring: stale,
+        response: { 200: z.array(identityInfo), ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+    },
+    async ({ identity, query }) => {
+      checkProven(identity, 'list identities')
+      if (!query.stale) await node.barrier()
+      return identities.list()
+    },
+  )
+
+  app.post(
+    '/identities/:identity/tokens',
+    {
+      schema: {
+        summary:
+          'Adds a token to an identity, and creates the identity if it is new. Needs a proven identity',
+        params,
+        body: strict({ sha256, ...credentialFields(prefixKinds) }),
+        response: { 201: identityInfo, ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+      audit: ['role', 'prefixes', 'ttlMs'],
+    },
+    async ({ identity, params: { identity: name }, body }, reply) => {
+      checkProven(identity, 'create tokens')
+      const expiresAtMs = body.ttlMs === undefined ? null : Date.now() + body.ttlMs
+      const credential = { kind: 'token', sha256: body.sha256, expiresAtMs } as const
+      return reply
+        .code(201)
+        .send(await identities.add(name, readPermissions(name, body), credential, identity.name))
+    },
+  )
+
+  app.delete(
+    '/identities/:identity',
+    {
+      schema: {
+        summary:
+          'Revokes the tokens and certificates of an identity, and returns them. Needs a proven identity',
+        params,
+        querystring: strict({ id: z.string().max(64).optional().describe('Revokes only this credential') }),
+        response: { 200: identityInfo, ...failures },
+      },
+      config: { ...allow('operator', 'unrestricted').config, survivesCredential: true },
+    },
+    ({ identity, params, query }) => {
+      checkProven(identity, 'revoke tokens')
+      return identities.revoke(params.identity, query.id)
+    },
+  )
+
+  app.post(
+    '/page-tokens',
+    {
+      schema: {
+        summary: "Adds a token for one hour to the client's own identity. Needs a proven identity",
+        body: strict({ sha256 }),
+        response: { 201: pageAccess, ...failures },
+      },
+      ...allow('operator', 'unrestricted'),
+    },
+    async (request, reply) => {
+      checkProven(request.identity, 'create tokens')
+      const { name, role, prefixes } = request.identity
+      const credential = { kind: 'token', ...request.body, expiresAtMs: Date.now() + pageTokenMs } as const
+      const { expiresAtMs } = credential
+      // Root needs the page most when the group is broken.
+      const isLocal = usesOperatorSocket(request) && !node.replica.status.primary
+      if (isLocal) identities.addLocally(credential.sha256, { name, role, prefixes, expiresAtMs })
+      else await identities.add(name, { role, prefixes }, credential, name)
+      return reply.code(201).send({ url: node.pageUrl, expiresAtMs, isLocal })
+    },
+  )
+}

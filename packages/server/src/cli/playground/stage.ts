@@ -1,0 +1,72 @@
+// Where the nodes of a playground run, and the stage of `--dev`: three replicas in this process.
+
+import { MemoryMap } from '@quorate/cmap-config'
+import { type Machine, MemoryDisk } from '@quorate/core'
+import type { PlaygroundReport, PlaygroundState } from '@quorate/page'
+import { DevGroup, type DevOptions } from '../../node/dev-group.ts'
+import type { OpenNode, Service } from '../../node/node.ts'
+import { Probe } from './probe.ts'
+
+/** The nodes 1, 2 and 3, each with a disk. All of them run when the stage is opened. */
+export interface Stage {
+  readonly kind: PlaygroundState['stage']
+  /** Returns the URL of a node, which stays the same after a restart. */
+  url(node: number): string
+  /** Makes a token that of the operator `developer`. */
+  addToken(token: string): Promise<void>
+  /** Returns `null` if the node does not run. */
+  report(node: number, isSlow: boolean): Promise<PlaygroundReport | null>
+  /** Kills a running node and its daemon. */
+  crash(node: number): Promise<void>
+  /** Erases the disk of a crashed node. */
+  wipe(node: number): Promise<void>
+  /** Starts a crashed node. */
+  restart(node: number): Promise<void>
+  /** Nodes then reach each other only within their component. */
+  partition(components: readonly (readonly number[])[]): Promise<void>
+  /** Writes a key into the CMAP of a running node. */
+  setKey(node: number, key: string, value: number): Promise<void>
+  close(): Promise<void>
+}
+
+/** @throws {Error} a port is in use. Nothing is left running then */
+export async function openMemoryStage<M extends Machine>(
+  service: Service<M>,
+  options: DevOptions,
+): Promise<Stage> {
+  const disks = new Map<number, MemoryDisk>()
+  const hosts = new Map<number, { readonly map: MemoryMap; readonly probe: Probe }>()
+  const group = await DevGroup.open(service, {
+    ...options,
+    optionsOf(node, transport) {
+      const [disk, map, probe] = [disks.get(node) ?? new MemoryDisk(), new MemoryMap(), new Probe()]
+      disks.set(node, disk)
+      hosts.set(node, { map, probe })
+      return { map, ...probe.options(node, transport, disk.open()) }
+    },
+  })
+  const find = (node: number) =>
+    group.nodes.find(({ service }) => service.nodeid === node) as OpenNode<Machine> | undefined
+  return {
+    kind: 'memory',
+    url: (node) => group.url(node),
+    addToken: async (token) => void (await group.createToken('developer', { role: 'operator', token })),
+    async report(node, isSlow) {
+      const open = find(node)
+      return (open && hosts.get(node)?.probe.report(open, isSlow)) ?? null
+    },
+    async crash(node) {
+      group.network.crashNode(node)
+      disks.get(node)?.crash()
+      await group.crash(node)
+    },
+    wipe: async (node) => void disks.delete(node),
+    async restart(node) {
+      group.network.restartNode(node)
+      await group.restart(node)
+    },
+    partition: async (components) => group.network.partition(components),
+    setKey: async (node, key, value) => hosts.get(node)?.map.set(key, 'uint32', value),
+    close: () => group.close(),
+  }
+}

@@ -1,0 +1,401 @@
+// The binary of a service: one node on this host's Corosync, or three nodes in one process for development.
+
+import { mkdirSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { Cmap, CorosyncError, liveConfig, nodeList } from '@quorate/cmap-config'
+import { type Machine, QuorateError, type Replica } from '@quorate/core'
+import { cpgTransport } from '@quorate/cpg-transport'
+import { openStorage } from '@quorate/storage'
+import type { Logger } from 'pino'
+import type { AccessOptions, ServiceRoutes } from '../adapters/http/app.ts'
+import { isLoopback } from '../adapters/http/listen.ts'
+import { Tls } from '../adapters/tls/files.ts'
+import { drainBeforeStop } from '../admin/members/drains.ts'
+import { openOperatorSocket } from '../admin/members/force.ts'
+import { watchDisk } from '../admin/status/disk.ts'
+import { openNode, type Service } from '../node/node.ts'
+import { limitGarbage } from '../overload/garbage.ts'
+import type { DefinedService } from '../service/define-service.ts'
+import { duration } from './command-line/duration.ts'
+import {
+  CliError,
+  type Command,
+  createCli,
+  main,
+  Option,
+  readEnvironment,
+  UsageError,
+  wholeNumber,
+} from './command-line/index.ts'
+import { defaultSocket } from './command-line/nodes.ts'
+import { isJournal, type LogFormat, openLog } from './log.ts'
+import { servePlayground } from './playground/serve.ts'
+import { openMemoryStage } from './playground/stage.ts'
+import { notifySystemd } from './systemd/index.ts'
+import { addVerbs } from './verbs.ts'
+
+/** `Own` is the type of the options that only this service has. */
+export interface ServiceCli<M extends Machine, Own = object> extends Omit<Service<M>, 'routes'> {
+  /** Adds the routes of the service, as in `Service`. */
+  readonly routes: (
+    ...args: [...Parameters<ServiceRoutes<M>>, options: Own & Pick<Options, 'dev' | 'port' | 'tlsCert'>]
+  ) => void | Promise<void>
+  /** Name of the binary. */
+  readonly name: string
+  /** Purpose of the service, for `--help`. */
+  readonly description: string
+  /** Port to listen on, unless `--port` names another. */
+  readonly port: number
+  /** Port of the direct channel between the nodes, unless `--direct-port` names another. Default: any free port. */
+  readonly directPort?: number
+  /** Group of replicas, unless `--group` names another. Default: the name of the binary. */
+  readonly group?: string
+  /** Prefix of the keys in Corosync's map, unless `--config-prefix` names another. Default: `quorate.GROUP.` */
+  readonly configPrefix?: string
+  /** Adds options that only this service has. Each can also be set by an environment variable. */
+  readonly addOptions?: (cli: Command) => Command<[], Own & Record<string, unknown>>
+  /**
+   * Returns example shell commands for nodes with these URLs. `--dev` prints them.
+   *
+   * @param token proves that the client is an operator
+   */
+  readonly examples?: (urls: readonly string[], token: string) => readonly string[]
+}
+
+interface DevOption {
+  readonly dev?: true | undefined
+}
+
+interface Options extends DevOption {
+  readonly group: string
+  readonly host?: string | undefined
+  readonly port: number
+  readonly directPort: number
+  readonly storage?: string | undefined
+  readonly policy?: 'majority' | 'votequorum' | undefined
+  readonly acceptHistory?: number | undefined
+  readonly insecure?: true | undefined
+  readonly logFormat?: LogFormat | undefined
+  readonly advertise?: string | undefined
+  /** Host names in lower case. */
+  readonly allowHost?: readonly string[] | undefined
+  readonly tlsCert?: string | undefined
+  readonly tlsKey?: string | undefined
+  readonly operator?: string | undefined
+  readonly configPrefix?: string | undefined
+  /** In milliseconds. */
+  readonly drainTimeout: number
+}
+
+/**
+ * Runs the binary of a service with the arguments of this process: a node, or a verb such as `call`, `watch` or
+ * `token`.
+ *
+ * ```ts
+ * await serve(defineService({ machine, commands: { add: 'client' } }), { port: 8085 })
+ * ```
+ *
+ * @param program by default, the binary has the name of the machine, and listens on port 8080
+ */
+export function serve<M extends Machine>(
+  service: Service<M> & DefinedService,
+  program: Partial<Pick<ServiceCli<M>, 'name' | 'description' | 'port' | 'group' | 'configPrefix'>> = {},
+): Promise<void> {
+  const { name = service.machine.name, port = 8080, description = `The service ${name}.` } = program
+  const command = serveCommand({ ...service, ...program, name, port, description })
+  addVerbs(command, service, { port, group: program.group ?? name, prefixKinds: service.prefixKinds ?? [] })
+  return main(command)
+}
+
+/**
+ * Creates a command that runs a node, with all its options. Use it instead of `serve` if the service has its own
+ * options, or is part of a larger application. Run it with `main`.
+ */
+export function serveCommand<M extends Machine, Own = object>(service: ServiceCli<M, Own>): Command {
+  const cli = createCli(
+    service.name,
+    `${service.description} Runs one node on this host's Corosync, until SIGTERM. The voters follow the node list of corosync.conf.`,
+  )
+  cli.createOption = (flags, description) => readEnvironment(new Option(flags, description))
+  service.addOptions?.(cli)
+  return cli
+    .option('--group <name>', 'name of the group of replicas', service.group ?? service.name)
+    .option(
+      '--host <address>',
+      'address to listen on (default: 127.0.0.1, and all addresses after "tls enable")',
+    )
+    .option(
+      '--port <n>',
+      'port to listen on; 0 stands for any free one',
+      wholeNumber({ max: 65_535 }),
+      service.port,
+    )
+    .option(
+      '--direct-port <n>',
+      "TCP port for reads and state transfers between the nodes, on the addresses of Corosync's links; 0 stands for any free one",
+      wholeNumber({ max: 65_535 }),
+      service.directPort ?? 0,
+    )
+    .option(
+      '--advertise <url>',
+      'where clients and web pages on other hosts reach this node (default: the address that it listens on; if it listens on all, the address of this node in corosync.conf)',
+    )
+    .option('--storage <dir>', 'keep the state in this folder, so that it survives a restart of all nodes')
+    .addOption(
+      cli
+        .createOption(
+          '--policy <policy>',
+          'how the group determines its quorum (default: majority). Only a restore changes it later. votequorum lets one of two nodes continue after "quorate fenced", and needs --storage',
+        )
+        .choices(['majority', 'votequorum'] as const),
+    )
+    .option(
+      '--accept-history <index>',
+      'start although changed reducers give another state for the stored log. This can change confirmed results. The error names the index',
+      wholeNumber({ min: 1 }),
+    )
+    .option('--insecure', 'let everybody who reaches the port act as an operator, without a token')
+    .option(
+      '--allow-host <name>',
+      "accept requests to this host name; repeat the option for each name. Addresses, localhost and this host's own name are always accepted",
+      // An environment variable may contain several names, separated by spaces.
+      (added, hosts: string[] = []) => [...hosts, ...added.toLowerCase().split(/\s+/)],
+    )
+    .option(
+      '--tls-cert <file>',
+      'certificate from your own CA in PEM, instead of one from "tls enable"; read again at SIGHUP',
+    )
+    .option('--tls-key <file>', 'key of the certificate')
+    .option(
+      '--operator <path>',
+      'create a socket file that serves all requests without a token. Only root and the user of the service can open it (default: /run/GROUP/operator; none with --insecure)',
+    )
+    .option(
+      '--config-prefix <prefix>',
+      `prefix of the service's keys in Corosync's map${service.configPrefix === undefined ? '; default: quorate.GROUP.' : ''}`,
+      service.configPrefix,
+    )
+    .addOption(
+      cli
+        .createOption(
+          '--drain-timeout <duration>',
+          'after SIGTERM, let running work finish for up to this long; a second signal cancels the wait',
+        )
+        .argParser(duration)
+        .default(60_000, '1m'),
+    )
+    .addOption(
+      cli
+        .createOption(
+          '--log-format <format>',
+          'default: text under systemd and at a terminal, and otherwise json',
+        )
+        .choices(['text', 'json'] as const),
+    )
+    .addOption(
+      new Option(
+        '--dev',
+        'run three nodes in this process, without Corosync, at --port and the next two ports, and a playground to crash them at the port after these. They lose their data when they stop',
+      ).conflicts([
+        'directPort',
+        'advertise',
+        'storage',
+        'policy',
+        'acceptHistory',
+        'operator',
+        'configPrefix',
+      ]),
+    )
+    .action((options) => run(service, options as typeof options & Own))
+}
+
+async function run<M extends Machine, Own>(
+  service: ServiceCli<M, Own>,
+  options: Options & Own,
+): Promise<void> {
+  limitGarbage()
+  const log = await openLog(options.logFormat ?? (options.dev && 'text'))
+  process.removeAllListeners('warning').on('warning', ({ message }) => log.warn(message))
+  await start(service, options, log).catch((error: Error) => {
+    if (!isJournal()) throw error
+    // Plain output has no priority, and `doctor` looks for the last error.
+    log.error(error.message)
+    throw new CliError(error instanceof CliError ? error.exitCode : 1)
+  })
+}
+
+async function start<M extends Machine, Own>(
+  service: ServiceCli<M, Own>,
+  options: Options & Own,
+  log: Logger,
+): Promise<void> {
+  // Read the files first: errors in them must be reported before anything is opened.
+  const files = openFiles(options)
+  const { group, host = '127.0.0.1', dev, allowHost: allowedHosts = [] } = options
+  const insecure = options.insecure === true || (dev === true && isLoopback(host))
+  const access = { group, allowedHosts, tls: files.tls, insecure }
+  const routes: ServiceRoutes<M> = (app, node) => service.routes(app, node, options)
+  process.on('SIGHUP', () => reload(files, log))
+  if (options.dev) await runThree({ ...service, routes }, options, access, log)
+  else await runOne({ ...service, routes }, options, access, log)
+}
+
+type Access = AccessOptions & { readonly group: string }
+
+async function runOne<M extends Machine>(
+  service: Service<M>,
+  {
+    host,
+    port,
+    directPort,
+    advertise,
+    operator: givenSocket,
+    storage: path,
+    policy,
+    acceptHistory,
+    configPrefix: prefix,
+    drainTimeout,
+  }: Options,
+  access: Access,
+  log: Logger,
+): Promise<void> {
+  const interrupted = interruption()
+  await using map = await Cmap.open().catch(suggestDev)
+  const operator = givenSocket ?? (access.insecure ? undefined : prepareSocket(access.group))
+  const node = await openNode(service, {
+    ...access,
+    map,
+    policy,
+    acceptHistory,
+    log,
+    signal: interrupted,
+    transport: cpgTransport({ directPort }),
+    advertise: advertise ?? (host !== undefined && isLoopback(host) ? null : undefined),
+    addresses: await readAddresses(map),
+    ...(path !== undefined && { storage: await openStorage({ path: resolve(path) }) }),
+    ...(prefix !== undefined && { prefix: prefix.endsWith('.') ? prefix : `${prefix}.` }),
+  }).catch((error) => {
+    // SIGTERM or Ctrl-C during the start is a normal stop.
+    if (error instanceof QuorateError && error.code === 'Aborted') return null
+    throw error
+  })
+  if (node === null) return
+  if (path !== undefined) watchDisk(node.service, resolve(path))
+  try {
+    const url = await node.listen(port, host)
+    await using _ = operator === undefined ? null : await openOperatorSocket(node.app, operator)
+    const socket = operator === undefined ? '' : `; operator socket: ${operator}`
+    log.info(`Node ${node.service.nodeid} listens on ${url}${socket}`)
+    const systemd = notifySystemd(node.replica)
+    await untilEnd(node.replica, interrupted)
+    await drainBeforeStop(node.replica, { timeoutMs: drainTimeout, hurry: interruption(sameSignalMs) }, log)
+    systemd.stopping()
+  } finally {
+    await node.close()
+  }
+}
+
+function suggestDev(error: Error): never {
+  if (error instanceof CorosyncError && ['CS_ERR_LIBRARY', 'LIBRARY_MISSING'].includes(error.code))
+    error.message += ' For a trial without Corosync, add --dev.'
+  throw error
+}
+
+/** Returns the default path of the operator's socket, and creates its folder. Without it, nobody could create a token. */
+function prepareSocket(group: string): string {
+  const path = defaultSocket(group)
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    return path
+  } catch (cause) {
+    const advice = 'Choose another path with --operator'
+    throw new Error(`Cannot create the operator's socket ${path}: ${(cause as Error).message}. ${advice}`, {
+      cause,
+    })
+  }
+}
+
+/** Returns the addresses of this node in corosync.conf, in the order of their links. */
+async function readAddresses(map: Cmap): Promise<string[]> {
+  const config = await liveConfig({ map, ...nodeList })
+  config.close()
+  return Object.values(config.value.local?.addresses ?? {})
+}
+
+function runThree<M extends Machine>(
+  service: Service<M> & Pick<ServiceCli<M>, 'examples'>,
+  { host, port }: Options,
+  access: Access,
+  log: Logger,
+): Promise<void> {
+  const options = { ...access, host, port, log, isQuiet: true, showsBugs: true }
+  return servePlayground({
+    openStage: (pageUrl) => openMemoryStage(service, { ...options, pageUrl }),
+    port,
+    log,
+    signal: interruption(),
+    examples: service.examples,
+  })
+}
+
+/** Files that are read again while the service runs. */
+interface Files {
+  readonly tls: Tls | null
+}
+
+function openFiles({ advertise, tlsCert: cert, tlsKey: key }: Options): Files {
+  if (advertise !== undefined && !(/^https?:\/\//i.test(advertise) && URL.canParse(advertise)))
+    throw new UsageError(`--advertise must be a URL such as https://node1.example:8090 (got '${advertise}').`)
+  if ((cert === undefined) !== (key === undefined))
+    throw new UsageError('--tls-cert and --tls-key must be given together.')
+  return {
+    tls: cert === undefined || key === undefined ? null : new Tls({ cert, key }),
+  }
+}
+
+function reload({ tls }: Files, log: Logger): void {
+  if (tls === null) return
+  try {
+    tls.reload()
+    log.info('Reloaded the certificate of --tls-cert')
+  } catch (error) {
+    log.error((error as Error).message)
+  }
+}
+
+/** A signal that follows another one within this time, in milliseconds, counts as a copy of it. */
+const sameSignalMs = 500
+
+/**
+ * Returns an `AbortSignal` that fires at the first SIGTERM or SIGINT. Later signals have no effect: npm, timeout(1) and
+ * a terminal may each send the same signal, and the second must not kill a process that is shutting down.
+ *
+ * @param afterMs signals within this time from now are ignored
+ */
+export function interruption(afterMs: number = 0): AbortSignal {
+  const controller = new AbortController()
+  const fromMs = performance.now() + afterMs
+  for (const name of ['SIGTERM', 'SIGINT'] as const)
+    process.on(name, () => {
+      if (performance.now() >= fromMs) controller.abort()
+    })
+  return controller.signal
+}
+
+/**
+ * Resolves when the signal fires, or immediately if it fired while the node was starting.
+ *
+ * @throws {QuorateError} the replica has stopped on its own
+ */
+export async function untilEnd(
+  replica: Pick<Replica, 'on' | 'status'>,
+  interrupted: AbortSignal,
+): Promise<void> {
+  // A replica that stopped before this call emits no further event.
+  if (replica.status.ended !== null) throw replica.status.ended
+  if (interrupted.aborted) return
+  await new Promise<void>((resolve, reject) => {
+    interrupted.addEventListener('abort', () => resolve())
+    replica.on('stopped', ({ error }) => reject(error))
+  })
+}

@@ -1,0 +1,134 @@
+// The verbs of a service's CLI. `call` and `watch` read and write plain JSON.
+
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { ServiceError, ServiceRejection } from '@quorate/client'
+import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
+import { nameOf } from '../adapters/http/operations.ts'
+import type { DefinedService } from '../service/define-service.ts'
+import type { Kind } from '../service/operation.ts'
+import {
+  type AnyCommand,
+  Argument,
+  CliError,
+  type Command,
+  formatFor,
+  print,
+  UsageError,
+} from './command-line/index.ts'
+import {
+  addNodeOptions,
+  explainUnauthorized,
+  explainUnavailable,
+  findOwnNode,
+  readNodeOptions,
+} from './command-line/nodes.ts'
+import { accessCommands, addConventions, type Shell, statusCommand } from './commands/index.ts'
+
+/** Exit code if the machine has rejected a command. */
+const rejected = 3
+
+interface VerbOptions {
+  /** The defaults of the CLI's node. */
+  readonly port: number
+  readonly group: string
+  readonly prefixKinds: readonly string[]
+}
+
+export function addVerbs(
+  cli: Command,
+  { interfaces, version }: DefinedService & { readonly version?: string },
+  { port, group, prefixKinds }: VerbOptions,
+): void {
+  const addConnectionOptions = (command: AnyCommand): void =>
+    addNodeOptions(command, findOwnNode(group, port))
+  const paths = [...new Set(interfaces.flatMap(({ endpoints }) => [...endpoints.keys()]))]
+  const names = (kind: Kind): string[] => paths.filter((path) => path.startsWith(`/${kind}/`)).map(nameOf)
+  const addVerb = (verb: string, description: string, choices: readonly string[]) => {
+    const command = cli
+      .command(verb, { hidden: choices.length === 0 })
+      .description(description)
+      .addArgument(new Argument('<name>').choices(choices))
+      .argument('[input]', `the input as JSON, such as '{"size": 5}' or '"text"'`)
+    addConnectionOptions(command)
+    return command
+  }
+  addVerb('call', 'submit a command or ask a query, and print the result as JSON', [
+    ...names('commands'),
+    ...names('queries'),
+  ])
+    .option(
+      '--idempotency-key <key>',
+      'apply the command only once, however often it is called with this key',
+    )
+    .addHelpText(
+      'after',
+      `\nExit codes: 0 done, 2 wrong arguments or input, ${rejected} rejected by the service, 1 other errors.`,
+    )
+    .action((name, input, { idempotencyKey }, command) =>
+      printEach(command, async function* (calls) {
+        const given = parseInput(input)
+        const isCommand = names('commands').includes(name)
+        yield await (isCommand ? calls.submit(name, given, { idempotencyKey }) : calls.query(name, given))
+      }),
+    )
+  const onStartOver = (): void => void print(process.stderr, 'Changes were missed. The watch starts over\n')
+  addVerb('watch', 'print the current state and then each change, as lines of JSON', names('watches')).action(
+    (name, input, _, command) =>
+      printEach(command, (calls) => calls.watch(name, parseInput(input), { onStartOver })),
+  )
+  const shell: Shell = {
+    prefixKinds,
+    addConnectionOptions,
+    withNodes,
+    out: async (line) => void print(process.stdout, `${line}\n`),
+    problem: (line) => void print(process.stderr, `${line}\n`),
+  }
+  statusCommand(cli, shell)
+  accessCommands(cli, shell)
+  addConventions(cli, version)
+}
+
+function parseInput(text: string | undefined): unknown {
+  try {
+    return text === undefined ? undefined : JSON.parse(text)
+  } catch {
+    throw new UsageError(
+      `The input must be JSON (got ${text}). A string needs double quotes, as in '"text"'.`,
+    )
+  }
+}
+
+function printEach(
+  command: AnyCommand,
+  results: (calls: ServiceCalls) => AsyncIterable<unknown>,
+): Promise<void> {
+  async function* lines(nodes: Nodes): AsyncIterable<string> {
+    for await (const result of results(new ServiceCalls(nodes, undefined, plainJson)))
+      if (result !== undefined) yield formatFor(process.stdout, `${JSON.stringify(result)}\n`)
+  }
+  return withNodes(command, (nodes) => pipeline(Readable.from(lines(nodes)), process.stdout, { end: false }))
+}
+
+async function withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<void>): Promise<void> {
+  const { urls, ...options } = readNodeOptions(command)
+  const nodes = new Nodes(urls, { ...options, onWait: (line) => void print(process.stderr, `${line}\n`) })
+  try {
+    await use(nodes)
+  } catch (error) {
+    // A reader that has closed the pipe, such as `head`, has all it wanted.
+    if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw explain(error)
+  } finally {
+    nodes.close()
+  }
+}
+
+function explain(error: unknown): unknown {
+  if (!(error instanceof ServiceError)) return error
+  const { code, message } = error
+  if (error instanceof ServiceRejection)
+    return new CliError(rejected, code === message ? code : `${code}: ${message}`)
+  if (code === 'bad-request') return new UsageError(message)
+  if (code === 'unauthorized') return new Error(explainUnauthorized(message))
+  return code === 'unavailable' ? new Error(explainUnavailable(error)) : error
+}

@@ -1,0 +1,126 @@
+// Bugs in the code of a service: each has its own code and its true outcome.
+
+import { once } from 'node:events'
+import { connect as connectTcp } from 'node:net'
+import { type Connection, connect, type ServiceError } from '@quorate/client'
+import { defineMachine, Table } from '@quorate/core'
+import { pino } from 'pino'
+import { test } from 'uvu'
+import { equal, is, match, not } from 'uvu/assert'
+import { z } from 'zod'
+import { patientLimits } from '../counter.test-support.ts'
+import { DevGroup } from '../node/dev-group.ts'
+import { defineService, query } from '../service/define-service.ts'
+
+function secretBug(): never {
+  throw new TypeError('secret')
+}
+
+const slowSchema = z.string().refine(async () => true)
+
+const machine = defineMachine({
+  name: 'bugs',
+  version: 1,
+  initial: () => ({ rows: new Table<number>() }),
+  inputs: { crash: z.void(), check: slowSchema, set: z.string() },
+  reducers: { crash: secretBug, check() {}, set: ({ rows }, key) => void rows.set(key, 1) },
+})
+
+const selections = {
+  throws: secretBug,
+  promises: async () => secretBug(),
+  iterates: ({ rows }: { rows: Pick<Table<number>, 'range'> }) => rows.range(),
+  checks: query(slowSchema, () => 0),
+}
+
+const service = defineService({
+  machine,
+  commands: { crash: 'client', check: 'client', set: 'client' },
+  queries: selections,
+  watches: { ...selections, rows: ({ rows }) => rows },
+})
+
+const callAll = ({ submit, query, watch }: Connection<typeof service>) =>
+  [
+    [submit.crash(), 'reducer-failed'],
+    [submit.check('a'), 'schema-failed'],
+    [query.checks('a'), 'schema-failed'],
+    [query.throws(), 'query-failed'],
+    [query.promises(), 'query-async'],
+    [query.iterates(), 'bad-result'],
+    [watch.checks('a').next(), 'schema-failed'],
+    [watch.throws().next(), 'query-failed'],
+    [watch.promises().next(), 'query-async'],
+    [watch.iterates().next(), 'bad-result'],
+  ] as const
+
+async function open(showsBugs: boolean) {
+  const errors: string[] = []
+  const log = pino({ level: 'error' }, { write: (line) => void errors.push(line) })
+  return Object.assign(await DevGroup.open(service, { log, limits: patientLimits, showsBugs }), { errors })
+}
+
+for (const showsBugs of [false, true])
+  test(`each bug has its code, and its details reach ${showsBugs ? 'the developer' : 'only the log'}`, async () => {
+    await using group = await open(showsBugs)
+    await using client = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
+    const calls = callAll(client)
+    const errors = (await Promise.all(calls.map(([call]) => call.catch((error) => error)))) as ServiceError[]
+    equal(
+      errors.map(({ code, outcome }) => `${code} ${outcome}`),
+      calls.map(([, code]) => `${code} unapplied`),
+    )
+    const told = errors.map(({ message, details }) => `${message} ${details['stack']}`)
+    for (const place of [0, 3, 7])
+      (showsBugs ? match : not.match)(told[place] as string, /: secret .*secretBug/s)
+    if (!showsBugs) not.match(told.join(), 'secret')
+    is(group.errors.length, calls.length)
+    is(group.errors.filter((line) => line.includes('secretBug')).length, 3)
+    for (const url of ['/commands/crash', '/commands/check']) {
+      const { error } = (
+        await group.node(1).app.inject({
+          method: 'POST',
+          url,
+          ...(url.endsWith('check') && { payload: '"a"', headers: { 'content-type': 'application/json' } }),
+        })
+      ).json()
+      is(error.outcome, 'unapplied')
+    }
+  })
+
+test('a client that hangs up causes no error in the log', async () => {
+  const group = await open(false)
+  const { replica } = group.node(1)
+  await Promise.all(
+    Array.from({ length: 500 }, (_, place) => replica.submit.set(`${place}`.padEnd(1000, 'x'))),
+  )
+  const post = (path: string, body: string, length = body.length): string =>
+    `POST ${path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${length}\r\n\r\n${body}`
+  const batch = JSON.stringify({
+    calls: [
+      { method: 'POST', path: '/commands/set', body: '"a"', headers: { 'content-type': 'application/json' } },
+    ],
+  })
+  const requests = [
+    post('/commands/set', '"a', 100),
+    post('/commands/set', '"a"'),
+    post('/watches/rows', ''),
+    post('/batch', batch),
+    'GET /openapi.json HTTP/1.1\r\nhost: localhost\r\n\r\n',
+  ]
+  for (const request of requests)
+    for (const hangUp of ['destroy', 'resetAndDestroy', 'end'] as const)
+      for (const waitsForData of request.endsWith('"a') ? [false] : [false, true]) {
+        const socket = connectTcp(Number(new URL(group.url(1)).port), '127.0.0.1')
+        await once(socket, 'connect')
+        await new Promise((written) => socket.write(request, written))
+        if (waitsForData) await once(socket, 'data')
+        socket[hangUp]()
+        await replica.submit.set('a')
+        socket.destroy()
+      }
+  await group.close()
+  equal(group.errors, [])
+})
+
+test.run()

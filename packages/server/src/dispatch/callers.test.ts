@@ -1,0 +1,142 @@
+// The caller of reducers, queries and watches, and the service's own users.
+
+import { connect } from '@quorate/client'
+import { defineMachine, Rejection } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { z } from 'zod'
+import { patientLimits } from '../counter.test-support.ts'
+import { DevGroup } from '../node/dev-group.ts'
+import { defineService } from '../service/define-service.ts'
+
+const machine = defineMachine({
+  name: 'callers',
+  version: 1,
+  initial: () => ({ count: 0 }),
+  inputs: { who: z.unknown(), reset: z.void() },
+  reducers: { who: (state, _, { caller }) => ({ caller, count: ++state.count }), reset() {} },
+})
+
+const seenTokens = new Set<string>()
+let expiresAtMs: number | undefined
+
+const service = defineService({
+  machine,
+  prefixKinds: ['things'],
+  authenticate(token) {
+    seenTokens.add(token)
+    if (token === 'bug') throw new TypeError('secret')
+    if (token === 'nameless') return { name: '' }
+    return token.startsWith('jwt-') ? { name: token.slice(4), claims: { tenant: 7 }, expiresAtMs } : null
+  },
+  commands: { who: 'client', reset: 'operator' },
+  queries: {
+    me: (_state, _, caller) => caller,
+    count({ count }, _, { role }) {
+      if (role !== 'operator') throw new Rejection('not-for-you', 'Only for operators')
+      return count
+    },
+  },
+  watches: { me: (_state, _, caller) => caller.name },
+  open: ['me'],
+  results: { count: z.int() },
+  setup: (app) => void app.get('/own', { config: { role: 'reader' } }, () => ({})),
+})
+
+const test = suite<{ group: DevGroup<typeof machine> }>('callers')
+
+test.before(async (context) => {
+  context.group = await DevGroup.open(service, { log: null, limits: patientLimits, insecure: false })
+  await context.group.createToken('ann', { role: 'client', token: 'ann' })
+  await context.group.createToken('team', { role: 'reader', token: 'team', prefixes: { things: ['a/'] } })
+})
+test.after(({ group }) => group.close())
+
+const as = (group: DevGroup<typeof machine>, token: string) =>
+  connect<typeof service>(group.url(1), { token, responseTimeoutMs: 60_000 })
+
+const codeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'done',
+    ({ code }) => code,
+  )
+
+test('reducers, queries and watches get the caller, and a user shares nothing with an identity of its name', async ({
+  group,
+}) => {
+  const counts = new Set<number>()
+  for (const [token, expected] of [
+    ['ann', { name: 'ann', role: 'client' }],
+    ['jwt-ann', { name: 'user:ann', role: 'client', claims: { tenant: 7 } }],
+  ] as const) {
+    await using client = as(group, token)
+    const forged = [{ name: 'root', role: 'operator' }, 'who', null]
+    const { caller, count } = await client.submit.who(forged, { idempotencyKey: 'same' })
+    counts.add(count)
+    equal([caller, await client.query.me()], [expected, expected])
+    for await (const name of client.watch.me()) {
+      is(name, expected.name)
+      break
+    }
+  }
+  is(counts.size, 2)
+  is(seenTokens.has('ann'), false)
+  equal((await group.node(2).replica.submit.who(0)).caller, null)
+})
+
+test('a user reaches no route outside of the definition, neither alone nor in a batch', async ({ group }) => {
+  const { app } = group.node(1)
+  const headers = { authorization: 'Bearer jwt-ann' }
+  const paths = app.swagger().paths as Record<string, Record<string, { security?: unknown[] }>>
+  const admitted: string[] = []
+  for (const [path, operations] of Object.entries(paths))
+    for (const [verb, { security }] of Object.entries(operations)) {
+      if (security?.length === 0 || path.startsWith('/watches/')) continue
+      const [method, url] = [verb.toUpperCase() as 'GET', path.replace(/\{.*?\}/g, '1')]
+      const alone = await app.inject({ method, url, headers })
+      const payload = { calls: [{ method, path: url }] }
+      const batch = await app.inject({ method: 'POST', url: '/batch', headers, payload })
+      if (alone.statusCode !== 401 || Array.isArray(batch.json().responses?.[0])) admitted.push(path)
+    }
+  ok(Object.keys(paths).length > 30)
+  equal([...new Set(admitted)].sort(), [
+    '/batch',
+    '/commands/reset',
+    '/commands/who',
+    '/queries/count',
+    '/queries/me',
+    '/time',
+  ])
+  await using user = as(group, 'jwt-ann')
+  equal([await codeOf(user.submit.reset()), await codeOf(user.query.count())], ['forbidden', 'not-for-you'])
+})
+
+test('an open query admits identities with prefixes', async ({ group }) => {
+  await using team = as(group, 'team')
+  equal([await codeOf(team.query.me()), await codeOf(team.query.count())], ['done', 'forbidden'])
+})
+
+test('a bug in authenticate admits nobody, and is not reported as a wrong token', async ({ group }) => {
+  for (const [token, code] of [
+    ['wrong', 'unauthorized'],
+    ['bug', 'authenticate-failed'],
+    ['nameless', 'authenticate-failed'],
+  ] as const) {
+    await using client = as(group, token)
+    is(await codeOf(client.query.me()), code)
+  }
+})
+
+test("a watch is closed when its user's token expires", async ({ group }) => {
+  await using user = as(group, 'jwt-bob')
+  expiresAtMs = Date.now() + 3_600_000
+  const watch = user.watch.me()
+  await watch.next()
+  const now = Date.now
+  Date.now = () => now() + 3_600_000
+  const error = await watch.next().catch((thrown) => thrown)
+  Date.now = now
+  match(`${error.code}: ${error.message}`, /^unauthorized: The token has expired/)
+})
+
+test.run()

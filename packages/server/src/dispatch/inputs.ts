@@ -1,0 +1,203 @@
+// The inputs of derived routes: how a request's JSON becomes a value, and how OpenAPI describes it.
+
+import { type Codec, fromPlainForm, plainJson, typedJson } from '@quorate/client/base'
+import { parseInput as parseWithSchema, QuorateError, type Schema } from '@quorate/core'
+import type { z } from 'zod'
+import { RequestError, ServiceBug } from '../adapters/http/failures.ts'
+import type { CallRequest } from '../adapters/http/read-requests.ts'
+
+/** The type of a request's body also decides the format of the response. */
+export const chooseCodec = ({ headers }: CallRequest): Codec =>
+  headers['content-type']?.startsWith(typedJson.mediaType) ? typedJson : plainJson
+
+/** @throws {RequestError} `bad-request` */
+export function decodeBody(request: CallRequest): unknown {
+  try {
+    return chooseCodec(request).decode(request.body)
+  } catch (error) {
+    throw new RequestError(400, 'bad-request', (error as Error).message)
+  }
+}
+
+/** The input of a request. */
+export interface Input {
+  /**
+   * The input that the client meant. Where plain JSON has a string, but the schema wants a Date, this is the Date. The
+   * same holds for the other types that JSON lacks.
+   */
+  readonly given: unknown
+  /** Returns the input as its schema parses it. The schema runs only once. @throws as `parseInput` */
+  parse(): unknown
+}
+
+/** @throws {RequestError} `bad-request` */
+export function readInput(request: CallRequest, name: string, schema: Schema | null): Input {
+  const given = decodeBody(request)
+  if (schema === null && given !== undefined)
+    throw new RequestError(400, 'bad-request', `'${name}' takes no input. Send no body`)
+  const isPlain = schema !== null && chooseCodec(request) === plainJson
+  // The decoded copy would hide a number that is too large, such as 1e999, as `null`.
+  const root: Root = isPlain ? restoreTypes(request.body, name, schema) : { input: given }
+  return {
+    given: root.input,
+    parse() {
+      if (root.failure !== undefined) throw root.failure
+      root.parsed ??= { value: schema === null ? undefined : parseInput(schema, name, root.input) }
+      return root.parsed.value
+    },
+  }
+}
+
+interface Root {
+  readonly input: unknown
+  parsed?: { readonly value: unknown }
+  failure?: QuorateError | undefined
+}
+
+/** @throws {QuorateError} `InvalidInput` @throws {ServiceBug} `schema-failed` */
+export function parseInput(schema: Schema, name: string, input: unknown): unknown {
+  try {
+    return parseWithSchema(schema, name, input)
+  } catch (error) {
+    throw error instanceof QuorateError && error.code === 'InvalidInput' ? error : schemaFailed(name, error)
+  }
+}
+
+export const schemaFailed = (name: string, cause: unknown): ServiceBug =>
+  new ServiceBug(
+    500,
+    'schema-failed',
+    `The schema of '${name}' is asynchronous, or has thrown an error`,
+    cause,
+  )
+
+/** A problem that a schema reports. zod and valibot name the type that they expect, and zod the problems of a union. */
+interface Issue {
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
+  readonly expected?: unknown
+  readonly errors?: readonly (readonly Issue[])[]
+}
+
+/** The plain forms, by the type that a schema expects. */
+const forms = new Map([
+  ['date', { kind: 'date', example: 'a time with its zone, such as "2027-01-01T02:00:00Z"' }],
+  ['bigint', { kind: 'bigint', example: 'a whole number in quotes, such as "5"' }],
+  ['map', { kind: 'map', example: 'an array of pairs, such as [["key", "value"]]' }],
+  ['set', { kind: 'set', example: 'an array' }],
+  ['uint8array', { kind: 'bytes', example: 'a string in base64' }],
+])
+
+/** A schema looks into a Map only once it is one. So each level of nested Maps needs a round. */
+const roundsMax = 10
+
+function restoreTypes(input: unknown, name: string, schema: Schema): Root {
+  const root: Root = { input }
+  for (let round = 0; round < roundsMax; round++) {
+    const issues = tryParse(schema, name, root)
+    const repairs = issues.flatMap((issue) => planRepairs(root, ['input'], issue) ?? [])
+    if (repairs.length === 0) {
+      for (const issue of issues) rejectOtherForm(issue)
+      break
+    }
+    for (const repair of repairs) repair()
+    root.failure = undefined
+  }
+  return root
+}
+
+const keysOf = ({ path = [] }: Issue): PropertyKey[] =>
+  path.map((part) => (typeof part === 'object' ? part.key : part))
+
+/** The schema's own message would ask for a type that JSON cannot have. */
+function rejectOtherForm(issue: Issue): void {
+  const form = forms.get(`${issue.expected}`.toLowerCase())
+  if (form === undefined) return
+  const field = keysOf(issue).map(String).join('.') || 'The input'
+  throw new RequestError(400, 'bad-request', `${field} must be ${form.example}`)
+}
+
+/** Sets `root.parsed`, or else sets `root.failure` and returns the issues. */
+function tryParse(schema: Schema, name: string, root: Root): readonly Issue[] {
+  try {
+    root.parsed = { value: parseInput(schema, name, root.input) }
+    return []
+  } catch (error) {
+    if (!(error instanceof QuorateError && error.code === 'InvalidInput')) throw error
+    root.failure = error
+    return error.cause as readonly Issue[]
+  }
+}
+
+/** Returns the conversions that remove an issue; `null` if its value is not the plain form of the expected type. */
+function planRepairs(root: object, base: readonly unknown[], issue: Issue): (() => void)[] | null {
+  const keys = [...base, ...keysOf(issue)]
+  for (const branch of issue.errors ?? []) {
+    const plans = branch.map((each) => planRepairs(root, keys, each))
+    if (plans.every((plan) => plan !== null)) return plans.flat()
+  }
+  const key = keys.pop()
+  const parent = keys.reduce<unknown>(partOf, root)
+  const value = fromPlainForm(forms.get(`${issue.expected}`.toLowerCase())?.kind ?? '', partOf(parent, key))
+  if (value === undefined) return null
+  return [
+    () =>
+      parent instanceof Map
+        ? parent.set(key, value)
+        : Object.assign(parent as object, { [key as string]: value }),
+  ]
+}
+
+function partOf(whole: unknown, key: unknown): unknown {
+  if (whole instanceof Map) return whole.get(key)
+  return Object.hasOwn(whole ?? {}, key as string)
+    ? (whole as Record<string, unknown>)[key as string]
+    : undefined
+}
+
+/** The plain JSON of zod's types for which JSON Schema has none. */
+const plainForms: Readonly<Record<string, object>> = {
+  date: { type: 'string', format: 'date-time' },
+  bigint: { type: 'string', pattern: '^-?\\d+$' },
+  map: {
+    type: 'array',
+    items: { type: 'array', minItems: 2, maxItems: 2 },
+    description: 'Pairs of key and value',
+  },
+  set: { type: 'array' },
+}
+
+const zodOptions: z.core.ToJSONSchemaParams = {
+  unrepresentable: 'any',
+  override({ zodSchema: { _zod: zod }, jsonSchema }) {
+    const isBytes = (zod.bag as { Class?: unknown }).Class === Uint8Array
+    Object.assign(jsonSchema, isBytes ? { type: 'string', format: 'byte' } : plainForms[zod.def.type])
+  },
+}
+
+/** Returns whether a schema is `z.void()`. JSON Schema would describe it as any value. */
+export const isVoid = (schema: Schema): boolean => (schema as Partial<z.ZodType>).def?.type === 'void'
+
+type Side = 'input' | 'output'
+
+interface DescribedSchema {
+  readonly jsonSchema?: Record<Side, (options: object) => object>
+}
+
+/** Returns the JSON Schema of an input or a result. It allows anything if the schema's library cannot describe it. */
+export function describeSchema(schema: Schema, side: Side): object {
+  const unknown = (why: string): object => ({
+    description: `The schema of this value cannot be shown: ${why}`,
+  })
+  const { jsonSchema, vendor } = schema['~standard'] as DescribedSchema & Schema['~standard']
+  if (jsonSchema === undefined) return unknown(`${vendor} does not implement Standard JSON Schema`)
+  try {
+    const options = { target: 'draft-2020-12', ...(vendor === 'zod' && { libraryOptions: zodOptions }) }
+    const { $schema: _, ...described } = jsonSchema[side](options) as { readonly $schema?: string }
+    // Its references would start at the root of the OpenAPI document.
+    return JSON.stringify(described).includes('"$ref":')
+      ? unknown('it refers to other schemas, or to itself')
+      : described
+  } catch (error) {
+    return unknown((error as Error).message)
+  }
+}

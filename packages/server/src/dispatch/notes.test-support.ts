@@ -1,0 +1,87 @@
+// A service for the tests of derived routes. It keeps notes, which can have a value of any type.
+
+import { declareEvents, defineMachine, Table } from '@quorate/core'
+import { z } from 'zod'
+import { allow } from '../access/rules.ts'
+import { defineService, query } from '../service/define-service.ts'
+
+const typed = z.object({
+  date: z.date(),
+  bigint: z.bigint(),
+  bytes: z.instanceof(Uint8Array),
+  map: z.map(z.string(), z.array(z.date())),
+  set: z.set(z.string()),
+  either: z.union([
+    z.object({ kind: z.literal('a'), day: z.date() }),
+    z.object({ day: z.string(), at: z.date() }),
+  ]),
+})
+
+type Tree = Tree[]
+const tree: z.ZodType<Tree> = z.lazy(() => z.array(tree))
+
+const machine = defineMachine({
+  name: 'notes',
+  version: 1,
+  initial: () => ({ notes: new Table<unknown>(), count: 0 }),
+  events: declareEvents<{ put: string }>(),
+  rejections: ['not-found'],
+  inputs: {
+    put: z.object({ key: z.string(), value: z.unknown() }),
+    remove: z.string(),
+    count: z.void(),
+    echo: typed,
+    climb: tree,
+    clear: z.void(),
+    hidden: z.void(),
+  },
+  reducers: {
+    put({ notes }, { key, value }, ctx) {
+      notes.set(key, value)
+      ctx.emit({ put: key })
+    },
+    remove({ notes }, key, ctx) {
+      if (!notes.delete(key))
+        throw ctx.rejection('not-found', `There is no note '${key}'`, { at: new Date(7) })
+    },
+    count: (state) => ++state.count,
+    echo: (_, input) => input,
+    climb: (_, input) => input.length,
+    clear: ({ notes }) => notes.clear(),
+    hidden() {},
+    unchecked: (_, input: string) => input,
+  },
+})
+
+export const notes = defineService({
+  machine,
+  commands: {
+    put: 'client',
+    remove: 'client',
+    count: 'client',
+    echo: 'client',
+    climb: 'client',
+    clear: 'operator',
+  },
+  queries: {
+    host: query(
+      z.string().transform((text) => new URL(text).host),
+      (_, host) => host,
+    ),
+    note: query(z.string(), (state, key) => state.notes.get(key)),
+    size: (state) => state.notes.size,
+    table: (state) => state.notes,
+  },
+  watches: {
+    notes: (state) => state.notes,
+    keys: query(z.string(), (state, prefix) => [...state.notes.prefix(prefix)].map(([key]) => key)),
+    eventual: async () => Promise.reject(new Error('secret')),
+    fragile({ notes }) {
+      if (notes.has('poison')) throw new Error('secret')
+      return notes.size
+    },
+  },
+  results: { echo: typed, size: z.int(), note: z.string().optional() },
+  events: 'client',
+  setup: (app, node) => void app.get('/count', allow('reader'), () => node.read(({ count }) => ({ count }))),
+})

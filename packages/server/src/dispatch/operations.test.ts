@@ -1,0 +1,423 @@
+// Operations that wait, page and stream, as a user of `defineService` and `connect` writes them.
+
+import { type Connection, connect, type Page } from '@quorate/client'
+import { declareEvents, defineMachine, Rejection, Table } from '@quorate/core'
+import { pino } from 'pino'
+import { suite } from 'uvu'
+import { equal, is, match, ok } from 'uvu/assert'
+import { z } from 'zod'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { runCli } from '../cli/command-line/index.ts'
+import { serveCommand } from '../cli/serve.ts'
+import { addVerbs } from '../cli/verbs.ts'
+import { patientLimits } from '../counter.test-support.ts'
+import { DevGroup, defineService, operationsOf, pageFields, pageLengthMax, pageOf } from '../index.ts'
+
+const machine = defineMachine({
+  name: 'mail',
+  version: 1,
+  initial: () => ({ letters: new Table<{ key: string; text: string; secret: number }>() }),
+  events: declareEvents<{ key: string }>(),
+  rejections: ['not-found', 'empty'],
+  effects: { deliver: { done(_, _number: number) {} } },
+  inputs: { post: z.array(z.string()), remove: z.string(), deliver: z.int() },
+  reducers: {
+    post({ letters }, keys, ctx) {
+      if (keys.length === 0) throw ctx.rejection('empty', 'There are no keys')
+      for (const key of keys) {
+        letters.set(key, {
+          key,
+          text: key.startsWith('long/') ? 'x'.repeat(0.4 * pageLengthMax) : '',
+          secret: 7,
+        })
+        ctx.emit({ key })
+      }
+      return keys.length
+    },
+    remove({ letters }, key, ctx) {
+      if (!letters.delete(key)) throw ctx.rejection('not-found', `There is no letter '${key}'`, { key })
+    },
+    deliver(_, count, ctx) {
+      for (let i = 0; i < count; i++) ctx.start(`${i}`, 'deliver', i)
+    },
+  },
+})
+
+/** The keys that `until` has looked up, the watches that have opened and closed, and the nodes' log. */
+const seen = { selects: [] as string[], opened: [] as string[], closed: [] as string[], log: '' }
+const count = (list: readonly string[], item: string): number => list.filter((each) => each === item).length
+
+const deliveries = { started: 0, mayFinish: false }
+
+const define = operationsOf<typeof machine, { readonly nodeid: number }>()
+const letter = z.object({ key: z.string(), text: z.string() })
+const common = { summary: 'Serves a test', role: 'reader' } as const
+
+const operations = {
+  send: define.command({
+    ...common,
+    role: 'client',
+    input: z.string(),
+    result: z.object({ sent: z.int(), node: z.int() }),
+    run: async (key, call) => ({ sent: await call.submit.post([key]), node: call.context.nodeid }),
+  }),
+  receive: define.query({
+    ...common,
+    waits: true,
+    input: z.object({ key: z.string(), topic: z.string().optional() }),
+    result: letter.optional(),
+    async run({ key, topic }, call) {
+      await call.read(() => {})
+      return call.until(
+        ({ letters }) => {
+          seen.selects.push(key)
+          return letters.get(key)
+        },
+        (found) => found !== undefined,
+        topic === undefined ? undefined : [topic],
+      )
+    },
+  }),
+  letters: define.query({
+    ...common,
+    input: z.strictObject({ ...pageFields, prefix: z.string(), suffix: z.string().default('') }),
+    result: pageOf(letter),
+    run: ({ prefix, suffix, cursor, limit }, call) =>
+      call.page({ limit }, function* ({ letters }) {
+        for (const [key, found] of call.scope('keys').list(letters, { prefix, cursor }))
+          yield [key, key.endsWith(suffix) ? found : undefined]
+      }),
+  }),
+  half: define.query({
+    ...common,
+    input: z.int(),
+    result: z.int(),
+    run: (number) => (number < 0 ? fail('run') : number / 2),
+  }),
+  tail: define.watch({
+    ...common,
+    input: z.object({ prefix: z.string(), after: z.string().optional() }),
+    result: letter,
+    open({ prefix, after }, call) {
+      call.subscribe('all', call.wake)
+      return () => {
+        const found = [...call.scope('keys').list(call.node.state.letters, { prefix, cursor: after })]
+        after = found.at(-1)?.[0] ?? after
+        return found.map(([, each]) => each)
+      }
+    },
+  }),
+  changes: define.watch({
+    ...common,
+    input: z.void(),
+    result: z.array(z.string()).nullable(),
+    open(_, call) {
+      const keys = call.collect<string>()
+      call.subscribe('all', (event) => keys.add(event?.key ?? null))
+      return () => {
+        const taken = keys.take()
+        return taken?.length === 0 ? [] : [taken]
+      }
+    },
+  }),
+  probe: define.watch({
+    ...common,
+    input: z.string(),
+    result: z.int(),
+    async open(mode, call) {
+      if (mode === 'bad-defer') call.defer(() => fail('a deferred function'))
+      call.defer(() => seen.closed.push(mode))
+      seen.opened.push(mode)
+      if (mode === 'too-old') throw new Rejection('too-old', 'These letters are gone')
+      if (mode === 'bad-open') fail('open')
+      if (mode === 'bad-listener') call.subscribe('all', () => fail('a listener'))
+      if (mode === 'slow') await eventually(() => call.isClosed)
+      const values = [mode === 'bad-value' ? 0.5 : 1]
+      return () => (mode === 'bad-feed' ? fail('a feed') : values.splice(0))
+    },
+  }),
+}
+
+function fail(where: string): never {
+  throw new Error(`Bug in ${where}`)
+}
+
+const service = defineService({
+  machine,
+  namespace: 'mail',
+  commands: { post: 'client', remove: 'client', deliver: 'client' },
+  operations,
+  topics: ({ key }) => (key === 'poison' ? fail('topics') : [key, 'all']),
+  statuses: { 'not-found': 404 },
+  setup: (_, { nodeid }) => ({ nodeid }),
+  concurrency: { deliver: 2 },
+  perform: {
+    async deliver() {
+      deliveries.started++
+      await eventually(() => deliveries.mayFinish)
+    },
+  },
+})
+
+const streamsPerClientMax = 8
+const holdMs = 50_000
+
+const test = suite<{ group: DevGroup<typeof machine>; client: Connection<typeof service> }>('operations')
+
+const connectTo = (...urls: string[]) =>
+  connect<typeof service>(urls, { namespace: 'mail', responseTimeoutMs: 60_000 })
+
+test.before(async (context) => {
+  const write = (line: string): void => {
+    seen.log += line
+  }
+  const log = pino({ level: 'error' }, { write })
+  context.group = await DevGroup.open(service, { log, limits: { ...patientLimits, streamsPerClientMax } })
+  context.client = connectTo(context.group.url(1))
+})
+test.after(async ({ group, client }) => {
+  await client.close()
+  await group.close()
+})
+
+const errorOf = (call: Promise<unknown>): Promise<{ readonly code?: string }> =>
+  call.then(
+    () => ({}),
+    (error) => error,
+  )
+
+async function eventually(condition: () => boolean): Promise<void> {
+  await waitUntil(condition)
+  ok(condition(), `${condition}`)
+}
+
+async function toArray<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = []
+  for await (const item of items) all.push(item)
+  return all
+}
+
+const post = (url: string, input: unknown, signal: AbortSignal | null = null): Promise<Response> =>
+  fetch(url, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(input),
+    signal,
+  })
+
+const keysOf = ({ items }: Page<{ readonly key: string }>): string[] => items.map(({ key }) => key)
+
+type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
+
+test('commands, queries, lists and watches have the types and only the fields of their schemas', async ({
+  client,
+}) => {
+  const sent = await client.submit.send('typed')
+  const received = await client.query.receive({ key: 'typed' })
+  const listed = await toArray(client.list.letters({ prefix: 'typed' }))
+  const tail = client.watch.tail({ prefix: 'typed' })
+  const { value: watched } = await tail.next()
+  await tail.return()
+  const expected = { key: 'typed', text: '' }
+  equal([sent, received, listed, watched], [{ sent: 1, node: 1 }, expected, [expected], expected])
+  true satisfies Same<typeof sent, { sent: number; node: number }>
+  true satisfies Same<typeof received, typeof expected | undefined>
+  true satisfies Same<typeof listed, (typeof expected)[]>
+  true satisfies Same<typeof tail, AsyncGenerator<typeof expected, void>>
+  true satisfies Same<keyof typeof client.list, 'letters'>
+  // @ts-expect-error The input is a string.
+  is((await errorOf(client.submit.send(7))).code, 'bad-request')
+})
+
+test('a wrong result and an error in a query or feed have their own codes', async ({ client }) => {
+  is(await client.query.half(4), 2)
+  is((await errorOf(client.query.half(-1))).code, 'query-failed')
+  is((await errorOf(client.watch.probe('bad-feed').next())).code, 'query-failed')
+  is((await errorOf(client.query.half(3))).code, 'bad-result')
+  is((await errorOf(client.watch.probe('bad-value').next())).code, 'bad-result')
+})
+
+test('until wakes for its topics, or without topics for each change', async ({ client }) => {
+  const byTopic = client.query.receive({ key: 'a', topic: 'a' }, { holdMs })
+  const byState = client.query.receive({ key: 'b' }, { holdMs })
+  await eventually(() => seen.selects.includes('a') && seen.selects.includes('b'))
+  await client.submit.send('other')
+  await eventually(() => count(seen.selects, 'b') > 1)
+  await client.submit.post(['a', 'b'])
+  equal([(await byTopic)?.key, (await byState)?.key], ['a', 'b'])
+  is(count(seen.selects, 'a'), 2)
+})
+
+test('until returns the current value after holdMs, without holdMs, and in a batch', async ({
+  client,
+  group,
+}) => {
+  is(await client.query.receive({ key: 'never' }, { holdMs: 20 }), undefined)
+  seen.selects.length = 0
+  is(await client.query.receive({ key: 'never' }), undefined)
+  const path = '/queries/mail/receive'
+  const call = {
+    method: 'POST',
+    path,
+    headers: { 'content-type': 'application/json' },
+    body: '{"key":"never"}',
+  }
+  equal(await (await post(`${group.url(1)}/batch`, { calls: [call] })).json(), { responses: [[200, '{}']] })
+  // A call that has waited selects twice.
+  is(count(seen.selects, 'never'), 2)
+})
+
+test('a page respects the limit, omits skipped entries, and has no cursor if nothing follows', async ({
+  client,
+}) => {
+  await client.submit.post(['p/1a', 'p/2b', 'p/3a', 'p/4b'])
+  const first = await client.query.letters({ prefix: 'p/', limit: 2 })
+  equal([keysOf(first), first.cursor], [['p/1a', 'p/2b'], 'p/2b'])
+  const last = await client.query.letters({ prefix: 'p/', limit: 2, cursor: 'p/2b' })
+  equal([keysOf(last), last.cursor], [['p/3a', 'p/4b'], null])
+  const found = await client.query.letters({ prefix: 'p/', limit: 2, suffix: 'a' })
+  equal([keysOf(found), found.cursor], [['p/1a', 'p/3a'], null])
+  const items = await toArray(client.list.letters({ prefix: 'p/', limit: 1, suffix: 'b' }))
+  equal(keysOf({ items, cursor: null }), ['p/2b', 'p/4b'])
+})
+
+test('a page of long items has fewer than the limit', async ({ client }) => {
+  const keys = ['long/1', 'long/2', 'long/3']
+  await client.submit.post(keys)
+  const page = await client.query.letters({ prefix: 'long/' })
+  equal([keysOf(page), page.cursor], [['long/1', 'long/2'], 'long/2'])
+  is((await toArray(client.list.letters({ prefix: 'long/' }))).length, 3)
+  for (const key of keys) await client.submit.remove(key)
+})
+
+test('collect yields null at first and after an overflow, and otherwise the items', async ({ client }) => {
+  const changes = client.watch.changes()
+  is((await changes.next()).value, null)
+  await client.submit.post(['c/1'])
+  equal((await changes.next()).value, ['c/1'])
+  await client.submit.post(Array.from({ length: 300 }, (_, i) => `many/${i}`))
+  // The first item wakes the feed, which may run before the others arrive.
+  const taken: (string | null)[] = []
+  for await (const keys of changes) {
+    taken.push(...(keys ?? [null]))
+    if (keys === null || taken.length === 300) break
+  }
+  is(taken.at(-1), null)
+})
+
+test('deferred functions run when the client leaves, even if one of them throws', async ({ client }) => {
+  for (const mode of ['leaves', 'bad-defer']) {
+    for await (const _ of client.watch.probe(mode)) {
+      is(count(seen.closed, mode), 0)
+      break
+    }
+    await eventually(() => seen.closed.includes(mode))
+  }
+  match(seen.log, 'Bug in a deferred function')
+})
+
+test('deferred functions run when the client leaves during open', async ({ group }) => {
+  const leave = new AbortController()
+  const response = errorOf(post(`${group.url(1)}/watches/mail/probe`, 'slow', leave.signal))
+  await eventually(() => seen.opened.includes('slow'))
+  leave.abort()
+  await response
+  await eventually(() => seen.closed.includes('slow'))
+})
+
+test('deferred functions run when open throws, and the client gets the error', async ({ client }) => {
+  for (const [mode, code] of [
+    ['bad-open', 'query-failed'],
+    ['too-old', 'too-old'],
+  ] as const) {
+    is((await errorOf(client.watch.probe(mode).next())).code, code)
+    ok(seen.closed.includes(mode))
+    is(count(seen.closed, mode), count(seen.opened, mode))
+  }
+})
+
+test('deferred functions run when the quota rejects the stream', async ({ group }) => {
+  const responses: Response[] = []
+  for (let i = 0; i <= streamsPerClientMax; i++)
+    responses.push(await post(`${group.url(2)}/watches/mail/probe`, 'quota'))
+  const closed = count(seen.closed, 'quota')
+  for (const { body } of responses) await body?.cancel()
+  equal([responses.map(({ status }) => status), closed], [[...Array(streamsPerClientMax).fill(200), 429], 1])
+})
+
+test('a bug in topics or in a listener is logged, and waiting calls still wake', async ({ client }) => {
+  const broken = client.watch.probe('bad-listener')
+  await broken.next()
+  for (const key of ['poison', 'after-poison']) {
+    const received = client.query.receive({ key, topic: 'all' }, { holdMs })
+    await eventually(() => seen.selects.includes(key))
+    const startMs = performance.now()
+    await client.submit.send(key)
+    is((await received)?.key, key)
+    ok(performance.now() - startMs < holdMs / 2)
+  }
+  await broken.return()
+  match(seen.log, 'Bug in topics')
+  match(seen.log, 'Bug in a listener')
+})
+
+test('the namespace is in each path, and a rejection is recognized with any status', async ({
+  client,
+  group,
+}) => {
+  const statusOf = async (path: string, input: unknown) => (await post(group.url(1) + path, input)).status
+  is(await statusOf('/queries/mail/half', 2), 200)
+  is(await statusOf('/queries/half', 2), 404)
+  is(await statusOf('/commands/mail/remove', 'nothing'), 404)
+  is(await statusOf('/commands/mail/post', []), 409)
+  const error = await errorOf(client.submit.remove('nothing'))
+  equal(client.isRejection(error, 'not-found') && error.data, { key: 'nothing' })
+  ok(!client.isRejection(error, 'empty'))
+  await using lost = connect<typeof service>(group.url(1), { responseTimeoutMs: 60_000 })
+  const missing = await errorOf(lost.submit.remove('nothing'))
+  equal([missing.code, lost.isRejection(missing)], ['no-such-route', false])
+})
+
+test('concurrency limits the effects that each node performs', async ({ client, group }) => {
+  await client.submit.deliver(10)
+  await eventually(() => deliveries.started >= 6)
+  await Promise.all(group.nodes.map(({ service }) => service.barrier()))
+  const { started } = deliveries
+  deliveries.mayFinish = true
+  is(started, 6)
+  await eventually(() => deliveries.started === 10)
+})
+
+test("the CLI of a user's service has the command status", async ({ group }) => {
+  await eventually(() => group.node(1).service.status.standing.ok)
+  const cli = serveCommand({ ...service, name: 'mail', port: 8080, description: 'Delivers letters.' })
+  addVerbs(cli, service, { port: 8080, group: 'mail', prefixKinds: [] })
+  const { write } = process.stdout
+  let output = ''
+  process.stdout.write = (text) => {
+    output += text
+    return true
+  }
+  try {
+    is(await runCli(cli, ['status', '--url', group.url(1)]), 0)
+  } finally {
+    process.stdout.write = write
+  }
+  match(output, /NODE +STATE.*\n3 +ready/s)
+})
+
+test('a watch with resume continues at another node, without a gap or a repetition', async ({
+  client,
+  group,
+}) => {
+  await using roaming = connectTo(group.url(3), group.url(2))
+  await client.submit.send('r/1')
+  const tail = roaming.watch.tail({ prefix: 'r/' }, { resume: ({ key }) => ({ prefix: 'r/', after: key }) })
+  is((await tail.next()).value?.key, 'r/1')
+  await group.crash(3)
+  await client.submit.post(['r/2', 'r/3'])
+  equal([(await tail.next()).value?.key, (await tail.next()).value?.key], ['r/2', 'r/3'])
+  await tail.return()
+})
+
+test.run()

@@ -1,0 +1,121 @@
+// A node that has the next version of a service, while its group still runs the old one.
+
+import { connect, type GroupEvent } from '@quorate/client'
+import { defineMachine } from '@quorate/core'
+import { suite } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { z } from 'zod'
+import { patientLimits } from '../counter.test-support.ts'
+import { DevGroup } from '../node/dev-group.ts'
+import { defineService } from '../service/define-service.ts'
+
+const one = defineMachine({
+  name: 'tally',
+  version: 1,
+  initial: () => ({ sum: 0 }),
+  inputs: { add: z.int(), reset: z.void() },
+  reducers: { add: (state, by) => (state.sum += by), reset: (state) => (state.sum = 0) },
+})
+const two = defineMachine({
+  name: 'tally',
+  version: 2,
+  previous: one,
+  initial: () => ({ total: 0n }),
+  migrate: ({ sum }) => ({ total: BigInt(sum) }),
+  inputs: { add: z.int(), double: z.void() },
+  reducers: {
+    add(state, by) {
+      state.total += BigInt(by)
+      return Number(state.total)
+    },
+    double: (state) => (state.total *= 2n),
+  },
+})
+
+const older = defineService({
+  machine: one,
+  commands: { add: 'client', reset: 'client' },
+  queries: { sum: ({ sum }) => sum },
+})
+const newer = { machine: two, commands: { add: 'client', double: 'client' } } as const
+const queries = { sum: ({ total }: { readonly total: bigint }) => Number(total) }
+const withPrevious = defineService({ ...newer, queries, previous: older })
+const withoutPrevious = defineService({ ...newer, queries })
+
+const test = suite<{ group: DevGroup<typeof one> }>('an upgrade of a service')
+
+test.before(async (context) => {
+  const group = await DevGroup.open(older, {
+    log: null,
+    limits: patientLimits,
+  })
+  await group.createToken('developer', { role: 'operator', token: 'secret' })
+  context.group = group
+  for (const [nodeid, service] of [
+    [1, withPrevious],
+    [2, withoutPrevious],
+  ] as const) {
+    await group.crash(nodeid)
+    await group.restart(nodeid, service)
+    await group.node(nodeid).replica.ready()
+  }
+})
+test.after(({ group }) => group.close())
+
+test('a version without `previous` is refused, instead of waiting for ever', async ({ group }) => {
+  const machine = defineMachine({ ...one.definition, version: 2 })
+  const error = await group.restart(3, defineService({ machine })).catch((each) => each)
+  ok(/'previous'/.test(error?.message))
+})
+
+async function status(
+  group: DevGroup<typeof one>,
+  nodeid: number,
+  path: string,
+  method = 'POST',
+): Promise<number> {
+  const response = await fetch(group.url(nodeid) + path, {
+    method,
+    headers: { authorization: 'Bearer secret' },
+  })
+  await response.body?.cancel()
+  return response.status
+}
+
+test('the routes that every service has work meanwhile', async ({ group }) => {
+  const { app, replica } = group.node(2)
+  const paths = Object.entries(app.swagger().paths ?? {}).filter(
+    ([path, { get }]) => get && !path.startsWith('/queries/') && !['/tls/ca', '/machine/rows'].includes(path),
+  )
+  ok(paths.length > 10)
+  for (const [path] of paths) {
+    const url = path
+      .replace('{name}', 'http.deadlineMs')
+      .replace('{nodeid}', '1')
+      .replace('{index}', `${replica.history.last}`)
+    is(await status(group, 2, url, 'GET'), 200, url)
+  }
+})
+
+test('without the previous service, the node sends its callers to others', async ({ group }) => {
+  for (const path of ['/commands/double', '/queries/sum', '/queries/sum?stale=true'])
+    is(await status(group, 2, path), 503, path)
+})
+
+test('with it, the node answers as the old service, and a key survives the switch', async ({ group }) => {
+  await using client = connect<typeof withPrevious>(group.url(1), { responseTimeoutMs: 60_000 })
+  equal([await status(group, 1, '/commands/reset'), await status(group, 1, '/commands/double')], [200, 503])
+  const add = () => client.submit.add(5, { idempotencyKey: 'k' })
+  equal([await add(), await client.query.sum(undefined, { stale: true })], [5, 5])
+  await group.crash(3)
+  await group.restart(3, withPrevious)
+  equal([await client.submit.double(), await add(), await client.query.sum()], [10n, 5, 10])
+  is(await status(group, 1, '/commands/reset'), 404)
+  const events: GroupEvent[] = (await group.node(1).app.inject('/timeline')).json()
+  equal(
+    events.filter(({ kind }) => kind === 'migration').map(({ facts }) => facts),
+    [{ from: 1, to: 2 }],
+  )
+})
+
+test.run()
