@@ -138,7 +138,7 @@ const mapPair = (pair: unknown, change: (part: unknown) => unknown): unknown =>
 const isPair = (item: unknown): item is [unknown, unknown] => Array.isArray(item) && item.length === 2
 
 function malformed(tag: string): never {
-  throw new TypeError(`The object with the key ${tag} is not valid typed JSON`)
+  throw new TypeError(`The object with the key ${tag.slice(0, 100)} is not valid typed JSON`)
 }
 
 const isoTime = /^([+-]\d\d)?\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/

@@ -65,5 +65,8 @@ const issuesMax = 10
 
 function describeIssue({ message, path = [] }: StandardSchemaV1.Issue): string {
   const keys = path.map((part) => String(typeof part === 'object' ? part.key : part))
-  return keys.length === 0 ? message : `${keys.join('.')}: ${message}`
+  return keys.length === 0 ? shorten(message) : `${shorten(keys.join('.'))}: ${shorten(message)}`
 }
+
+/** A path or a message can quote the whole input. */
+const shorten = (text: string): string => (text.length <= 400 ? text : `${text.slice(0, 400)}…`)

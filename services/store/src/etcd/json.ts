@@ -53,6 +53,9 @@ function fail(name: string, value: unknown): never {
   throw new RpcError('invalidArgument', `invalid value for ${name}: ${shown}`)
 }
 
+/** Arrays, commas and numbers that a body may have for each object that it may have. */
+const stepsPerObject = 8
+
 /**
  * Parses a body of one or more JSON objects. Numbers of more than 15 digits keep all of them, as strings.
  *
@@ -61,8 +64,12 @@ function fail(name: string, value: unknown): never {
 export function parseObjects(body: string, objectsMax: number): unknown[] {
   const parts: string[] = []
   let [text, copied, depth, objects] = ['', 0, 0, 0]
+  let stepsLeft = stepsPerObject * objectsMax
   for (let at = 0; at < body.length; at++) {
     const character = body[at] as string
+    const isNumber = character === '-' || (character >= '0' && character <= '9')
+    if ((isNumber || character === ',' || character === '[') && stepsLeft-- === 0)
+      throw etcdError('tooManyOperations')
     if (character === '"') at = findClosingQuote(body, at)
     else if (character === '{') {
       depth += 1
@@ -70,7 +77,7 @@ export function parseObjects(body: string, objectsMax: number): unknown[] {
     } else if (character === '}' && --depth === 0) {
       parts.push(text + body.slice(copied, at + 1))
       ;[text, copied] = ['', at + 1]
-    } else if (character === '-' || (character >= '0' && character <= '9')) {
+    } else if (isNumber) {
       const [number] = /^-?[\d.eE+]*/.exec(body.slice(at, at + 40)) as [string]
       if (/^-?\d{16,}$/.test(number))
         [text, copied] = [`${text}${body.slice(copied, at)}"${number}"`, at + number.length]

@@ -12,7 +12,7 @@ const mebibyte = 1024 * 1024
 export const requestBytesLimit = 8 * mebibyte
 
 /** Maximum value of `keysPerRequestMax`. */
-export const keysPerRequestLimit = 100_000
+const keysPerRequestLimit = 100_000
 
 /** Longest key, in bytes. With the id of a lease in front, it still fits into the key of a table. */
 export const keyBytesMax = 1_000

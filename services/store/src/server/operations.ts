@@ -4,7 +4,7 @@ import type { ImportedKey, ImportedLease, KeyContent } from '@quorate/client'
 import { operationsOf, pageFields, pageOf, RequestError, strict } from '@quorate/server'
 import { z } from 'zod'
 import { checkRevision } from '../machine/compaction.ts'
-import { keysPerRequestLimit, requestBytesLimit } from '../machine/config.ts'
+import { requestBytesLimit } from '../machine/config.ts'
 import type { store } from '../machine/machine.ts'
 import { encodeKey, withPrefix } from '../machine/state.ts'
 import { openChanges } from './changes.ts'
@@ -42,12 +42,13 @@ import {
 
 const define = operationsOf<typeof store, KeyValueStore>()
 
-/** zod's own `max` would come after it has checked each element, and a body has room for millions. */
-function checkLength<Item>(keys: readonly Item[], context: z.RefinementCtx): readonly Item[] {
-  if (Array.isArray(keys) && keys.length > keysPerRequestLimit)
-    context.addIssue(`A request may have at most ${keysPerRequestLimit} keys (got ${keys.length})`)
-  return keys
-}
+/** Cuts a list after its first invalid item. zod would describe each one, which takes a kilobyte for two characters. */
+const untilInvalid =
+  <Item>(schema: z.ZodType) =>
+  (items: readonly Item[]): readonly Item[] => {
+    const place = Array.isArray(items) ? items.findIndex((each) => !schema.safeParse(each).success) : -1
+    return place === -1 ? items : items.slice(0, place + 1)
+  }
 
 /** Base64 takes four characters for three bytes. */
 const inputBytesMax = requestBytesLimit * 1.5
@@ -118,7 +119,7 @@ export const operations = {
     role: 'client',
     names: 'scoped',
     inputBytesMax,
-    input: strict({ keys: z.preprocess(checkLength<KeyContent>, z.array(keyContent).min(1)) }),
+    input: strict({ keys: z.preprocess(untilInvalid<KeyContent>(keyContent), z.array(keyContent).min(1)) }),
     result: z.object({ revision: modRevision }),
     async run({ keys }, { context, node, identity, submit }) {
       const puts = keys.map((each) => ({ type: 'put', lease: null, ...readContent(each) }) as const)
@@ -140,8 +141,8 @@ export const operations = {
         .max(200)
         .optional()
         .describe('Identity that may renew the leases. Default: the caller'),
-      leases: z.preprocess(checkLength<ImportedLease>, z.array(importedLease)),
-      keys: z.preprocess(checkLength<ImportedKey>, z.array(importedKey)),
+      leases: z.preprocess(untilInvalid<ImportedLease>(importedLease), z.array(importedLease)),
+      keys: z.preprocess(untilInvalid<ImportedKey>(importedKey), z.array(importedKey)),
     }),
     result: z.object({ revision: z.number().describe('New revision of the store') }),
     async run({ revision, ...input }, { node, identity, submit }) {

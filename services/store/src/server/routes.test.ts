@@ -255,10 +255,10 @@ test('the longest key that is not UTF-8 can be exported and imported', async ({ 
   is(await putAll({ key: listed?.key, keyBase64: listed?.keyBase64, value: '' }), 200)
 })
 
-test('too many keys are rejected before each of them is checked', async ({ visitor }) => {
-  const keys = Array.from({ length: 100_001 }, () => 0)
+test('a list of keys is checked only up to its first invalid one', async ({ visitor }) => {
+  const keys = Array.from({ length: 1_000 }, () => 0)
   const { body } = await visitor.ask(1, 'POST /commands/store/putAll', asJson({ keys }))
-  match(`${body.error?.message}`, /keys: A request may have at most 100000 keys \(got 100001\)$/)
+  match(`${body.error?.message}`, /valid: keys\.0: [^;]*$/)
 })
 
 test('a value has up to 1.5 MiB, and appears in base64 unless it is UTF-8', async ({ group, visitor }) => {

@@ -48,6 +48,10 @@ const call = strict({
   body: z.string().optional(),
 })
 
+/** zod checks the length of a list only after it has described each invalid item. */
+const cutCalls = (calls: unknown): unknown =>
+  Array.isArray(calls) ? calls.slice(0, batchLimits.callsMax + 1) : calls
+
 const responseSchema = z.union([
   z.tuple([z.int().describe('Status'), z.string().describe('Body')]).readonly(),
   z.literal('not-run').describe('The node is busy, or cannot run this call in a batch. Send it alone'),
@@ -115,7 +119,7 @@ export function batchRoute(app: Routes, { scheduler, audit, observe }: BatchOpti
     {
       schema: {
         summary: 'Runs several short calls concurrently, and returns the response of each',
-        body: strict({ calls: z.array(call).max(batchLimits.callsMax) }),
+        body: strict({ calls: z.preprocess(cutCalls, z.array(call).max(batchLimits.callsMax)) }),
         response: { 200: z.object({ responses: z.array(responseSchema) }), ...failures },
       },
       // A character has at most three bytes.

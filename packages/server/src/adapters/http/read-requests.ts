@@ -3,8 +3,8 @@
 
 import { type Codec, parseJson, placeholder, plainJson, typedJson } from '@quorate/client/base'
 import type { FastifyContextConfig, FastifyInstance, FastifyRequest, FastifySchemaCompiler } from 'fastify'
-import { validatorCompiler } from 'fastify-type-provider-zod'
 import type { z } from 'zod'
+import { hasTooManyValues, jsonValuesMax } from '../../overload/json-values.ts'
 import { RequestError } from './failures.ts'
 import { strict } from './schemas.ts'
 
@@ -65,7 +65,10 @@ function checkEncoding(url: string): void {
 
 /** Validates with zod. Also rejects an empty parameter that zod has turned into 0: a script's variable may be unset. */
 const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
-  const validate = validatorCompiler(route)
+  const validate = (given: unknown) => {
+    const { data: value, error } = route.schema.safeParse(given)
+    return error === undefined ? { value } : { error: new Error(describeIssues(`${route.httpPart}`, error)) }
+  }
   if (route.httpPart === 'body') return validate
   return (given: Readonly<Record<string, unknown>>) => {
     const result = validate(given) as { readonly value?: object }
@@ -75,6 +78,13 @@ const compileValidator: FastifySchemaCompiler<z.ZodType> = (route) => {
     return result
   }
 }
+
+/** Names only the first issues. A short body can have tens of thousands, and each can repeat a long key. */
+const describeIssues = (part: string, { issues }: z.ZodError): string =>
+  issues
+    .slice(0, 10)
+    .map(({ path, message }) => `${part}/${path.join('/').slice(0, 200)} ${message.slice(0, 500)}`)
+    .join(', ')
 
 type JsonParser = (
   request: FastifyRequest,
@@ -95,10 +105,18 @@ export function createJsonParsers(app: FastifyInstance): ReadonlyMap<string, Jso
     })
   }
   return new Map([
-    [plainJson.mediaType, parsePlain],
-    [typedJson.mediaType, app.getDefaultJsonParser('ignore', 'ignore')],
+    [plainJson.mediaType, limitValues(parsePlain)],
+    [typedJson.mediaType, limitValues(app.getDefaultJsonParser('ignore', 'ignore'))],
   ])
 }
+
+const limitValues =
+  (parse: JsonParser): JsonParser =>
+  (request, body, done) => {
+    if (!hasTooManyValues(body)) return parse(request, body, done)
+    const message = `The body must have at most ${jsonValuesMax} JSON values. Split it into several requests`
+    done(new RequestError(413, 'body-too-large', message))
+  }
 
 export function addJsonParser(app: FastifyInstance, { mediaType }: Codec): void {
   const parse = createJsonParsers(app).get(mediaType) as JsonParser

@@ -1,0 +1,33 @@
+// Limits what a JSON text becomes once it is parsed. Its length says little about that: the two characters `[]` take 50
+// bytes of heap, and a schema's error for them takes hundreds.
+
+/** Maximum number of values in one request, counting each item of an array and each field of an object. */
+export const jsonValuesMax = 65_536
+
+const quote = 0x22
+const comma = 0x2c
+const bracket = 0x5b
+const backslash = 0x5c
+const brace = 0x7b
+
+/** Call this before `JSON.parse`. It allocates nothing. An empty array or object counts as having one value. */
+export function hasTooManyValues(json: string): boolean {
+  if (json.length <= jsonValuesMax) return false
+  let values = 0
+  for (let at = 0; at < json.length && values <= jsonValuesMax; at++) {
+    const code = json.charCodeAt(at)
+    if (code === quote) at = findClosingQuote(json, at)
+    else if (code === comma || code === bracket || code === brace) values += 1
+  }
+  return values > jsonValuesMax
+}
+
+/** Most long requests are one long string, which `indexOf` skips many times faster than a loop. */
+function findClosingQuote(json: string, opening: number): number {
+  for (let at = json.indexOf('"', opening + 1); at !== -1; at = json.indexOf('"', at + 1)) {
+    let backslashes = 0
+    while (json.charCodeAt(at - 1 - backslashes) === backslash) backslashes += 1
+    if (backslashes % 2 === 0) return at
+  }
+  return json.length
+}
