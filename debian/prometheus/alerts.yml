@@ -74,6 +74,23 @@ groups:
           summary: "The clock of node {{ $labels.node }} differs from the group's time by a minute or more."
           hint: Synchronize it with NTP. If it is right, correct the clocks of the other hosts.
 
+      # Nodes with different states give different responses. Each further write makes the repair harder.
+      - alert: QuorateStatesDiffer
+        expr: max without (instance, node) (quorate_problems{code="states-differ"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: The nodes have different states, and no majority tells which is right.
+          hint: '"quorate status" names the nodes and the entries. Back up each node before you restart any.'
+
+      - alert: QuorateEntriesMayBeLost
+        expr: increase(quorate_warnings_total{notice=~"intact-minority|archived"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The group has continued without the log of some nodes, after lost disks or "quorate force".
+          hint: 'See "quorate events" on {{ $labels.instance }}, and check that no data is missing.'
+
   - name: quorate-services
     rules:
       - alert: QuorateStoreFull
@@ -135,7 +152,10 @@ groups:
   - name: quorate-other-problems
     rules:
       - alert: QuorateCriticalProblem
-        expr: max without (instance) (quorate_problems{critical="true", code!~"silent|no-quorum|catching-up"}) > 0
+        expr: >-
+          max without (instance) (quorate_problems{
+            critical="true", code!~"silent|no-quorum|catching-up|states-differ"
+          }) > 0
         for: 5m
         labels:
           severity: critical

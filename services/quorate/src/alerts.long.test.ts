@@ -183,6 +183,27 @@ testIncident('a wrong clock', (nodes) => overrideStatus(nodes, 2, { hasWrongCloc
 ])
 
 testIncident(
+  'states that differ',
+  (nodes) => {
+    const problem = { code: 'states-differ', message: '', hint: '', isCritical: true }
+    nodes.node(2).service.addProblems(() => [problem], { scope: 'node' })
+  },
+  'states-differ',
+  ['QuorateStatesDiffer'],
+)
+
+testIncident(
+  'two voters that lose their state',
+  async (nodes) => {
+    const resumed = nodes.node(1).replica.once('primary')
+    await Promise.all([nodes.crash(2), nodes.crash(3)])
+    await Promise.all([nodes.restart(2), nodes.restart(3), resumed])
+  },
+  '',
+  ['QuorateEntriesMayBeLost'],
+)
+
+testIncident(
   'a critical problem without a rule of its own',
   (nodes) => overrideStatus(nodes, 2, { divergences: 1 }),
   'diverged',

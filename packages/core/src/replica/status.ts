@@ -88,6 +88,8 @@ export interface ReplicaStatus {
   readonly unreadable: Readonly<Record<UnreadableReason, number>>
   /** How often the state has differed from that of a majority. If not 0, look for a bug in the machine. */
   readonly divergences: number
+  /** True from the warning `states-differ` until the voters' states agree again. */
+  readonly statesDiffer: boolean
   /** Content of the replica's disk; `null` if it has no storage. */
   readonly stored: {
     /** Index of the newest snapshot; 0 if there is none. */
@@ -147,6 +149,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     appliedCommands: loop.appliedCommands,
     committed: commit,
     divergences: runtime.divergences.count,
+    statesDiffer: loop.engine.state.statesDiffer,
     stored: stored && {
       snapshot: stored.index,
       last: written - backlog.entries,

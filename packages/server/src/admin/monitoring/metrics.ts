@@ -6,6 +6,7 @@ import type { FileStorage } from '@quorate/storage'
 import type { FastifyInstance } from 'fastify'
 import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from 'prom-client'
 import type { ServiceNode } from '../../node/service-node.ts'
+import { notices } from '../status/warnings.ts'
 
 /** Metrics by name, each with its help text and a function that returns its value. */
 export type Gauges = Readonly<Record<string, readonly [help: string, read: () => number]>>
@@ -90,6 +91,10 @@ export function countEvents(registry: Registry, replica: Replica): void {
 
   const divergences = add('divergences', 'How often the state differed from that of a majority')
   replica.on('diverged', () => divergences.inc())
+
+  const warnings = add('warnings', 'Warnings of the replica, which "quorate events" describes', ['notice'])
+  for (const notice of notices) warnings.inc({ notice }, 0)
+  replica.on('warning', ({ notice }) => warnings.inc({ notice }))
 }
 
 /**

@@ -10,9 +10,18 @@ import { Load } from './load.ts'
 import { Problems } from './problems.ts'
 import { intervalMs, Reports } from './reports.ts'
 import type { Report } from './schemas.ts'
-import { BlockedNodes, findGroupProblems, findNodeProblems, lagMs, Slowness, sumUp } from './standing.ts'
+import {
+  BlockedNodes,
+  findGroupProblems,
+  findNodeProblems,
+  lagMs,
+  Slowness,
+  sumUp,
+  worstFirst,
+} from './standing.ts'
 import type { NewEvent, Timeline } from './timeline.ts'
 import { findUrl, recordUrl } from './urls.ts'
+import { followWarnings } from './warnings.ts'
 
 const lagIntervals = lagMs / intervalMs
 
@@ -74,6 +83,8 @@ export class GroupStatus {
     )
     this.#timeline = timeline
     this.problems = new Problems(timeline)
+    const listIds = (): number[] => listNodes().map(({ nodeid }) => nodeid)
+    this.problems.add(followWarnings(replica, listIds), { scope: 'node' })
     this.problems.add(() => this.#blocked.problems, { scope: 'node' })
     this.problems.add(() => this.#slowness.findProblems(replica.status), { scope: 'node' })
     this.#listNodes = listNodes
@@ -148,7 +159,9 @@ export class GroupStatus {
       }),
     }
     const timing = { appliedBefore: this.#appliedBefore, quietMs: this.#reports.quietMs, failureDetectionMs }
-    const problems = [...findGroupProblems(status, timing), ...this.problems.ofGroup(prefixes)]
+    const problems = [...findGroupProblems(status, timing), ...this.problems.ofGroup(prefixes)].sort(
+      worstFirst,
+    )
     return { ...status, problems, standing: sumUp(problems, status.nodes) }
   }
 
@@ -246,7 +259,7 @@ export class GroupStatus {
       version: this.#version,
       role,
       state: isBehind ? 'catching-up' : primary ? 'ready' : 'no-quorum',
-      problems: [...findNodeProblems(status), ...this.problems.ofNode],
+      problems: [...findNodeProblems(status), ...this.problems.ofNode].sort(worstFirst),
       nodeList: listed.length === 0 ? null : listed.sort((a, b) => a - b),
       settings: this.settings,
       applied,

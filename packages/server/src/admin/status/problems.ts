@@ -14,6 +14,8 @@ export interface FoundProblem extends Finding {
    * identity with prefixes sees a problem of the group only if it may use this name.
    */
   readonly subject?: { readonly kind: string; readonly name: string }
+  /** True if the node or the group does not work. `quorate status` then fails. Default: false. */
+  readonly isCritical?: boolean
 }
 
 /** Returns the current problems. Only the first ten are listed, and up to 100 others are counted. */
@@ -93,7 +95,11 @@ export class Problems {
     for (const source of this.#sources) {
       if (source.scope === 'group' && !primary) continue
       const node = source.scope === 'node' ? self.nodeid : null
-      source.found = collect(source.find).map((each) => ({ ...each, node, isCritical: false }))
+      source.found = collect(source.find).map((each) => ({
+        ...each,
+        node,
+        isCritical: each.isCritical === true,
+      }))
     }
   }
 

@@ -152,8 +152,11 @@ export function findGroupProblems(
     ...findDifferentLists(heard),
     ...(heard.every(({ drain }) => drain !== null) ? [allDrained] : []),
   ]
-  return problems.sort((a, b) => Number(b.isCritical) - Number(a.isCritical))
+  return problems.sort(worstFirst)
 }
+
+/** Sorts the critical problems before the others. */
+export const worstFirst = (a: Problem, b: Problem): number => Number(b.isCritical) - Number(a.isCritical)
 
 /** Describes the group in one line: by its first critical problem, or else by the number of the others. */
 export function sumUp(problems: readonly Problem[], nodes: readonly NodeReport[]): Standing {
