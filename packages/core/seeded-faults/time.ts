@@ -113,6 +113,13 @@ export const faultsInTime = {
 
 /** These faults change the replicated state, and not the protocol. */
 export const faultsInMachine = {
+  'digest-with-messages': {
+    rule: 'R13.8',
+    fault: 'The digest of a state covers the messages of rejections.',
+    file: 'machine/group-state.ts',
+    text: 'saveSession(session, { withMessages: false })',
+    becomes: 'saveSession(session, { withMessages: true })',
+  },
   'time-of-day-by-minority': {
     rule: 'R11.4',
     fault: 'A minority of the voters can move the time of day while others are absent.',

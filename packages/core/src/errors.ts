@@ -113,6 +113,8 @@ export class QuorateError extends Error {
  * `submit` receives an equal `Rejection`: see `isRejection`. The handler of an effect throws it to fail for good,
  * without further attempts.
  *
+ * `code` and `data` are replicated state. The message is not, so it can change without a new version of the machine.
+ *
  * Applications choose the codes. Two are reserved: `ctx.schedule` throws `too-many-timers`, and `ctx.start` throws
  * `too-many-effects`.
  *

@@ -41,7 +41,7 @@ export function numberedRecord(number: number): StorageRecord {
     commit: 2 ** 40 + number,
     wallAheadMs: -number,
     source: 5 as StoreId,
-    digest: { index: number, format: 1, digest: 2 ** 53 - 1 },
+    digest: { index: number, format: 1, digest: 2 ** 53 - 1, nodeVersion: 'v24.1.0' },
   }
 }
 

@@ -10,11 +10,10 @@ import type { ApplicationState } from './application-state.ts'
 import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { defaultMachineLimits, type Machine, type MachineLimits } from './define-machine.ts'
 import { Effects, type SavedEffects } from './effects/effects.ts'
-import { IdempotencyKeys } from './idempotency.ts'
+import { IdempotencyKeys, type SavedKeys } from './idempotency.ts'
 import { MetadataRecords } from './metadata.ts'
 import { type CommandResponse, failedResponse, notCalled, RejectedResponse } from './responses.ts'
 import { type GroupMember, Session, SessionTable } from './sessions.ts'
-import type { TableTree } from './tables/table-tree.ts'
 import { restoreTimer, type SavedTimer, saveTimer, Timers } from './timers.ts'
 import { lowestVersion } from './versions.ts'
 
@@ -66,7 +65,7 @@ export function emptyGroupState(guard: boolean): GroupState {
 
 const magic = 'quorate-state'
 /** Also part of each digest. So a later format needs a higher `digestFormat`. */
-const format = 13
+const format = 14
 
 type SavedRejection = readonly [place: number, code: string, message: string, data: unknown]
 type SavedSession = readonly [
@@ -82,7 +81,7 @@ type SavedSession = readonly [
   uncalled?: readonly number[],
 ]
 interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | 'effects' | 'metadata'> {
-  readonly keys: unknown
+  readonly keys: SavedKeys
   readonly sessions: readonly SavedSession[]
   readonly timers: readonly SavedTimer[]
   readonly scheduled: number
@@ -99,7 +98,8 @@ export function snapshotEncoder(
 ): ChunkEncoder {
   const { keys, timers, effects } = state
   const large = { keys: keys.save(), timers: timers.all().map(saveTimer), effects: effects.save() }
-  return encoderOf(machine, state, large, application.save())
+  const sessions = state.sessions.all().map((session) => saveSession(session, { withMessages: true }))
+  return encoderOf(machine, state, { ...large, sessions }, application.save())
 }
 
 /** Returns an encoder of the bytes that a digest covers: those of a snapshot, with fingerprints for its large parts. */
@@ -110,24 +110,25 @@ export function digestEncoder(
 ): ChunkEncoder {
   const { keys, timers, effects } = state
   const large = { keys: keys.fingerprint(), timers: timers.fingerprint(), effects: effects.fingerprint() }
-  return encoderOf(machine, state, large, application.fingerprint())
+  const sessions = state.sessions.all().map((session) => saveSession(session, { withMessages: false })) // R13.8
+  return encoderOf(machine, state, { ...large, sessions }, application.fingerprint())
 }
 
 function encoderOf(
   machine: Machine,
   state: GroupState,
-  { keys, timers: savedTimers, effects: savedEffects }: Record<'keys' | 'timers' | 'effects', unknown>,
+  saved: Record<'keys' | 'sessions' | 'timers' | 'effects', unknown>,
   application: unknown,
 ): ChunkEncoder {
   const { sessions, timers, effects, metadata, ...others } = state
   const group: Record<keyof SavedGroup, unknown> = {
     ...others,
-    keys,
-    sessions: sessions.all().map(saveSession),
-    timers: savedTimers,
+    keys: saved.keys,
+    sessions: saved.sessions,
+    timers: saved.timers,
     scheduled: timers.scheduled,
     stalledMs: timers.stalledMs,
-    effects: savedEffects,
+    effects: saved.effects,
     metadata: metadata.encoded,
   }
   return new ChunkEncoder([magic, format, machine.name, state.versions.machine, group, application])
@@ -178,13 +179,18 @@ export function checkVersion(machine: Machine, needed: number, what: string): vo
     )
 }
 
-function saveSession({ process, index, absentSinceMs, lowest, responses }: Session): SavedSession {
+function saveSession(
+  { process, index, absentSinceMs, lowest, responses }: Session,
+  { withMessages }: { readonly withMessages: boolean },
+): SavedSession {
   const { nodeid, pid, incarnation } = process
   const results = responses.map((response) =>
     response instanceof RejectedResponse || typeof response === 'symbol' ? undefined : response,
   )
   const rejections = responses.flatMap((response, place): SavedRejection[] =>
-    response instanceof RejectedResponse ? [[place, response.code, response.message, response.data]] : [],
+    response instanceof RejectedResponse
+      ? [[place, response.code, withMessages ? response.message : '', response.data]]
+      : [],
   )
   const placesOf = (kind: symbol) =>
     responses.flatMap((response, place) => (response === kind ? [place] : []))
@@ -207,7 +213,7 @@ function restoreGroup(saved: SavedGroup): GroupState {
   const { sessions, timers, scheduled, stalledMs, effects, metadata, ...others } = saved
   return {
     ...others,
-    keys: new IdempotencyKeys(saved.keys as TableTree),
+    keys: new IdempotencyKeys(saved.keys),
     sessions: new SessionTable(sessions.map(restoreSession)),
     timers: new Timers(timers.map(restoreTimer), scheduled, stalledMs),
     effects: new Effects(effects),

@@ -52,6 +52,12 @@ const aheadMsMax = 86_400_000
 /** Memory of a remembered key without its text and its outcome, as measured on Node.js 20. */
 const overheadBytes = 450
 
+/** A key keeps this many characters of a rejection's message. */
+const messageLengthMax = 400
+
+/** Each message counts with this size, because its real length may differ between replicas (R13.8). */
+const messageBytes = 2 * messageLengthMax
+
 /** An idle group drops expired keys after this delay, so that it needs at most one entry in this time for them. */
 const sweepDelayMs = 10_000
 
@@ -60,6 +66,9 @@ const sweptPerEntry = 1_000
 
 /** `response` has one character for each byte. A Uint8Array would double the memory of a key. */
 type Remembered = readonly [expiresAtMs: number, digest: number, response: string]
+
+/** The keys in a snapshot. */
+export type SavedKeys = readonly [keys: TableTree, messages: TableTree]
 
 const byExpiry = { expiry: (value: unknown) => (value as Remembered)[0] }
 const everything = { from: undefined, below: undefined, reverse: false }
@@ -74,18 +83,22 @@ function clientOf(id: string): string {
   return id.slice(start, start + Number.parseInt(id, 10))
 }
 
+const rejectedPrefix = Buffer.from(encodeAll(['rejected'])).toString('latin1')
+
 const bytesOf = (id: string, [, , response]: Remembered): number =>
-  overheadBytes + id.length + response.length
+  overheadBytes + id.length + response.length + (response.startsWith(rejectedPrefix) ? messageBytes : 0)
 
 /** The keys that the group remembers. */
 export class IdempotencyKeys {
   readonly #tree: TableTree
+  /** Messages of the remembered rejections. The fingerprint does not cover them (R13.8). */
+  readonly #messages: TableTree
   readonly #bytesByClient = new Map<string, number>()
   #firstExpiryMs: number
 
-  /** @param saved a result of `save` */
-  constructor(saved: TableTree = new TableTree()) {
-    this.#tree = saved.indexedBy(byExpiry)
+  constructor([keys, messages]: SavedKeys = [new TableTree(), new TableTree()]) {
+    this.#tree = keys.indexedBy(byExpiry)
+    this.#messages = messages.copy()
     for (const [id, each] of this.#tree.pairs()) this.#count(id, bytesOf(id, each as Remembered))
     this.#firstExpiryMs = this.#first()?.[1][0] ?? Number.POSITIVE_INFINITY
   }
@@ -99,11 +112,23 @@ export class IdempotencyKeys {
     return this.#tree.get(id) as Remembered | undefined
   }
 
+  /** Returns the response that a key remembers. */
+  respond(id: string, [, , response]: Remembered): CommandResponse {
+    return decodeResponse(Buffer.from(response, 'latin1'), String(this.#messages.get(id) ?? ''))
+  }
+
   bytesOf(client: string): number {
     return this.#bytesByClient.get(client) ?? 0
   }
 
-  add(id: string, remembered: Remembered, nowMs: number): void {
+  add(id: string, { expiresAtMs, digest }: FirstCopy, response: CommandResponse, nowMs: number): void {
+    const remembered: Remembered = [
+      expiresAtMs,
+      digest,
+      Buffer.from(encodeResponse(response)).toString('latin1'),
+    ]
+    if (response instanceof RejectedResponse)
+      this.#messages.set(encodeEntry(id, response.message.slice(0, messageLengthMax)), noUndo)
     this.#tree.set(encodeEntry(id, remembered), noUndo)
     this.#count(id, bytesOf(id, remembered))
     this.#firstExpiryMs = Math.min(this.#firstExpiryMs, remembered[0])
@@ -115,14 +140,15 @@ export class IdempotencyKeys {
     for (let left = most; left > 0 && this.#firstExpiryMs < nowMs; left--) {
       const [id, remembered] = this.#first() as [string, Remembered]
       this.#tree.delete(id, noUndo)
+      this.#messages.delete(id, noUndo)
       this.#count(id, -bytesOf(id, remembered))
       this.#firstExpiryMs = this.#first()?.[1][0] ?? Number.POSITIVE_INFINITY
     }
   }
 
   /** Returns the keys for a snapshot. Later changes do not affect the result. */
-  save(): TableTree {
-    return this.#tree.snapshot()
+  save(): SavedKeys {
+    return [this.#tree.snapshot(), this.#messages.snapshot()]
   }
 
   /** Returns a small value that is equal for equal keys. */
@@ -202,12 +228,8 @@ export class KeyedCommands implements CommandSource {
   /** Remembers the new keys with the machine's `responses`. Returns the responses to all commands. */
   finish(responses: readonly CommandResponse[]): readonly CommandResponse[] {
     if (this.#verdicts.size === 0) return responses
-    for (const [id, { place, digest, expiresAtMs }] of this.#firstCopies)
-      this.#keys.add(
-        id,
-        [expiresAtMs, digest, Buffer.from(encodeResponse(responses[place])).toString('latin1')],
-        this.#nowMs,
-      )
+    for (const [id, first] of this.#firstCopies)
+      this.#keys.add(id, first, responses[first.place], this.#nowMs)
     return responses.map((response, place) => {
       const verdict = this.#verdicts.get(place) ?? 'runs'
       if (verdict === 'runs') return response
@@ -221,9 +243,7 @@ export class KeyedCommands implements CommandSource {
     const id = idOf(client, key)
     const remembered = this.#keys.get(id)
     if (remembered !== undefined)
-      return remembered[1] === digest
-        ? { response: decodeResponse(Buffer.from(remembered[2], 'latin1')) }
-        : reject('$reused')
+      return remembered[1] === digest ? { response: this.#keys.respond(id, remembered) } : reject('$reused')
     const first = this.#firstCopies.get(id)
     if (first !== undefined) return first.digest === digest ? { copyOf: first.place } : reject('$reused')
     const lateMs = this.#nowMs - (notAfterMs ?? this.#nowMs)
@@ -259,17 +279,16 @@ function isKeyedInput(input: unknown): input is KeyedInput {
 /** Writes the values side by side. In an array, a value of the highest permitted depth would be too deep. */
 function encodeResponse(response: CommandResponse): Uint8Array {
   if (response === failedResponse) return encodeAll(['failed'])
-  if (response instanceof RejectedResponse)
-    return encodeAll(['rejected', response.code, response.message, response.data])
+  if (response instanceof RejectedResponse) return encodeAll(['rejected', response.code, response.data])
   return encodeAll(['result', response])
 }
 
-function decodeResponse(bytes: Uint8Array): CommandResponse {
+function decodeResponse(bytes: Uint8Array, message: string): CommandResponse {
   const reader = new Reader(bytes)
   const kind = read(reader)
   const next = (): unknown => frozenCopy(read(reader), 'A remembered response')
   if (kind === 'failed') return failedResponse
-  return kind === 'result' ? next() : new RejectedResponse(`${next()}`, `${next()}`, next())
+  return kind === 'result' ? next() : new RejectedResponse(`${next()}`, message, next())
 }
 
 /** The group's rejections. Sessions keep them as rejections with these codes. */

@@ -1,5 +1,5 @@
 // The state that a group replicates: the application's state, sessions, timers, effects, members, versions and cluster
-// time. Equal logs lead to equal states, byte for byte.
+// time. Equal logs lead to equal states, byte for byte. Only the messages of rejections may differ (R13.8).
 //
 // If a reducer throws, only its command is undone. But an error that other replicas might not get, such as an exhausted
 // stack, undoes the whole entry and stops the replica (R3.6).

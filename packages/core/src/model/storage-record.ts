@@ -15,7 +15,7 @@ export interface EpochRecord {
  * Identifies how this release computes the digest of a state. Raise it if the same state gets another digest: only
  * digests of equal formats are compared (R13.7).
  */
-export const digestFormat = 1
+export const digestFormat = 2
 
 /** Digest of the state after the entry at `index`. */
 export interface StateDigest {
@@ -23,6 +23,12 @@ export interface StateDigest {
   /** `digestFormat` of the release that computed the digest. */
   readonly format: number
   readonly digest: number
+}
+
+/** A digest on disk. */
+export interface StoredDigest extends StateDigest {
+  /** Version of Node.js that computed the state, such as `v24.1.0`. */
+  readonly nodeVersion: string
 }
 
 /** Written together with new log entries, in one transaction (R9.2). */
@@ -55,5 +61,5 @@ export interface StorageRecord {
    */
   readonly source: StoreId
   /** The digest that a replay of the log must reach (R13.6), or `null` if none was taken. */
-  readonly digest: StateDigest | null
+  readonly digest: StoredDigest | null
 }

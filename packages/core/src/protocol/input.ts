@@ -4,7 +4,7 @@ import type { Index, Position } from '../model/entry.ts'
 import type { VoterSet } from '../model/group.ts'
 import type { Departed, Member, RingId } from '../model/identity.ts'
 import type { ReplicaBounds } from '../model/limits-and-timeouts.ts'
-import type { StateDigest } from '../model/storage-record.ts'
+import type { StoredDigest } from '../model/storage-record.ts'
 import type { TimeOfDay } from '../model/time-of-day.ts'
 import type { Received } from '../wire/messages.ts'
 
@@ -75,7 +75,7 @@ export type Input =
   /** No further input is waiting, so the engine sends and stores what it has collected. */
   | { readonly type: 'flush' }
   /** The storage must learn `commit` now, and the digest of the applied state if there is one (R13.6). */
-  | { readonly type: 'save'; readonly digest?: StateDigest | null }
+  | { readonly type: 'save'; readonly digest?: StoredDigest | null }
 
 export type InputOf<Type extends Input['type']> = Extract<Input, { readonly type: Type }>
 

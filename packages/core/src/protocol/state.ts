@@ -7,7 +7,7 @@ import type { Entry, Index, Position, ProposedBody, Unchained } from '../model/e
 import { type GroupId, roleUnder, type VoterSet } from '../model/group.ts'
 import type { Departed, Incarnation, Member, Process, RingId, Role, StoreId } from '../model/identity.ts'
 import type { ReplicaBounds, ReplicaLimits, ReplicaTimeouts } from '../model/limits-and-timeouts.ts'
-import type { EpochRecord, StateDigest, StorageRecord } from '../model/storage-record.ts'
+import type { EpochRecord, StorageRecord, StoredDigest } from '../model/storage-record.ts'
 import { noTimeOfDay, type TimeOfDay } from '../model/time-of-day.ts'
 import type { AgreedVersions } from '../model/versions.ts'
 import type {
@@ -478,7 +478,7 @@ export class State {
   /** Digests by index and reporting process, this one included. */
   readonly digests: Map<Index, Map<Incarnation, ReportedDigest>> = new Map()
   /** The digest that the storage has, or gets with the next write (R13.6). */
-  savedDigest: StateDigest | null
+  savedDigest: StoredDigest | null
   /** Indexes for which this replica has repeated its digest (R13.1). */
   readonly digestsRepeated: Set<Index> = new Set()
   /** Highest index at which this replica's digest was confirmed. */

@@ -5,6 +5,7 @@ import { messageOf, type Outcome, QuorateError, Rejection } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
 import { explain, type MachineFailure } from '../machine/machine-failure.ts'
 import type { Index } from '../model/entry.ts'
+import type { StoredDigest } from '../model/storage-record.ts'
 import { newVersionAdvice, type Versions } from '../model/versions.ts'
 import type { GiveUpReason } from './call-options.ts'
 import { describeObstacle, nodes } from './describe.ts'
@@ -70,11 +71,16 @@ export function lostByDivergence(): QuorateError {
 }
 
 /** The error of a replica whose replay gave another state at entry `index` than it had before (R13.6). */
-export function historyChanged(versions: Versions, index: Index): QuorateError {
+export function historyChanged(versions: Versions, { index, nodeVersion }: StoredDigest): QuorateError {
+  const upgrade =
+    nodeVersion === process.version
+      ? ''
+      : `Node.js has changed from ${nodeVersion} to ${process.version}. A reducer may depend on that, for example ` +
+        `if it stores the text of an error: try ${nodeVersion} first. `
   return new QuorateError(
     'MachineChanged',
     `Replaying the stored log up to entry ${index} gives another state than this replica had, so confirmed results ` +
-      'would change. The storage is unchanged. If you changed a reducer, initial or limits, restore ' +
+      `would change. The storage is unchanged. ${upgrade}If you changed a reducer, initial or limits, restore ` +
       `${newVersionAdvice(versions.machine)}. If the other nodes run well with this build, a reducer may not be ` +
       'deterministic: start this node with an empty storage. If the old code is lost, follow "If you forget to raise ' +
       `the version" in the documentation, with --accept-history ${index} (in openReplica: acceptHistory)`,

@@ -8,6 +8,7 @@ import { MemoryDisk } from '../in-process/memory-storage.ts'
 import { combine } from '../machine/combine.ts'
 import { defineMachine, type Machine } from '../machine/define-machine.ts'
 import { Table } from '../machine/tables/table.ts'
+import { digestFormat, type StoredDigest } from '../model/storage-record.ts'
 import type { Storage, Stored } from '../ports/storage.ts'
 import type { Obstacle } from '../protocol/output.ts'
 import { until } from './cluster.test-support.ts'
@@ -167,17 +168,30 @@ test('empty nodes get the accepted history, also if a snapshot has results of th
   await Promise.all(reopened.map((replica) => replica.close()))
 })
 
+async function changeStoredDigest(disk: MemoryDisk, change: Partial<StoredDigest>): Promise<void> {
+  const storage = disk.open()
+  const { record } = (await storage.load()) as Stored
+  assert.ok(record.digest)
+  const digest = { ...record.digest, ...change }
+  await new Promise((done) => storage.write({ record: { ...record, digest } }, done))
+  await storage.close()
+}
+
 test('a digest in the format of another release does not keep a replica from opening', async () => {
   const group = new Group([1])
   await (await group.sellThree())[0].close()
-  const storage = group.disk(1).open()
-  const { record } = (await storage.load()) as Stored
-  assert.ok(record.digest)
-  const digest = { ...record.digest, format: record.digest.format + 1, digest: 1 }
-  await new Promise((done) => storage.write({ record: { ...record, digest } }, done))
-  await storage.close()
+  await changeStoredDigest(group.disk(1), { format: digestFormat + 1, digest: 1 })
   await using replica = await group.open(1, shop)
   assert.is(replica.state.cash, 300)
+})
+
+test('the error names the versions of Node.js if they differ, which alone is no error', async () => {
+  const group = new Group([1])
+  await (await group.sellThree())[0].close()
+  assert.not.match(await rejection(group.open(1, dearer)), 'Node.js')
+  await changeStoredDigest(group.disk(1), { nodeVersion: 'v18.0.0' })
+  assert.match(await rejection(group.open(1, dearer)), `from v18.0.0 to ${process.version}`)
+  await (await group.open(1, shop)).close()
 })
 
 const changes: readonly (readonly [Machine, string])[] = [

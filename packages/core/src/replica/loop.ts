@@ -264,7 +264,11 @@ export class Loop {
     const { index } = this.replicated
     if (this.#stopped || this.#storage === null || index === this.#savedIndex) return
     this.#savedIndex = index
-    this.input({ type: 'save', digest: { index, format: digestFormat, digest: this.replicated.digest() } })
+    const digest = this.replicated.digest()
+    this.input({
+      type: 'save',
+      digest: { index, format: digestFormat, digest, nodeVersion: process.version },
+    })
   }
 
   stop(): void {

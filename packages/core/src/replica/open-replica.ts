@@ -6,6 +6,7 @@ import type { Machine } from '../machine/define-machine.ts'
 import { MachineView } from '../machine/machine-view.ts'
 import { ReplicatedState } from '../machine/replicated-state.ts'
 import { checkNames } from '../machine/versions.ts'
+import type { StoredDigest } from '../model/storage-record.ts'
 import type { Storage } from '../ports/storage.ts'
 import type { Channel, DirectEvent, FailureDetection, TransportEvent } from '../ports/transport.ts'
 import { replay } from './apply.ts'
@@ -89,7 +90,8 @@ async function openStorage(
   const { replicated, changedAt } = replayed
   // The last VIEW entry may be in the snapshot.
   checkNames(machine, replicated.versions)
-  if (changedAt !== null && changedAt !== acceptHistory) throw historyChanged(replicated.versions, changedAt)
+  if (changedAt !== null && changedAt !== acceptHistory)
+    throw historyChanged(replicated.versions, stored.record.digest as StoredDigest)
   // This trial delays no other replica. It reveals a faulty `migrate` on the first node of a rolling upgrade.
   const { failure } = replicated.tryMigration()
   // A joiner that replayed entries from before the snapshot would compute yet another history.

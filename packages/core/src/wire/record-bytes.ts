@@ -1,5 +1,5 @@
 import type { StorageRecord } from '../model/storage-record.ts'
-import { type Codec, flag, growingStruct, integer, nullable, struct } from './codec.ts'
+import { type Codec, flag, growingStruct, integer, nullable, string, struct } from './codec.ts'
 import * as field from './fields.ts'
 import { pack, unpack } from './msgpack.ts'
 
@@ -15,7 +15,7 @@ const record: Codec<StorageRecord> = growingStruct({
   commit: field.index,
   wallAheadMs: nullable(integer(Number.MIN_SAFE_INTEGER)),
   source: field.storeId,
-  digest: nullable(struct({ index: field.index, format: integer(), digest: integer() })),
+  digest: nullable(struct({ index: field.index, format: integer(), digest: integer(), nodeVersion: string })),
 })
 
 /** @throws {RangeError} if `value` contains a number that `decodeRecord` would not accept */
