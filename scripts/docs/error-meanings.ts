@@ -8,7 +8,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
     "The service's function `authenticate` has thrown an error, or returned something other than a user.",
   'bad-request': 'The request is malformed, or does not fit its schema. The message names the field.',
   'bad-result': 'A query or watch has returned something that cannot be sent, such as an iterator.',
-  'body-too-large': 'The body exceeds the limit of the route, by default 64 KiB.',
+  'body-too-large': 'The body exceeds the limit of the route, by default 64 KiB, or has more than 65,536 JSON values.',
   conflict: 'The name or the addresses of a joining host do not fit the cluster.',
   'credential-in-use': 'Another identity has this token.',
   draining: 'This node is draining. Ask another node.',
@@ -58,6 +58,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'command-expired': 'The command reached the log after its `Quorate-Deadline`.',
   'too-many-actions':
     'A fencer or an operator with prefixes has added 1 MB to the audit of this node within a minute.',
+  cancelled: 'The client has disconnected during a long read. Only the metrics show this status.',
   'too-many-backups': 'The operator already reads four backups from this node.',
   'too-many-credentials': 'The identity has too many tokens and certificates. Revoke some.',
   'too-many-handlers': 'This node has too many handlers of jobs. Ask another node.',

@@ -19,6 +19,7 @@ import type { z } from 'zod'
 import type { Identities } from '../access/identities.ts'
 import type { Calls } from '../adapters/grpc/calls.ts'
 import type { EventStreams } from '../adapters/http/event-streams.ts'
+import { RequestError } from '../adapters/http/failures.ts'
 import { readIdempotency } from '../adapters/http/idempotency.ts'
 import type { CallRequest } from '../adapters/http/read-requests.ts'
 import type { Values } from '../admin/settings/fields.ts'
@@ -28,7 +29,7 @@ import { describeObstacle } from '../admin/status/operator-messages.ts'
 import type { FindProblems, ProblemOptions, Problems } from '../admin/status/problems.ts'
 import type { NewEvent, Timeline } from '../admin/status/timeline.ts'
 import type { Polls } from '../dispatch/polls.ts'
-import { type FairScheduler, nobody } from '../overload/fair-scheduler.ts'
+import { type FairScheduler, hasLeft, nobody } from '../overload/fair-scheduler.ts'
 import type { HttpLimits } from '../overload/limits.ts'
 
 /** Objects that all services on a node share. */
@@ -193,6 +194,8 @@ export class ServiceNode<M extends Machine = Machine> {
   /**
    * Iterates over many items, in the turns of the client. Call it in `select`, or before the handler's first `await`.
    * End a search after `searchMs`.
+   *
+   * @throws {RequestError} `cancelled`: the client has disconnected, or its credential was revoked
    */
   async *yielding<T>(items: Iterable<T>): AsyncGenerator<T> {
     const { scheduler } = this.#host
@@ -202,6 +205,7 @@ export class ServiceNode<M extends Machine = Machine> {
     for (const item of items) {
       yield item
       if (!scheduler.hasTime()) await scheduler.call(client, stage, () => {})
+      if (hasLeft(client)) throw new RequestError(499, 'cancelled', 'The client has disconnected')
     }
   }
 

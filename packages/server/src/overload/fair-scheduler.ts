@@ -19,19 +19,25 @@ type Queues = Readonly<Record<Stage, Task[]>>
 /** The client of all work for which no client is known. */
 export const nobody = ''
 
+/** The connection or the call for which a task runs. A client's name alone stands for one that never closes. */
+export type Requester = string | { readonly client: string; readonly isOpen: boolean }
+
+/** Returns whether nobody waits for the work any more: the client has disconnected, or its credential was revoked. */
+export const hasLeft = (requester: Requester): boolean => typeof requester !== 'string' && !requester.isOpen
+
 export class FairScheduler {
   /** Waiting work by client. The first client is next. */
   readonly #waiting = new Map<string, Queues>()
   /** End of this turn; `null` until work is done in it. */
   #endMs: number | null = null
-  #client = nobody
+  #client: Requester = nobody
   /** True if the node has accepted a connection in this turn of the event loop. */
   #hasAccepted = false
   /** Waiting work gives way to new connections until this time; `null` if it does not give way now. */
   #acceptUntilMs: number | null = null
 
   /** The client whose task runs now. After the task's first `await`, this is `nobody`. */
-  get client(): string {
+  get client(): Requester {
     return this.#client
   }
 
@@ -43,13 +49,13 @@ export class FairScheduler {
   }
 
   /** Runs a task immediately if the node is not busy, and otherwise in the client's turn. It must not throw. */
-  run(client: string, stage: Stage, task: Task): void {
+  run(client: Requester, stage: Stage, task: Task): void {
     if (this.isFree()) this.#runFor(client, task)
     else this.#enqueue(client, stage, task)
   }
 
   /** Like `run`, for a task that returns or throws something. */
-  call<T>(client: string, stage: Stage, task: () => T): T | Promise<T> {
+  call<T>(client: Requester, stage: Stage, task: () => T): T | Promise<T> {
     if (this.isFree()) return this.#runFor(client, task)
     return new Promise((resolve) => this.#enqueue(client, stage, () => resolve((async () => task())())))
   }
@@ -81,7 +87,7 @@ export class FairScheduler {
     return this.hasTime() && this.#waiting.size === 0
   }
 
-  #runFor<T>(client: string, task: () => T): T {
+  #runFor<T>(client: Requester, task: () => T): T {
     const outer = this.#client
     this.#client = client
     try {
@@ -91,9 +97,10 @@ export class FairScheduler {
     }
   }
 
-  #enqueue(client: string, stage: Stage, task: Task): void {
+  #enqueue(requester: Requester, stage: Stage, task: Task): void {
+    const client = typeof requester === 'string' ? requester : requester.client
     const queues = this.#waiting.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
-    queues[stage].push(task)
+    queues[stage].push(() => this.#runFor(requester, task))
     this.#waiting.set(client, queues)
   }
 
@@ -104,7 +111,7 @@ export class FairScheduler {
     if (this.#waiting.size > 0) this.#startTurn()
     for (const [client, queues] of this.#waiting) {
       for (let task = takeTask(queues); task !== undefined; task = takeTask(queues)) {
-        this.#runFor(client, task)
+        task()
         // A task continues in promises. They must run first, or their time would not count.
         await new Promise((resolve) => process.nextTick(resolve))
         if (this.hasTime()) continue

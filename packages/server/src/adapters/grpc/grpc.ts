@@ -131,7 +131,6 @@ export class GrpcServer {
     const { scheduler, backpressure } = this.#options
     const [method, call] = await this.#admit(connection, exchange, headers, served)
     exchange.onEnd(call.end)
-    const { client } = connection.paced
     const bytesMax = method.requestBytesMax ?? served.requestBytesMax()
     const decode = (bytes: Buffer): never => {
       try {
@@ -145,7 +144,7 @@ export class GrpcServer {
       const bytes = await exchange.readOnly(bytesMax)
       // The client may have gone, or its credential may have been revoked, while the call waited for its turn.
       const step = <Result>(stage: Stage, run: () => Result) =>
-        scheduler.call(client, stage, () => {
+        scheduler.call(exchange, stage, () => {
           if (!exchange.isOpen) throw new RpcError('cancelled', 'The call has ended')
           return run()
         })
@@ -166,14 +165,14 @@ export class GrpcServer {
     }
     async function* requests(): AsyncIterable<never> {
       for (let bytes = await exchange.read(bytesMax); bytes !== null; bytes = await exchange.read(bytesMax))
-        yield await scheduler.call(client, 'begin', () => decode(bytes))
+        yield await scheduler.call(exchange, 'begin', () => decode(bytes))
     }
     const responses = method.stream(requests(), call)[Symbol.asyncIterator]()
     try {
       for (;;) {
-        const { done, value } = await scheduler.call(client, 'begin', () => responses.next())
+        const { done, value } = await scheduler.call(exchange, 'begin', () => responses.next())
         if (done || !exchange.isOpen) return exchange.finish(null)
-        await scheduler.call(client, 'encode', () => exchange.write(method.encode(value)))
+        await scheduler.call(exchange, 'encode', () => exchange.write(method.encode(value)))
       }
     } finally {
       await responses.return?.()

@@ -13,7 +13,7 @@ import { addGauges } from '../../admin/monitoring/metrics.ts'
 import type { Backlog } from '../../overload/backlog.ts'
 import type { Backpressure } from '../../overload/backpressure.ts'
 import { Connection } from '../../overload/connection.ts'
-import { type FairScheduler, nobody, type Stage } from '../../overload/fair-scheduler.ts'
+import { type FairScheduler, nobody, type Requester, type Stage } from '../../overload/fair-scheduler.ts'
 import { measureBytes, Parts, partLength } from '../../overload/parts.ts'
 
 declare module 'fastify' {
@@ -32,7 +32,7 @@ declare module 'fastify' {
 const connections = new WeakMap<Socket, Connection>()
 
 /** Returns the client in whose turns a request is handled. */
-export const findClient = ({ raw }: FastifyRequest): string => connections.get(raw.socket)?.client ?? nobody
+export const findClient = ({ raw }: FastifyRequest): Requester => connections.get(raw.socket) ?? nobody
 
 /**
  * Call this after adding the other hooks that change responses, and before adding routes.

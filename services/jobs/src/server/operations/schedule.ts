@@ -3,7 +3,7 @@
 import { strict } from '@quorate/server'
 import { z } from 'zod'
 import { isPresent, label } from '../../machine/nodes.ts'
-import type { Run } from '../../machine/state.ts'
+import type { ReadonlyJobsState, Run } from '../../machine/state.ts'
 import { define } from '../define.ts'
 import { isIn } from '../job-info.ts'
 import { nextTimes } from '../next-times.ts'
@@ -18,6 +18,12 @@ function isWithin(run: Run, fromMs: number, untilMs: number): boolean {
   // only if it was due in this period. One record can stand for several due times, from `run.dueMs` to `run.untilMs`.
   const neverBegan = run.endedMs !== null && run.startedMs === null
   return run.dueMs <= untilMs && (!neverBegan || (run.untilMs ?? run.dueMs) >= fromMs)
+}
+
+/** Yields the open runs, and then those that have ended since a time, the latest first. */
+function* listRunsSince({ runs }: ReadonlyJobsState, fromMs: number): Iterable<readonly [string, Run]> {
+  yield* runs.where('open', {})
+  yield* runs.where('endedMs', { from: fromMs, reverse: true })
 }
 
 export const scheduleOperations = {
@@ -38,19 +44,18 @@ export const scheduleOperations = {
     }).prefault({}),
     result: schedule,
     run: ({ fromMs = Date.now() - hourMs, untilMs = Date.now() + hourMs, limit, text }, call) =>
-      call.read((state) => {
-        const { runs, nodes } = state
+      call.read(async (state) => {
+        const { nodes } = state
         const [scope, isFound] = [call.scope('jobs'), containing(text)]
         const isSelected = (job: string): boolean => scope.has(job) && isFound(job)
         const handler = label.handler('')
         const isShown = (each: string): boolean =>
           !each.startsWith(handler) || scope.has(each.slice(handler.length))
         const past: Run[] = []
-        for (const found of [runs.where('open', {}), runs.where('endedMs', { from: fromMs, reverse: true })])
-          for (const [, run] of found) {
-            if (past.length >= limit) break
-            if (isWithin(run, fromMs, untilMs) && isSelected(run.job)) past.push(run)
-          }
+        for await (const [, run] of call.node.yielding(listRunsSince(state, fromMs))) {
+          if (past.length >= limit) break
+          if (isWithin(run, fromMs, untilMs) && isSelected(run.job)) past.push(run)
+        }
         return {
           past: past.sort((a, b) => b.id - a.id),
           next: nextTimes(call.node.replica, state, { untilMs, limit, isSelected }),

@@ -1,0 +1,78 @@
+// A node stops a long read when its client has disconnected, or has lost its token, whatever interface it has used.
+
+import { EventEmitter, once } from 'node:events'
+import { request } from 'node:http'
+import { mock } from 'node:test'
+import { DevGroup, ServiceNode } from '@quorate/server'
+import { suite } from 'uvu'
+import { GrpcClient } from '../etcd/client.test-support.ts'
+import { storeService } from './service.ts'
+import { patient } from './three-nodes.test-support.ts'
+
+const test = suite('abandoned reads')
+const group = await DevGroup.open(storeService, { ...patient, insecure: false })
+const work = new EventEmitter()
+
+function* endless(): Iterable<undefined> {
+  try {
+    for (work.emit('started'); ; ) yield
+  } finally {
+    work.emit('stopped')
+  }
+}
+
+test.before(() => {
+  const { yielding } = ServiceNode.prototype
+  mock.method(ServiceNode.prototype, 'yielding', function (this: ServiceNode) {
+    return yielding.call(this, endless())
+  })
+})
+test.after(() => group.close())
+
+/** Starts a read, and returns the function that disconnects. */
+type Start = (token: string) => () => void
+
+const post =
+  (path: string, body: object): Start =>
+  (token) => {
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
+    const sent = request(group.url(1) + path, { method: 'POST', headers, agent: false })
+    // Each request of these tests is cut off.
+    sent.on('error', () => {}).end(JSON.stringify(body))
+    return () => sent.destroy()
+  }
+
+const grpc =
+  (transaction: object): Start =>
+  (token) => {
+    const client = new GrpcClient(group.url(1), { token })
+    client.open('KV/Txn').send(transaction)
+    return () => client.session.destroy()
+  }
+
+const range = { request_range: { key: 'YQ==' } }
+const read = { success: [{ request_txn: { success: [range, range] } }] }
+const write = { success: [{ request_put: { key: 'YQ==' } }, range] }
+
+const ways: Readonly<Record<string, Start>> = {
+  'a query': post('/queries/store/list', {}),
+  'a query in a batch': post('/batch', { calls: [{ method: 'POST', path: '/queries/store/list' }] }),
+  'a read through the gateway': post('/v3/kv/txn', read),
+  'the read of a write through the gateway': post('/v3/kv/txn', write),
+  'a read through gRPC': grpc(read),
+  'the read of a write through gRPC': grpc(write),
+}
+
+for (const [title, start] of Object.entries(ways))
+  for (const cause of ['disconnect', 'revocation'])
+    test(`${title} stops after a ${cause}`, async () => {
+      const disconnect = start(await group.createToken('ann', { role: 'client' }))
+      await once(work, 'started')
+      const stopped = once(work, 'stopped')
+      if (cause === 'disconnect') disconnect()
+      else await group.node(2).service.identities.revoke('ann')
+      await stopped
+      disconnect()
+    })
+
+test.run()
