@@ -8,7 +8,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
     "The service's function `authenticate` has thrown an error, or returned something other than a user.",
   'bad-request': 'The request is malformed, or does not fit its schema. The message names the field.',
   'bad-result': 'A query or watch has returned something that cannot be sent, such as an iterator.',
-  'body-too-large': 'The body exceeds the limit of the route, by default 64 KiB, or has more than 65,536 JSON values.',
+  'body-too-large':
+    'The body exceeds the limit of the route, by default 64 KiB, or has more than 65,536 JSON values.',
   conflict: 'The name or the addresses of a joining host do not fit the cluster.',
   'credential-in-use': 'Another identity has this token.',
   draining: 'This node is draining. Ask another node.',

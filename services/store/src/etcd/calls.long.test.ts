@@ -152,6 +152,7 @@ test('a transaction may have thousands of nested puts, unless each must be check
   const puts = nest((key) => ({ request_put: { key, value: key } }))
   const deletes = nest((name) => ({ request_delete_range: { key: Buffer.concat([key, name]) } }))
   match((await client.ask('KV/Txn', { success: [...deletes, ...puts] })).error, /too many operations/)
+  match((await client.ask('KV/Txn', { success: Array(500_000).fill({}) })).error, /too many operations/)
   is((await client.ask('KV/Txn', { success: puts })).header.revision, 2)
 })
 

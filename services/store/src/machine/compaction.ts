@@ -2,6 +2,7 @@
 
 import type { Context } from '@quorate/core'
 import { charge, scheduleAging, sizeOfChange } from './changes.ts'
+import { touchedBytesMax } from './config.ts'
 import { type Position, positionAt, reject, revisionAt, type State, type StoreState } from './state.ts'
 
 /**
@@ -50,9 +51,11 @@ function mark(state: State, revision: number, ctx: Context): void {
 export function sweep(state: State, revision: number, ctx: Context): void {
   state.intact = Math.max(state.intact, revision)
   let left = sweptPerEntry
+  // A table hashes each value that it drops.
+  const bytesMin = state.bytes - touchedBytesMax
   const due = state.changes.range({ from: state.sweepFrom, below: positionAt(revision + 1) })
   for (const [position, { key, value, previous }] of due) {
-    if (left-- === 0) {
+    if (left-- === 0 || state.bytes < bytesMin) {
       state.sweepFrom = position
       ctx.schedule('sweep', { afterMs: 0 }, 'sweep', revision)
       return

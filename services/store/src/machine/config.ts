@@ -11,6 +11,12 @@ const mebibyte = 1024 * 1024
 /** Maximum value of `requestBytesMax`. */
 export const requestBytesLimit = 8 * mebibyte
 
+/**
+ * Bytes of stored values that one request may copy or compare, and that one step of a compaction drops. It must be at
+ * least `requestBytesLimit`, so that any single value fits.
+ */
+export const touchedBytesMax = 8 * mebibyte
+
 /** Maximum value of `keysPerRequestMax`. */
 const keysPerRequestLimit = 100_000
 

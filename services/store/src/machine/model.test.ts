@@ -5,7 +5,7 @@ import { suite } from 'uvu'
 import { equal, is, ok } from 'uvu/assert'
 import { leaseBytes, sizeOfChange } from './changes.ts'
 import { store } from './machine.ts'
-import { ByteBudget, type KeyValue, type Pausable, type RangeQuery, readRange } from './reads.ts'
+import { type KeyValue, type Pausable, type RangeQuery, ReadBudget, readRange } from './reads.ts'
 import { contains, type KeyRange, oneKey, positionAt, type StoreState, withPrefix } from './state.ts'
 import { type Operation, type OperationResult, readResult, type Transaction } from './transactions.ts'
 
@@ -206,7 +206,12 @@ for (const seed of [1, 2, 3])
       if (dice.below(5) === 0) stage.advance(600)
       const query = dice.query(stage.state)
       const { keys, hasMore, count } = finish(
-        readRange(stage.state, query, positionAt((query.revision ?? revision) + 1), new ByteBudget(1e9)),
+        readRange(
+          stage.state,
+          query,
+          positionAt((query.revision ?? revision) + 1),
+          new ReadBudget(stage.state),
+        ),
       )
       equal(
         [keys.map(show), hasMore, count],

@@ -18,8 +18,17 @@ import {
 /** Work that yields whenever its caller may pause, and then returns its result. */
 export type Pausable<Result> = Generator<undefined, Result, void>
 
-/** Entries that a read looks at between two pauses. */
-const stepsPerPause = 500
+/** Rows that a read looks at between two pauses. */
+const rowsPerPause = 500
+
+/** A request may read each row of the store this often, which suffices for any single range, and these rows besides. */
+const passesMax = 5
+const spareRows = 250_000
+
+/** Comparing this many bytes of two values counts as reading a row. */
+const bytesPerRow = 4_096
+
+const applied = 'If the request has changes, they were applied'
 
 /** Maximum number of keys that a read sorts. Sorting cannot pause. */
 const sortedMax = 100_000
@@ -116,21 +125,26 @@ function* merge(first: Iterable<Pair>, second: Iterator<Pair, void>, reverse: bo
 }
 
 /** Counts the keys of a range before a change. The time grows with the later changes or the keys, whichever are fewer. */
-function* count(state: StoreState, { from, below }: KeyRange, before: Position): Pausable<number> {
+function* count(
+  state: StoreState,
+  { from, below }: KeyRange,
+  before: Position,
+  budget: ReadBudget,
+): Pausable<number> {
   const range = { from, below }
-  let [found, steps] = [state.keys.count(range), 0]
+  let found = state.keys.count(range)
   if (before >= positionAt(state.revision + 1)) return found
   if (state.changes.count({ from: before }) <= found + state.deleted.count(range)) {
     for (const [, { key, version }] of state.changes.range({ from: before })) {
       if (version <= 1 && contains(range, key)) found += version === 0 ? 1 : -1
-      if (++steps % stepsPerPause === 0) yield
+      if (budget.step()) yield
     }
     return found
   }
   found = 0
   for (const each of scan(state, range, before)) {
     if (each !== undefined) found += 1
-    if (++steps % stepsPerPause === 0) yield
+    if (budget.step()) yield
   }
   return found
 }
@@ -160,13 +174,35 @@ export interface RangeResult {
   readonly count: number
 }
 
-/** The bytes that a response may still take. */
-export class ByteBudget {
+/** The rows that the ranges of one request may still read, and the bytes that its response may still take. */
+export class ReadBudget {
   readonly #bytesMax: number
+  readonly #rowsMax: number
   #bytes = 0
+  #rows = 0
+  #pauseAtRows = rowsPerPause
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
+  constructor({ config, changes }: StoreState) {
+    this.#bytesMax = config.responseBytesMax
+    this.#rowsMax = spareRows + passesMax * changes.size
+  }
+
+  /** @throws {Rejection} `too-large` */
+  countRows(rows: number): void {
+    this.#rows += rows
+    if (this.#rows > this.#rowsMax)
+      reject(
+        'too-large',
+        `One request may read at most ${this.#rowsMax} rows. Use fewer or smaller ranges. ${applied}`,
+      )
+  }
+
+  /** Counts one row. Returns true if the read should pause. @throws {Rejection} `too-large` */
+  step(): boolean {
+    this.countRows(1)
+    if (this.#rows < this.#pauseAtRows) return false
+    this.#pauseAtRows = this.#rows + rowsPerPause
+    return true
   }
 
   /** Returns false, and takes nothing, if the key does not fit. The first key always fits. */
@@ -180,7 +216,7 @@ export class ByteBudget {
   /** @throws {Rejection} `too-large` */
   take(found: KeyValue, withValue = true): KeyValue {
     if (this.tryTake(found, withValue)) return found
-    const advice = 'Ask for fewer keys, or set a limit. If the request has changes, they were applied'
+    const advice = `Ask for fewer keys, or set a limit. ${applied}`
     return reject('too-large', `The response would have more than ${this.#bytesMax} bytes. ${advice}`)
   }
 }
@@ -189,26 +225,25 @@ export class ByteBudget {
  * Reads a range as it was before the change at `before`. The caller has checked that this is not compacted. A page in the
  * order of the keys ends early if the response is full.
  *
- * @throws {Rejection} `too-large`: the response is full, or there are too many keys to sort
+ * @throws {Rejection} `too-large`: the budget is used up, or there are too many keys to sort
  */
 export function* readRange(
   state: StoreState,
   query: RangeQuery,
   before: Position,
-  budget: ByteBudget,
+  budget: ReadBudget,
 ): Pausable<RangeResult> {
-  const total = yield* count(state, query.range, before)
+  const total = yield* count(state, query.range, before, budget)
   if (query.only === 'count' || total === 0) return { keys: [], hasMore: false, count: total }
   const { range, limit, sortBy = 'key', isDescending = false, filter } = query
   const withValue = query.only !== 'keys'
   const found =
     sortBy === 'key'
       ? scan(state, range, before, isDescending)
-      : yield* sort(scan(state, range, before), query, compareBy(sortBy, isDescending))
+      : yield* sort(scan(state, range, before), query, compareBy(sortBy, isDescending, budget), budget)
   const keys: KeyValue[] = []
-  let steps = 0
   for (const each of found) {
-    if (++steps % stepsPerPause === 0) yield
+    if (budget.step()) yield
     if (each === undefined || !passes(each, filter)) continue
     const mayEnd = limit !== undefined && sortBy === 'key' && keys.length > 0
     if (keys.length === limit || (mayEnd && !budget.tryTake(each, withValue)))
@@ -223,18 +258,18 @@ function* sort(
   found: Iterable<KeyValue | undefined>,
   { limit = Number.POSITIVE_INFINITY, filter }: RangeQuery,
   order: (a: KeyValue, b: KeyValue) => number,
+  budget: ReadBudget,
 ): Pausable<KeyValue[]> {
   const keys: KeyValue[] = []
-  let steps = 0
   for (const each of found) {
     if (each !== undefined && passes(each, filter)) keys.push(each)
-    if (keys.length > limit + Math.max(limit / 4, stepsPerPause)) keys.sort(order).length = limit + 1
+    if (keys.length > limit + Math.max(limit / 4, rowsPerPause)) keys.sort(order).length = limit + 1
     if (keys.length > sortedMax)
       reject(
         'too-large',
         `At most ${sortedMax} keys can be sorted by anything but their names. Set a lower limit`,
       )
-    if (++steps % stepsPerPause === 0) yield
+    if (budget.step()) yield
   }
   return keys.sort(order)
 }
@@ -245,8 +280,15 @@ const passes = (each: KeyValue, filter: RangeQuery['filter']): boolean =>
     (field) => each[field] >= filter[field][0] && each[field] <= filter[field][1],
   )
 
-function compareBy(field: Exclude<RangeQuery['sortBy'], 'key' | undefined>, isDescending: boolean) {
+function compareBy(
+  field: Exclude<RangeQuery['sortBy'], 'key' | undefined>,
+  isDescending: boolean,
+  budget: ReadBudget,
+) {
   const sign = isDescending ? -1 : 1
-  return (a: KeyValue, b: KeyValue): number =>
-    sign * (field === 'value' ? Buffer.compare(a.value, b.value) : a[field] - b[field])
+  return (a: KeyValue, b: KeyValue): number => {
+    if (field !== 'value') return sign * (a[field] - b[field])
+    budget.countRows(Math.floor(Math.min(a.value.length, b.value.length) / bytesPerRow))
+    return sign * Buffer.compare(a.value, b.value)
+  }
 }

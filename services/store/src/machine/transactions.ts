@@ -7,13 +7,14 @@
 import type { Context } from '@quorate/core'
 import { checkRoom, findKey, Revision } from './changes.ts'
 import { checkRevision } from './compaction.ts'
+import { touchedBytesMax } from './config.ts'
 import { getLease } from './leases.ts'
 import {
-  ByteBudget,
   type KeyValue,
   type Pausable,
   type RangeQuery,
   type RangeResult,
+  ReadBudget,
   readPrevious,
   readRange,
   readVersion,
@@ -102,14 +103,22 @@ const flatten = ({ steps }: Plan): Step[] =>
 /** Chooses the branches, and checks that their operations can run. Changes nothing. */
 function prepare(state: StoreState, transaction: Transaction, caller: Caller): Plan {
   const most = state.config.keysPerRequestMax
-  let touched = 0
-  const touch = (range: KeyRange): void => {
-    touched += isOneKey(range) ? 1 : state.keys.count({ from: range.from, below: range.below })
-    if (touched > most)
+  let touchedKeys = 0
+  let touchedBytes = 0
+  const touch = (range: KeyRange, bytesPerKey: number): void => {
+    const keys = isOneKey(range) ? 1 : state.keys.count({ from: range.from, below: range.below })
+    touchedKeys += keys
+    touchedBytes += keys * bytesPerKey
+    if (touchedKeys > most)
       reject('too-large', `One request may compare and change at most ${most} keys. Use smaller ranges`)
+    if (touchedBytes > touchedBytesMax)
+      reject(
+        'too-large',
+        `One request may compare and keep at most ${touchedBytesMax} bytes of values. Use fewer keys`,
+      )
   }
   const choose = ({ comparisons, success, failure }: Transaction): Plan => {
-    for (const { range } of comparisons) touch(range)
+    for (const { range, field, than } of comparisons) touch(range, field === 'value' ? than.length : 0)
     const succeeded = comparisons.every((comparison) => holds(state, comparison))
     const steps = (succeeded ? success : failure).map((each) =>
       each.type === 'transaction' ? choose(each) : each,
@@ -121,11 +130,16 @@ function prepare(state: StoreState, transaction: Transaction, caller: Caller): P
   if (steps.some(({ type }) => type === 'put')) checkRoom(state, caller)
   for (const step of steps) if (step.type === 'put') checkPut(state, step, caller)
   for (const step of steps) {
-    if (step.type !== 'range') touch(step.type === 'put' ? oneKey(step.key) : step.range)
+    if (step.type === 'put') touch(oneKey(step.key), countKeptBytes(state, step))
+    if (step.type === 'delete') touch(step.range, 0)
     if (step.type === 'range' && step.revision !== undefined) checkRevision(state, step.revision)
   }
   return plan
 }
+
+/** Returns the length of the stored value that a put copies into its new version. */
+export const countKeptBytes = (state: StoreState, { key, value }: Put): number =>
+  value === 'keep' ? (findKey(state, key)?.value?.length ?? 0) : 0
 
 const missing = { version: 0, createRevision: 0, modRevision: 0, lease: null, value: null }
 
@@ -229,7 +243,7 @@ export function* readResult(
   outcome: TransactionOutcome,
 ): Pausable<TransactionResult | null> {
   const { base } = outcome
-  const budget = new ByteBudget(state.config.responseBytesMax)
+  const budget = new ReadBudget(state)
   // The response to a plain put or deletion needs no history.
   let [changed, oldest] = [0, Number.POSITIVE_INFINITY]
   const revision = (): number => (changed === 0 ? base : base + 1)

@@ -10,6 +10,7 @@ import type { store } from '../machine/machine.ts'
 import type { Pausable } from '../machine/reads.ts'
 import { isOneKey, type Key, type KeyRange, oneKey, reject, type StoreState } from '../machine/state.ts'
 import {
+  countKeptBytes,
   inspect,
   nested,
   readResult,
@@ -37,8 +38,9 @@ export interface LeaseInfo {
   readonly keys: readonly Key[]
 }
 
-/** A command is large if it may change or compare more keys than this. */
+/** A command is large if it may change or compare more keys than this, or copy more bytes of stored values. */
 const fewKeys = 256
+const fewBytes = 64 * 1024
 
 /**
  * All methods can throw a `RequestError` (`forbidden`), a `Rejection` with one of the machine's codes, and the errors of
@@ -61,7 +63,7 @@ export class KeyValueStore {
     transaction: Transaction,
     { stale = false, submit }: TransactOptions = {},
   ): Promise<TransactionResult> {
-    const { isChange, isLarge } = check(identity, transaction)
+    const { isChange, isLarge } = check(identity, transaction, this.node)
     const input = { ...transaction, caller: callerOf(identity) }
     const { node } = this
     if (!isChange) {
@@ -157,22 +159,28 @@ export function checkValue({ state }: StoreNode, value: Uint8Array): void {
 }
 
 /** Checks the permissions for all branches, so that a rejection tells nothing about the keys. */
-function check(identity: Identity, transaction: Transaction): { isChange: boolean; isLarge: boolean } {
+function check(
+  identity: Identity,
+  transaction: Transaction,
+  node: StoreNode,
+): { isChange: boolean; isLarge: boolean } {
   const scope = identity.prefixes === null ? null : new KeyScope(identity)
   let [isChange, isLarge, keys] = [false, false, 0]
+  let keptBytes = 0
   for (const { comparisons, success, failure } of nested(transaction))
     for (const each of [...comparisons, ...success, ...failure]) {
       const type = 'type' in each ? each.type : 'comparison'
       if ('success' in each) continue
       if ('key' in each && each.key.length > keyBytesMax)
         reject('bad-request', `A key may have at most ${keyBytesMax} bytes (got ${each.key.length})`)
+      if ('key' in each && each.value === 'keep') keptBytes += countKeptBytes(node.state, each)
       const range = 'key' in each ? oneKey(each.key) : each.range
       scope?.check(range)
       isChange ||= type === 'put' || type === 'delete'
       isLarge ||= type !== 'range' && (!isOneKey(range) || ++keys > fewKeys)
     }
   if (isChange) checkRole(identity, 'client')
-  return { isChange, isLarge }
+  return { isChange, isLarge: isLarge || keptBytes > fewBytes }
 }
 
 function rejectLate(state: StoreState): never {

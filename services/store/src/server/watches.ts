@@ -5,13 +5,14 @@
 // that it concerns.
 
 import type { StoreReplica } from '../machine/machine.ts'
-import { exists, type KeyValue, readVersion, toVersion, type Version } from '../machine/reads.ts'
+import { type KeyValue, readPrevious, toVersion, type Version } from '../machine/reads.ts'
 import {
   type Change,
   contains,
   isOneKey,
   type Key,
   type KeyRange,
+  type Position,
   positionAt,
   revisionAt,
   type StoreState,
@@ -162,6 +163,8 @@ export class Watch {
 
   #read(state: StoreState, oldest: number): KeyEvent[] {
     const events: KeyEvent[] = []
+    // A transaction can put one key thousands of times. Its later events take the previous value from the first.
+    const befores = new Map<Position, KeyValue | undefined>()
     let [count, bytes] = [0, 0]
     for (const [position, change] of state.changes.range({ from: positionAt(this.#next) })) {
       const modRevision = revisionAt(position)
@@ -172,10 +175,14 @@ export class Watch {
       this.#next = modRevision
       count += 1
       if (!this.concerns(change.key)) continue
-      const before =
-        this.#options.withPrevious && modRevision > oldest
-          ? readBefore(state, change, modRevision)
-          : undefined
+      let before: KeyValue | undefined
+      if (this.#options.withPrevious && modRevision > oldest) {
+        const { previous, createRevision } = change
+        const isRepeated = previous !== null && revisionAt(previous) === modRevision
+        befores.set(position, isRepeated ? befores.get(previous) : readPrevious(state, change))
+        // As in etcd, a put that creates a key has no previous value, even if its transaction has deleted the key first.
+        if (createRevision !== modRevision) before = befores.get(position)
+      }
       events.push(Object.assign(toVersion(change, position), { before }))
       bytes += sizeOf(change) + (before === undefined ? 0 : sizeOf(before))
     }
@@ -187,17 +194,6 @@ export class Watch {
     this.#status = status
     this.#noteIdle(this, status === 'idle')
   }
-}
-
-/**
- * Returns the key as it was at the revision before. A transaction may have changed it several times. As in etcd, a put
- * that creates a key has no previous value, even if its transaction has deleted the key first.
- */
-function readBefore(state: StoreState, change: Change, revision: number): KeyValue | undefined {
-  if (change.createRevision === revision) return undefined
-  let found = readVersion(state, change.previous)
-  while (found?.modRevision === revision) found = readVersion(state, found.previous)
-  return exists(found) ? found : undefined
 }
 
 const sizeOf = ({ key, value }: Change): number => 50 + key.length + (value?.length ?? 0)

@@ -1,0 +1,116 @@
+// A short request can concern long values and many rows. The limits count these, and not only the request.
+
+import { type Context, Rejection } from '@quorate/core'
+import { MachineStage } from '@quorate/testkit'
+import { test } from 'uvu'
+import { equal, is, ok, throws } from 'uvu/assert'
+import { Revision } from './machine/changes.ts'
+import { sweep } from './machine/compaction.ts'
+import { type StoreReplica, store } from './machine/machine.ts'
+import type { RangeQuery } from './machine/reads.ts'
+import { initialState, oneKey } from './machine/state.ts'
+import { type Comparison, inspect, type Operation, readResult } from './machine/transactions.ts'
+import { Watches } from './server/watches.ts'
+
+const caller = { name: 'ann', hasShare: true }
+const mebibyte = Buffer.alloc(2 ** 20)
+const all = { from: '' }
+
+const isTooLarge = (error: unknown): boolean => error instanceof Rejection && error.code === 'too-large'
+
+const puts = (count: number, value: Uint8Array | 'keep', key?: string): Operation[] =>
+  Array.from({ length: count }, (_, place) => ({ type: 'put', key: key ?? `${place}`, value, lease: null }))
+
+class Stage extends MachineStage<typeof store> {
+  constructor(...transactions: readonly Operation[][]) {
+    super(store)
+    for (const each of transactions) this.write(each)
+  }
+
+  write(success: readonly Operation[], comparisons: readonly Comparison[] = []) {
+    return this.submit.transact({ comparisons, success, failure: [], caller })
+  }
+
+  read(times: number, query: RangeQuery): void {
+    const input = {
+      comparisons: [],
+      success: Array(times).fill({ type: 'range', ...query }),
+      failure: [],
+      caller,
+    }
+    Array.from(readResult(this.state, input, inspect(this.state, input)))
+  }
+}
+
+const withLongValues = (): Stage => new Stage(...puts(20, mebibyte).map((put) => [put]))
+
+test('the values that puts keep are counted before any is copied', () => {
+  const stage = withLongValues()
+  const failing: Operation[] = [{ type: 'delete', range: { from: '9' } }, ...puts(1, 'keep', '9')]
+  throws(() => stage.write([...puts(9, 'keep'), ...failing]), isTooLarge)
+  ok(stage.write(puts(8, 'keep')).succeeded)
+})
+
+test('a comparison of values counts once for each key of its range', () => {
+  const stage = withLongValues()
+  const compare = (range: Comparison['range']) =>
+    stage.write([], [{ range, field: 'value', is: '=', than: mebibyte }])
+  throws(() => compare(all), isTooLarge)
+  ok(compare(oneKey('1')).succeeded)
+})
+
+test('a compaction drops long values in several log entries', () => {
+  const state = initialState()
+  const ctx = { timeOfDay: 0, schedule() {} } as unknown as Context
+  for (let count = 0; count < 21; count++) new Revision(state, ctx, null).put('a', mebibyte, null)
+  const left = [1, 2, 3].map(() => {
+    sweep(state, state.revision, ctx)
+    return state.changes.size
+  })
+  equal(left, [13, 5, 1])
+})
+
+test('a watch finds the previous value of a key only once, however often a transaction has put it', () => {
+  const { state } = new Stage(puts(1, Buffer.from('old')), puts(1_000, Buffer.from('new'), '0'))
+  let lookups = 0
+  const changes = {
+    range: state.changes.range.bind(state.changes),
+    get(position: string) {
+      lookups += 1
+      return state.changes.get(position)
+    },
+  }
+  const watches = new Watches({ state: { ...state, changes }, subscribe() {} } as unknown as StoreReplica)
+  const news = watches.open({ ranges: [all], from: 3, withPrevious: true, wake() {} }).next()
+  equal(
+    news?.type === 'events' && news.events.map(({ before }) => `${before?.value}`),
+    Array(1_000).fill('old'),
+  )
+  is(lookups, 1)
+})
+
+test('the ranges of one request share a limit for the rows that they read, even if they return none', () => {
+  const short = Buffer.from('x')
+  const stage = new Stage(puts(400, short), puts(1_000, short, 'often'))
+  const none = [1, 1] as const
+  const queries: RangeQuery[] = [
+    { range: all, filter: { createRevision: none, modRevision: none } },
+    { range: all, sortBy: 'version', limit: 1 },
+    { range: all, revision: 2, only: 'count' },
+    { range: oneKey('often'), revision: 2 },
+  ]
+  for (const query of queries) {
+    stage.read(128, query)
+    throws(() => stage.read(4_000, query), isTooLarge)
+  }
+  stage.read(4_000, { range: all, limit: 1 })
+})
+
+test('a sort by values counts their bytes', () => {
+  const stage = withLongValues()
+  const query = { range: all, sortBy: 'value', only: 'keys' } as const
+  stage.read(1, query)
+  throws(() => stage.read(128, query), isTooLarge)
+})
+
+test.run()
