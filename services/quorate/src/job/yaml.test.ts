@@ -39,6 +39,11 @@ test('many jobs can refer to the same YAML anchor', () => {
   equal(jobs['job199'], { command: 'x', env: { LANG: 'C' } })
 })
 
+test('aliases cannot unfold a short file into millions of values', () => {
+  const levels = Array.from({ length: 6 }, (_, i) => `&l${i + 1} [${Array(10).fill(`*l${i}`).join(', ')}]`)
+  throws(() => readJobs(`a: { handler: x, input: [&l0 [0], ${levels}] }`, 'jobs.yaml'), /alias count[^\n]*$/)
+})
+
 test('an error about an alias names the file, and suggests quotes if the alias has no anchor', () => {
   throws(() => readJobs('a: { command: *.log }', 'jobs.yaml'), /^jobs\.yaml: .*\.log\n\n.* need quotes/)
   throws(() => readJobs('a: &a { input: *a }', 'jobs.yaml'), /^jobs\.yaml: .*circular/)

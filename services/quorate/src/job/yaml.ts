@@ -56,15 +56,18 @@ function keepStrings(parsed: unknown, parseAsStrings: () => unknown): void {
 /** Errors that a value without the necessary quotes can cause. */
 const quotesMissing = ['BAD_ALIAS', 'BAD_SCALAR_START', 'BLOCK_AS_IMPLICIT_KEY', 'UNEXPECTED_TOKEN']
 
+/** Each job may use the same anchor. Without a limit, nested aliases could unfold into billions of values. */
+const aliasesMax = 100_000
+
 function parseYaml(text: string, file: string, schema: 'core' | 'failsafe' = 'core'): unknown {
   try {
     // Jobs are stored as JSON, which turns -0 into 0, for example. Without the same conversion here, `quorate job apply`
     // would always find a difference.
-    return JSON.parse(encodeJson(parse(text, { schema, merge: true, maxAliasCount: -1 })))
+    return JSON.parse(encodeJson(parse(text, { schema, merge: true, maxAliasCount: aliasesMax })))
   } catch (error) {
     const { code, message } = error as YAMLParseError
-    // For an alias without an anchor, such as *.log, `parse` throws a ReferenceError.
-    const needsQuotes = error instanceof ReferenceError || quotesMissing.includes(code)
+    // A value such as *.log looks like an alias without an anchor.
+    const needsQuotes = message.startsWith('Unresolved alias') || quotesMissing.includes(code)
     const hint = needsQuotes
       ? "\n\nValues that start with *, @ or a quote, or contain ': ', need quotes, such as cron: '* * * * *'"
       : ''
