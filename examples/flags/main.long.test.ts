@@ -40,7 +40,7 @@ test('a flag that is set on one node appears in the watch and the queries of oth
   // As with `| head -1`, the watch ends when it finds that nobody reads its next line.
   watch.stdout.destroy()
   await set(5)
-  equal(await once(watch, 'exit'), [0, null])
+  equal(await once(watch, 'exit'), [141, null])
   nodes.kill('SIGINT')
   equal(await once(nodes, 'exit'), [0, null])
 })

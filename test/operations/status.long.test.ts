@@ -52,6 +52,11 @@ test('each node reports the addresses of all nodes, from corosync.conf', async (
   }
 })
 
+test('each node without --storage is a problem, but not a critical one', async () => {
+  const count = ({ problems }: Status): number => problems.filter(({ code }) => code === 'no-storage').length
+  await until(1, (status) => isFine(status) && count(status) === 3)
+})
+
 test('both sides of a partition say what is wrong, until the network is back', async () => {
   await cluster.partition([[1, 2], [3]])
   match((await until(1, has('silent'))).standing.message, /^Node 3 .* restore the network to it$/)

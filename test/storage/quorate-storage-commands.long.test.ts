@@ -156,7 +156,7 @@ test('the program ends quietly if its output is closed, and exits with 2 on wron
   child.stderr.on('data', (text) => {
     problems += text
   })
-  equal([await once(child, 'close'), problems], [[0, null], ''])
+  equal([await once(child, 'close'), problems], [[141, null], ''])
   is((await cli('log')).code, 2)
   match((await cli('--help')).stdout, /^Usage: quorate /)
 })

@@ -5,19 +5,20 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { addAbortSignal } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { plain, print } from '@quorate/server/command-line'
+import { closedPipeCode, openStdout, plain, print } from '@quorate/server/command-line'
 import { readIgnoredSignals } from './ignored-signals.ts'
 import { sameSignalMs } from './lock/forward-signals.ts'
 
-const { stdout, stderr } = process
+const stdout = openStdout()
+const { stderr } = process
 const ending = new AbortController()
 const { signal } = ending
 /** Exit code if the output could not be written. */
 let unwritten: number | undefined
 stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
   if (unwritten !== undefined) return
-  // A reader that has closed the pipe, such as `head`, has all it wanted.
-  unwritten = code === 'EPIPE' ? 0 : 1
+  // A reader that has closed the pipe, such as `head`, needs no message.
+  unwritten = code === 'EPIPE' ? closedPipeCode : 1
   if (unwritten === 1) stderr.write(`The output could not be written: ${message}\n`)
   // The error may arrive after `run` has ended.
   process.exitCode = unwritten

@@ -27,7 +27,7 @@ Exit codes:
   2        wrong arguments
   3        the key, job or identity does not exist, or nobody holds the lock
   4        the key does not meet --if-revision or --if-absent, or the job exists already
-  128 + N  signal N killed the process`
+  128 + N  signal N killed the process. 141: the reader of the output closed the pipe`
 
 /** Returns the tree of commands. `serve`, `doctor`, `cluster` and `job` are complete only if `args` names them. */
 export async function createQuorate(args: readonly string[], io: Io): Promise<AnyCommand> {

@@ -280,7 +280,7 @@ async function runOne<M extends Machine>(
     throw error
   })
   if (node === null) return
-  if (path !== undefined) watchDisk(node.service, resolve(path))
+  watchDisk(node.service, path && resolve(path))
   try {
     const url = await node.listen(port, host)
     await using _ = operator === undefined ? null : await openOperatorSocket(node.app, operator)

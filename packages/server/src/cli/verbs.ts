@@ -1,7 +1,5 @@
 // The verbs of a service's CLI. `call` and `watch` read and write plain JSON.
 
-import { Readable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
 import { ServiceError, ServiceRejection } from '@quorate/client'
 import { Nodes, plainJson, ServiceCalls } from '@quorate/client/base'
 import { nameOf } from '../adapters/http/operations.ts'
@@ -12,7 +10,9 @@ import {
   Argument,
   CliError,
   type Command,
+  closedPipeCode,
   formatFor,
+  openStdout,
   print,
   UsageError,
 } from './command-line/index.ts'
@@ -81,7 +81,7 @@ export function addVerbs(
     prefixKinds,
     addConnectionOptions,
     withNodes,
-    out: async (line) => void print(process.stdout, `${line}\n`),
+    out: printLine,
     problem: (line) => void print(process.stderr, `${line}\n`),
   }
   statusCommand(cli, shell)
@@ -99,15 +99,26 @@ function parseInput(text: string | undefined): unknown {
   }
 }
 
+/** Resolves only when the line is written, so that a failure sets the exit code. */
+function printLine(line: string): Promise<void> {
+  const stdout = openStdout()
+  return new Promise((resolve, reject) => {
+    stdout.once('error', reject).write(formatFor(stdout, `${line}\n`), (error) => {
+      if (error) return reject(error)
+      stdout.off('error', reject)
+      resolve()
+    })
+  })
+}
+
 function printEach(
   command: AnyCommand,
   results: (calls: ServiceCalls) => AsyncIterable<unknown>,
 ): Promise<void> {
-  async function* lines(nodes: Nodes): AsyncIterable<string> {
+  return withNodes(command, async (nodes) => {
     for await (const result of results(new ServiceCalls(nodes, undefined, plainJson)))
-      if (result !== undefined) yield formatFor(process.stdout, `${JSON.stringify(result)}\n`)
-  }
-  return withNodes(command, (nodes) => pipeline(Readable.from(lines(nodes)), process.stdout, { end: false }))
+      if (result !== undefined) await printLine(JSON.stringify(result))
+  })
 }
 
 async function withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<void>): Promise<void> {
@@ -116,8 +127,7 @@ async function withNodes(command: AnyCommand, use: (nodes: Nodes) => Promise<voi
   try {
     await use(nodes)
   } catch (error) {
-    // A reader that has closed the pipe, such as `head`, has all it wanted.
-    if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw explain(error)
+    throw (error as NodeJS.ErrnoException).code === 'EPIPE' ? new CliError(closedPipeCode) : explain(error)
   } finally {
     nodes.close()
   }

@@ -38,7 +38,7 @@ export function doctorCommand(cli: Command, io: Io): void {
         const [corosync, clock, group, shm, disk] = await Promise.all([
           checkCorosync(io.signal),
           checkSynchronized(io.signal),
-          checkGroup(connection, io.signal),
+          checkGroup(connection, self.getOptionValueSource('url') !== 'default', io.signal),
           checkSharedMemory(),
           checkDisk(resolve(storage)),
         ])

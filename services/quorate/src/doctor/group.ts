@@ -12,7 +12,12 @@ import { checkFencing, checkPeers } from './safeguards.ts'
 
 const needsStatus = skipped('This needs the status of the service')
 
-export async function checkGroup(connection: ClientOptions, signal: AbortSignal): Promise<Verdicts> {
+/** @param isNamed whether the user has named the nodes, and so expects them to respond */
+export async function checkGroup(
+  connection: ClientOptions,
+  isNamed: boolean,
+  signal: AbortSignal,
+): Promise<Verdicts> {
   await using client = new GroupClient({ ...connection, deadlineMs: 1, responseTimeoutMs: checkTimeoutMs })
   try {
     const askedMs = Date.now()
@@ -22,6 +27,7 @@ export async function checkGroup(connection: ClientOptions, signal: AbortSignal)
       'group-clock': judgeGroupClock(status, askedMs, Date.now()),
       direct: judgeDirectChannel(status),
       quorum: judgeQuorum(status),
+      problems: judgeProblems(status),
       peers: await checkPeers(status, client.nodes),
       ...(status.voters.policy === 'votequorum' && { fencing: await checkFencing(signal) }),
     }
@@ -31,12 +37,16 @@ export async function checkGroup(connection: ClientOptions, signal: AbortSignal)
       error.code === 'unavailable'
         ? skipped(error.message, 'If the service runs on another host, name it with --url')
         : skipped(explain(error))
+    const unreachable = isNamed
+      ? failed(error.message, 'Check --url and --ca, the service, and its certificate')
+      : reason
     return {
       service:
-        error.code === 'unavailable' ? (judgeSilence(connection) ?? reason) : ok('The service responds'),
+        error.code === 'unavailable' ? (judgeSilence(connection) ?? unreachable) : ok('The service responds'),
       'group-clock': reason,
       direct: needsStatus,
       quorum: needsStatus,
+      problems: needsStatus,
       peers: needsStatus,
     }
   }
@@ -57,6 +67,19 @@ function judgeQuorum({ node, quorum, voters, problems }: Status): Verdict {
   const risk = problems.find(({ code }) => code === 'no-tolerance' || code === 'fixed-voters')
   if (risk !== undefined) return warning(risk.message, risk.hint)
   return ok(`The group has a quorum. Voters: ${voters.nodeids.join(', ')}; policy: ${voters.policy}`)
+}
+
+/** Problems that other checks report. */
+const checkedElsewhere = ['clocks-disagree', 'direct-blocked', 'fixed-voters', 'no-tolerance', 'wrong-clock']
+
+/** Reports the worst problem of `quorate status`. That of another node is only a warning on this host. */
+function judgeProblems({ node, quorum, problems }: Status): Verdict {
+  if (!quorum) return skipped('This needs a quorum')
+  const critical = problems.find((each) => each.isCritical && (each.node ?? node) === node)
+  if (critical !== undefined) return failed(critical.message, critical.hint)
+  const other = problems.find(({ code }) => !checkedElsewhere.includes(code))
+  if (other !== undefined) return warning(other.message, `${other.hint}. "quorate status" lists all problems`)
+  return ok('The group reports no other problem')
 }
 
 function judgeDirectChannel({ node, problems }: Status): Verdict {

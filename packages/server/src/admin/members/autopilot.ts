@@ -84,7 +84,8 @@ export class Autopilot {
     const ready = reports.filter(({ node, state }) => state === 'ready' && upToDate.includes(node))
     const mayVote = (each: NodeReport): boolean =>
       each.role === 'standby' &&
-      !each.problems.some(({ isCritical }) => isCritical) &&
+      // A node that clients cannot reach can still vote.
+      !each.problems.some(({ isCritical, code }) => isCritical && !/^(certificate|tls)-/.test(code)) &&
       agrees(each) &&
       listed.includes(each.node) &&
       !listRemoved(replica).includes(each.node) &&

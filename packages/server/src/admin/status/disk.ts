@@ -1,4 +1,4 @@
-// Warns before the disk of a node is full. A replica whose disk is full stops.
+// Warns if a node has no disk, and before its disk is full. A replica whose disk is full stops.
 
 import { statfs } from 'node:fs/promises'
 import { formatBytes } from '@quorate/client/base'
@@ -11,7 +11,15 @@ const freeShareMin = 0.1
 /** With this much room, a disk is never nearly full, however large it is. */
 const freeBytesEnough = 10 * 2 ** 30
 
-export function watchDisk(node: Pick<ServiceNode, 'addProblems'>, path: string): void {
+const noStorage: FoundProblem = {
+  code: 'no-storage',
+  message: 'The data is only in RAM, and this node loses it when it stops',
+  hint: 'Start the service with --storage DIR',
+}
+
+/** @param path the data directory; `undefined` if the node has none */
+export function watchDisk(node: Pick<ServiceNode, 'addProblems'>, path: string | undefined): void {
+  if (path === undefined) return void node.addProblems(() => [noStorage], { scope: 'node' })
   let found: readonly FoundProblem[] = []
   let isLooking = false
   const look = async (): Promise<void> => {

@@ -47,13 +47,28 @@ export function findExpiring({ name, credentials }: IdentityInfo): FoundProblem[
 
 function* findTlsProblems({ ownFiles, problem }: Endpoint): Iterable<FoundProblem> {
   if (problem !== null)
-    yield { code: 'tls-failed', message: problem, hint: 'Look for another process that uses the port' }
+    yield {
+      code: 'tls-failed',
+      message: problem,
+      hint: 'Look for another process that uses the port',
+      isCritical: true,
+    }
   if (ownFiles === null) return
   const hint = 'Replace the files, and run "systemctl reload quorate"'
   if (ownFiles.problem !== null) yield { code: 'certificate-rejected', message: ownFiles.problem, hint }
-  const { validFrom, validTo } = new X509Certificate(ownFiles.pair.cert)
-  const [startMs, endMs] = [Date.parse(validFrom), Date.parse(validTo)]
-  if (Date.now() >= startMs && !endsSoon(startMs, endMs)) return
-  const message = `The certificate of --tls-cert is valid only from ${formatTime(startMs)} until ${formatTime(endMs)}`
-  yield { code: 'certificate-expiring', message, hint }
+  const { startMs, endMs } = findValidity(`${ownFiles.pair.cert}`)
+  const message = `The certificate chain of --tls-cert is valid only from ${formatTime(startMs)} until ${formatTime(endMs)}`
+  if (Date.now() < startMs || Date.now() > endMs)
+    yield { code: 'certificate-invalid', message: `${message}, so clients reject it`, hint, isCritical: true }
+  else if (endsSoon(startMs, endMs)) yield { code: 'certificate-expiring', message, hint }
+}
+
+/** Returns the period in which all certificates of a chain in PEM are valid. */
+function findValidity(chain: string): { readonly startMs: number; readonly endMs: number } {
+  const blocks = chain.match(/-----BEGIN [\w ]*CERTIFICATE-----.*?-----END .*?-----/gs) ?? []
+  const certificates = blocks.map((each) => new X509Certificate(each))
+  return {
+    startMs: Math.max(...certificates.map(({ validFrom }) => Date.parse(validFrom))),
+    endMs: Math.min(...certificates.map(({ validTo }) => Date.parse(validTo))),
+  }
 }

@@ -8,7 +8,7 @@ import { Command, CommanderError, InvalidArgumentError, type Option } from '@com
 import { print } from './text.ts'
 
 export { Argument, type Command, InvalidArgumentError, Option } from '@commander-js/extra-typings'
-export { formatFor, plain, print, table } from './text.ts'
+export { closedPipeCode, formatFor, openStdout, plain, print, table } from './text.ts'
 
 export type AnyCommand = Command<unknown[], Record<string, unknown>>
 

@@ -1,5 +1,8 @@
 // Text for a terminal. Names, values and error messages come from other users, and must not control it.
 
+import { fstatSync, writeFileSync } from 'node:fs'
+import { Writable } from 'node:stream'
+
 /** C0 and C1 controls, the overrides of the writing direction, and Unicode's line and paragraph separators. */
 const controls = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu
 
@@ -19,8 +22,31 @@ export function formatFor<Data extends string | Uint8Array>(
   return text.replace(/[^\n\t]+/g, plain).replace(/(?<=[^\n])$/, '\n')
 }
 
+type Output = Writable & { readonly isTTY?: boolean }
+
+/** Exit code if the reader has closed the pipe, as if SIGPIPE had killed the process. Its work may be unfinished. */
+export const closedPipeCode = 141
+
+/**
+ * Returns the standard output. If that is a file, Node.js ignores a partial write. So a disk that fills up during the last
+ * write would go unnoticed.
+ */
+export function openStdout(): Output {
+  if (!fstatSync(1).isFile()) return process.stdout
+  return new Writable({
+    write(chunk: Buffer, _, done) {
+      try {
+        writeFileSync(1, chunk)
+      } catch (error) {
+        return done(error as Error)
+      }
+      done()
+    },
+  })
+}
+
 /** Writes to stdout or stderr, as `formatFor` describes. Returns false if the caller should wait for `drain`. */
-export const print = (stream: NodeJS.WriteStream, data: string | Uint8Array): boolean =>
+export const print = (stream: Output, data: string | Uint8Array): boolean =>
   stream.write(formatFor(stream, data))
 
 /** Aligns the columns of a table. */
