@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { runJobs, type SettingChoice } from '@quorate/testkit/simulation'
 import { type SeededFault, seededFaultNames } from '../../packages/core/seeded-faults/catalogue.ts'
 import { faultsInEffects } from '../../packages/core/seeded-faults/effects.ts'
+import { faultsInLoop } from '../../packages/core/seeded-faults/loop.ts'
 import { faultsInMachine } from '../../packages/core/seeded-faults/time.ts'
 import { faultsInVoters } from '../../packages/core/seeded-faults/voters.ts'
 import { root } from '../root.ts'
@@ -68,7 +69,8 @@ async function play(
   return results
 }
 
-const isSimulated = (fault: SeededFault): boolean => !(fault in faultsInEffects || fault in faultsInMachine)
+const isSimulated = (fault: SeededFault): boolean =>
+  !(fault in faultsInEffects || fault in faultsInMachine || fault in faultsInLoop)
 
 const jobOf = (fault: SeededFault): Job => ({
   type: 'fault',

@@ -5,6 +5,7 @@
 
 import { faultsInEffects } from './effects.ts'
 import { faultsInEpochs } from './epochs.ts'
+import { faultsInLoop } from './loop.ts'
 import { faultsInRounds } from './rounds.ts'
 import { faultsInMachine, faultsInTime } from './time.ts'
 import { faultsInVoters } from './voters.ts'
@@ -34,6 +35,7 @@ const catalogue = {
   ...faultsInTime,
   ...faultsInMachine,
   ...faultsInEffects,
+  ...faultsInLoop,
 }
 
 export type SeededFault = keyof typeof catalogue

@@ -8,6 +8,7 @@
 //   state or the application uses the object.
 // - If a command is rejected or fails, its draft is dropped. The commands before it run again on a new draft. Tables
 //   are not drafts: a journal undoes their changes.
+// - A draft stays open during a pause. So the places of pauses do not affect which commands share a draft.
 // - States are always frozen, in production too. Otherwise `Object.isFrozen` could return different results on
 //   different replicas, and readers could change the state.
 
@@ -23,6 +24,7 @@ import type { Placement } from './effects/effects.ts'
 import { fingerprintOf } from './fingerprint.ts'
 import { isDeterministic, type Phase, readable } from './machine-failure.ts'
 import { ownCommands } from './own-commands.ts'
+import type { Pacer, Steps } from './pacer.ts'
 import {
   type CommandResponse,
   failedResponse,
@@ -62,8 +64,12 @@ export interface MachineFunctions {
 interface Batch {
   readonly commands: CommandSource
   readonly context: EntryContext
+  readonly pacer: Pacer
   readonly responses: CommandResponse[]
 }
+
+/** The application's state for readers, snapshots and digests. */
+export type ReadableApplication = Pick<ApplicationState, 'state' | 'save' | 'fingerprint'>
 
 export class ApplicationState {
   /** The version of the machine to which the state belongs. */
@@ -100,23 +106,25 @@ export class ApplicationState {
    *
    * @throws an error that other replicas might not get (see `isDeterministic`). The caller must then `rollback`
    */
-  apply(commands: CommandSource, context: EntryContext): readonly CommandResponse[] {
-    const batch: Batch = { commands, context, responses: [] }
+  *apply(commands: CommandSource, context: EntryContext, pacer: Pacer): Steps<readonly CommandResponse[]> {
+    const batch: Batch = { commands, context, pacer, responses: [] }
     for (let place = 0; place < commands.count; )
-      place = this.#applyWithOneDraft(batch, place, commands.count)
+      place = yield* this.#applyWithOneDraft(batch, place, commands.count)
     return batch.responses
   }
 
   /** Calls `onMembership`. If it throws, its changes are undone, and `context` has the failure. */
-  changeMembership(change: MembershipChange, context: EntryContext): void {
-    this.functions.onMembership.forEach((onMembership, place) => {
-      const run = (draft: object): void => onMembership(draft, change, context)
-      this.#undoable(
-        context,
-        () => this.#accept(this.#changeMembership(place, context, run)),
-        (error) => context.fail(error),
-      )
-    })
+  *changeMembership(change: MembershipChange, context: EntryContext, pacer: Pacer): Steps<void> {
+    for (const [place, onMembership] of this.functions.onMembership.entries()) {
+      if (pacer.mustPause()) yield
+      pacer.startCall('membership', 'onMembership')
+      const undo = this.#mark(context)
+      try {
+        this.#accept(this.#changeMembership(place, context, (draft) => onMembership(draft, change, context)))
+      } catch (thrown) {
+        context.fail(undo(thrown))
+      }
+    }
   }
 
   /** Must be called when the determinism guard starts. The guard then watches dates and byte arrays in the state. */
@@ -159,6 +167,13 @@ export class ApplicationState {
     return this.#tables.save(this.#state)
   }
 
+  /** Returns the current state in a form that later changes do not affect. */
+  checkpoint(): ReadableApplication {
+    const { state } = this
+    const saved = this.save()
+    return { state, save: () => saved, fingerprint: () => fingerprintOf(state) }
+  }
+
   /** @param saved a state of `machine` that `save` returned. No other code may still use it */
   restore(saved: unknown, machine: Machine): void {
     const restored = this.#tables.restore(saved)
@@ -179,37 +194,39 @@ export class ApplicationState {
   }
 
   /** Applies as many commands as can share one draft, starting at `start`. Returns the place of the next command. */
-  #applyWithOneDraft(batch: Batch, start: number, end: number): number {
+  *#applyWithOneDraft(batch: Batch, start: number, end: number): Steps<number> {
     let place = start
     let haveAllRun = false
-    const run = (): number => {
+    const undo = this.#mark(batch.context)
+    try {
       const draft = immer.createDraft(this.#state)
-      do batch.responses[place] = this.#run(draft, place, batch)
-      while (++place < end && canServeAnotherCommand(draft))
+      do {
+        if (batch.pacer.mustPause()) yield
+        batch.responses[place] = this.#run(draft, place, batch)
+      } while (++place < end && canServeAnotherCommand(draft))
       haveAllRun = true
       this.#accept(finish(draft))
-      return place
-    }
-    return this.#undoable(batch.context, run, (error) => {
-      if (!haveAllRun) return this.#applyWithout(batch, start, place, error)
+    } catch (thrown) {
+      const error = undo(thrown)
+      if (!haveAllRun) return yield* this.#applyWithout(batch, start, place, error)
       // The commands ran, but the state that they made is not valid.
-      if (place === start + 1) return this.#applyWithout(batch, start, start, error)
+      if (place === start + 1) return yield* this.#applyWithout(batch, start, start, error)
       // Applying each command alone shows which one is at fault.
-      for (let each = start; each < place; each++) this.#applyWithOneDraft(batch, each, each + 1)
-      return place
-    })
+      for (let each = start; each < place; each++) yield* this.#applyWithOneDraft(batch, each, each + 1)
+    }
+    return place
   }
 
   /**
    * Records the response to the command at `failed`, and applies those before it again. Returns the place of the next
    * command.
    */
-  #applyWithout(batch: Batch, start: number, failed: number, error: unknown): number {
+  *#applyWithout(batch: Batch, start: number, failed: number, error: unknown): Steps<number> {
     const { failures } = batch.context
     const failuresBefore = failures.length
     batch.responses[failed] = this.#responseTo(error, batch)
     const ownFailures = failures.length - failuresBefore
-    for (let each = start; each < failed; ) each = this.#applyWithOneDraft(batch, each, failed)
+    for (let each = start; each < failed; ) each = yield* this.#applyWithOneDraft(batch, each, failed)
     if (failures.length === failuresBefore + ownFailures) return failed + 1
     // An earlier command has now failed, too: the state that it made is not valid. Run the command at `failed` again,
     // without the changes of the earlier one.
@@ -217,19 +234,20 @@ export class ApplicationState {
     return failed
   }
 
-  /** Runs `change`. If it throws an error that every replica gets, undoes its changes and calls `onUndone`. */
-  #undoable<T>(context: EntryContext, change: () => T, onUndone: (error: unknown) => T): T {
+  /**
+   * Returns a function that undoes all later changes after an error, and returns the error. That function throws the
+   * error instead if other replicas might not get it.
+   */
+  #mark(context: EntryContext): (thrown: unknown) => unknown {
     const rollback = context.mark()
     const { journal } = this.#tables
     const { changeCount } = journal
-    try {
-      return change()
-    } catch (thrown) {
+    return (thrown) => {
       const error = readable(thrown)
       if (!isDeterministic(error)) throw error
       rollback()
       journal.rollback(changeCount)
-      return onUndone(error)
+      return error
     }
   }
 
@@ -246,10 +264,11 @@ export class ApplicationState {
     return failedResponse
   }
 
-  #run(draft: object, place: number, { commands, context }: Batch): CommandResponse {
+  #run(draft: object, place: number, { commands, context, pacer }: Batch): CommandResponse {
     commands.read(place)
     const { name } = commands
     if (name === null) return notCalled
+    pacer.startCall(context.phase, name)
     context.beginCall(place, name, commands.dueMs, commands.caller)
     const reducer = this.#reducer(name, context.phase)
     if (reducer === undefined) throw unknownReducer(name, this.#machine, context)

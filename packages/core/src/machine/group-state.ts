@@ -6,7 +6,7 @@ import type { GroupId } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { noTimeOfDay, type TimeOfDay } from '../model/time-of-day.ts'
 import { type AgreedVersions, noVersions } from '../model/versions.ts'
-import type { ApplicationState } from './application-state.ts'
+import type { ReadableApplication } from './application-state.ts'
 import { ChunkEncoder } from './data/chunk-encoder.ts'
 import { defaultMachineLimits, type Machine, type MachineLimits } from './define-machine.ts'
 import { Effects, type SavedEffects } from './effects/effects.ts'
@@ -63,6 +63,30 @@ export function emptyGroupState(guard: boolean): GroupState {
   }
 }
 
+/**
+ * Returns a copy of the state that the next entry does not affect until it is complete. Timers and effects are indexed
+ * only if somebody reads them.
+ */
+export function checkpointGroupState(state: GroupState): GroupState {
+  const { scheduled, stalledMs } = state.timers
+  const savedTimers = state.timers.all()
+  const savedEffects = state.effects.save()
+  let timers: Timers | undefined
+  let effects: Effects | undefined
+  return {
+    ...state,
+    metadata: new MetadataRecords(state.metadata.encoded),
+    get timers() {
+      timers ??= new Timers(savedTimers, scheduled, stalledMs)
+      return timers
+    },
+    get effects() {
+      effects ??= new Effects(savedEffects)
+      return effects
+    },
+  }
+}
+
 const magic = 'quorate-state'
 /** Also part of each digest. So a later format needs a higher `digestFormat`. */
 const format = 14
@@ -94,7 +118,7 @@ interface SavedGroup extends Omit<GroupState, 'sessions' | 'keys' | 'timers' | '
 export function snapshotEncoder(
   machine: Machine,
   state: GroupState,
-  application: ApplicationState,
+  application: ReadableApplication,
 ): ChunkEncoder {
   const { keys, timers, effects } = state
   const large = { keys: keys.save(), timers: timers.all().map(saveTimer), effects: effects.save() }
@@ -106,7 +130,7 @@ export function snapshotEncoder(
 export function digestEncoder(
   machine: Machine,
   state: GroupState,
-  application: ApplicationState,
+  application: ReadableApplication,
 ): ChunkEncoder {
   const { keys, timers, effects } = state
   const large = { keys: keys.fingerprint(), timers: timers.fingerprint(), effects: effects.fingerprint() }

@@ -308,6 +308,11 @@ export class HistoryLog {
     this.#calls.push({ phase, origin, commands: new Uint8Array(commands), responses, errors })
   }
 
+  /** Forgets the calls of an entry that was undone. */
+  undone(): void {
+    this.#calls = []
+  }
+
   /** Records the applied entry, unless it did nothing. */
   applied(replicated: ReplicatedState, events: readonly unknown[]): void {
     const before = this.entries.at(-1)?.state

@@ -17,6 +17,13 @@ export interface MachineFailure {
   readonly error: unknown
 }
 
+/** Names a function of the machine at the start of a sentence. */
+export function describeFunction({ phase, name }: Pick<MachineFailure, 'phase' | 'name'>): string {
+  if (phase === 'commands') return `The reducer '${name}'`
+  if (phase === 'timers') return `The timer '${name}'`
+  return phase === 'effects' ? `The function 'done' of the effect '${name}'` : name
+}
+
 /** Returns whether every replica gets this error. Replicas may differ in stack, memory and reducers (R3.6). */
 export function isDeterministic(error: unknown): boolean {
   if (!isError(error)) return true

@@ -1,8 +1,9 @@
-// Applies random logs to a replicated state, to a copy that is sometimes restored from a snapshot, and to a naive
+// Applies random logs to a replicated state, to a copy that pauses and is sometimes restored, and to a naive
 // model. All three must agree after each entry. A failure names its seed, and QUORATE_SEED=N repeats only that run.
 
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { digestOf } from '../digest.ts'
 import { Rejection } from '../errors.ts'
 import type { EntryBody } from '../model/entry.ts'
 import type { Incarnation } from '../model/identity.ts'
@@ -17,6 +18,7 @@ import {
   type NaiveSchedule,
   NaiveState,
 } from './naive-state.test-support.ts'
+import { Pacer } from './pacer.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import type { CommandOutcome } from './responses.ts'
 
@@ -192,7 +194,7 @@ function play(seed: number): void {
     const [body, sent] = log.next(naive.sessions)
     const own = body.type === 'commands' ? body.origin : incarnation(1)
     const outcomes = replicated.apply(index, body, own).outcomes.map(describe)
-    follower.apply(index, body, incarnation(99))
+    applyWithPauses(follower, body, () => choose(200))
     const where = `seed ${seed}, entry ${index}`
     assert.equal(outcomes, naive.apply(index, body, sent), where)
     assert.equal(replicated.state, naive.state, where)
@@ -200,6 +202,19 @@ function play(seed: number): void {
     assert.is(follower.digest(), replicated.digest(), where)
     if (choose(10) === 0) follower = restored(follower)
     count(outcomes)
+  }
+}
+
+/** Checks that each pause shows the state before the entry (R7.8). */
+function applyWithPauses(replicated: ReplicatedState, body: EntryBody, drawCostMs: () => number): void {
+  const look = () => [replicated.digest(), digestOf(replicated.snapshot()), replicated.nextTimerMs]
+  const before = look()
+  let workMs = 0
+  const pacer = new Pacer(() => (workMs += drawCostMs()))
+  for (const _ of replicated.applyInSteps(replicated.index + 1, body, incarnation(99), pacer)) {
+    assert.equal(look(), before)
+    count(['entry paused'])
+    pacer.startSlice()
   }
 }
 
@@ -227,7 +242,7 @@ test('random logs lead to the same states and outcomes on replicas and in a naiv
 
 test('the random logs contained every kind of outcome', () => {
   if (seedAlone !== undefined) return
-  for (const kind of ['result', 'rejected', 'failed', 'expired', 'passed-over', 'ignored'])
+  for (const kind of ['result', 'rejected', 'failed', 'expired', 'passed-over', 'ignored', 'paused'])
     assert.ok((seen.get(kind) ?? 0) > runs / 5, `${kind}: ${seen.get(kind)}`)
 })
 

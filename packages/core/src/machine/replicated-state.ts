@@ -3,6 +3,9 @@
 //
 // If a reducer throws, only its command is undone. But an error that other replicas might not get, such as an exhausted
 // stack, undoes the whole entry and stops the replica (R3.6).
+//
+// A long entry pauses between two calls (R7.8). Readers then see a checkpoint: the state before the entry. A checkpoint
+// for each entry would cost too much. So an entry that turns out to be long is undone, and starts again with one.
 
 import { digestOf } from '../digest.ts'
 import { QuorateError } from '../errors.ts'
@@ -11,7 +14,7 @@ import { type GroupId, sameGroup } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { type TimeOfDay, timeOfDayAfter } from '../model/time-of-day.ts'
 import type { AgreedVersions } from '../model/versions.ts'
-import type { ApplicationState } from './application-state.ts'
+import type { ApplicationState, ReadableApplication } from './application-state.ts'
 import { CommandBatch, type CommandSource, encodeCommand } from './commands.ts'
 import { EntryContext, type EntryContextOptions } from './context.ts'
 import { ChunkDecoder } from './data/chunk-decoder.ts'
@@ -21,6 +24,7 @@ import type { Machine } from './define-machine.ts'
 import { runGuarded } from './determinism/guard.ts'
 import type { Effects } from './effects/effects.ts'
 import {
+  checkpointGroupState,
   checkVersion,
   digestEncoder,
   emptyGroupState,
@@ -32,6 +36,7 @@ import type { HistoryLog } from './history.ts'
 import { KeyedCommands } from './idempotency.ts'
 import { explain, type MachineFailure } from './machine-failure.ts'
 import { type Migration, migrate } from './migration.ts'
+import { Pacer, runSteps, type Steps } from './pacer.ts'
 import { type CommandOutcome, type CommandResponse, outcomesOf } from './responses.ts'
 import { skipRevisions } from './revisions.ts'
 import { type GroupMember, membershipChange, type Session } from './sessions.ts'
@@ -63,6 +68,8 @@ export class ReplicatedState<State = unknown> {
   #group: GroupState
   /** The result of a trial, until the state changes. */
   #trial: Migration | null = null
+  /** The state before the current entry; `null` unless that entry can pause. */
+  #checkpoint: { readonly group: GroupState; readonly application: ReadableApplication } | null = null
 
   /** @param options `guard`: initial setting of the determinism guard. The first VIEW entry or snapshot replaces it */
   constructor(
@@ -81,9 +88,17 @@ export class ReplicatedState<State = unknown> {
     history?.restart(this)
   }
 
+  get #readableGroup(): GroupState {
+    return this.#checkpoint?.group ?? this.#group
+  }
+
+  get #readableApplication(): ReadableApplication {
+    return this.#checkpoint?.application ?? this.#application
+  }
+
   /** The application's state, frozen. */
   get state(): State {
-    return this.#application.state as State
+    return this.#readableApplication.state as State
   }
 
   get index(): Index {
@@ -114,7 +129,7 @@ export class ReplicatedState<State = unknown> {
    * assigned, or idempotency keys must be dropped; `null` if there is none.
    */
   get nextTimerMs(): number | null {
-    const { timers, effects, keys, timeMs } = this.#group
+    const { timers, effects, keys, timeMs } = this.#readableGroup
     const nextMs = Math.min(
       timers.nextMs(this.timeOfDayOffsetMs),
       timers.nextPulseMs(timeMs),
@@ -126,27 +141,27 @@ export class ReplicatedState<State = unknown> {
 
   /** Returns the known next times of a timer, as times of day; none if it is not scheduled. */
   timesOf(timer: string): readonly number[] {
-    return this.#group.timers.timesOf(timer, this.timeOfDayOffsetMs)
+    return this.timers.timesOf(timer, this.timeOfDayOffsetMs)
   }
 
   /** The timers that are scheduled. Callers must not change them. */
   get timers(): Timers {
-    return this.#group.timers
+    return this.#readableGroup.timers
   }
 
   /** The effects that have not ended, and the processes that perform them. Callers must not change them. */
   get effects(): Effects {
-    return this.#group.effects
+    return this.#readableGroup.effects
   }
 
   /** The values of the metadata as JSON. Each change replaces the map. */
   get metadata(): ReadonlyMap<string, string> {
-    return this.#group.metadata.encoded
+    return this.#readableGroup.metadata.encoded
   }
 
   /** Returns up to `max` timers with a cron expression whose next times must be searched. */
   cronSearches(max: number): readonly CronTimer[] {
-    return this.#group.timers.searches(max)
+    return this.timers.searches(max)
   }
 
   /** The versions that the group has agreed on; 0 before the first VIEW entry. */
@@ -184,17 +199,36 @@ export class ReplicatedState<State = unknown> {
    * machine cannot run the group's version
    */
   apply(index: Index, body: EntryBody, own: Incarnation): Applied {
+    return runSteps(this.applyInSteps(index, body, own, new Pacer()))
+  }
+
+  /** Like `apply`, with pauses. During a pause, this state may only be read, and appears as before the entry. */
+  *applyInSteps(index: Index, body: EntryBody, own: Incarnation, pacer: Pacer): Steps<Applied> {
     if (index !== this.#group.index + 1)
       throw new RangeError(`Entry ${index} does not follow ${this.#group.index}, the last that was applied`)
     if (body.type === 'view') this.#checkVersions(body)
     const migration = this.isMigratedBy(body) ? this.#migration(index, body.versions.machine) : null
     this.#trial = null
-    if (migration === null) return this.#apply(index, body, own, none)
+    if (migration !== null) return this.#applyMigrated(migration, index, body, own)
+    if (!pacer.expectsLongEntry) {
+      const attempt = this.#apply(index, body, own, pacer).next()
+      if (attempt.done) return attempt.value
+      this.#undo()
+      yield
+    }
+    this.#checkpoint = {
+      group: checkpointGroupState(this.#group),
+      application: this.#application.checkpoint(),
+    }
+    return yield* this.#apply(index, body, own, pacer)
+  }
+
+  #applyMigrated(migration: Migration, index: Index, body: EntryBody, own: Incarnation): Applied {
     const [group, application] = [this.#group, this.#application]
     this.#group = migration.group
     this.#application = migration.application
     try {
-      return this.#apply(index, body, own, migration.events)
+      return runSteps(this.#apply(index, body, own, new Pacer(), migration.events))
     } catch (error) {
       this.#group = group
       this.#application = application
@@ -209,7 +243,14 @@ export class ReplicatedState<State = unknown> {
   }
 
   /** @param emitted the events of the entry's migration */
-  #apply(index: Index, body: EntryBody, own: Incarnation, emitted: readonly unknown[]): Applied {
+  *#apply(
+    index: Index,
+    body: EntryBody,
+    own: Incarnation,
+    pacer: Pacer,
+    emitted: readonly unknown[] = none,
+  ): Steps<Applied> {
+    pacer.startEntry(this.#checkpoint !== null)
     const nowMs = Math.max(this.#group.timeMs, body.timeMs)
     const seed = body.type === 'view' ? seedAfter(this.#group.seed, body) : this.#group.seed
     const guard = body.type === 'view' ? body.guard : this.#group.guard
@@ -221,7 +262,7 @@ export class ReplicatedState<State = unknown> {
     const firstRevision = isNew ? revision + 1 : this.#group.firstRevision
     const context = this.#context({ index, nowMs, timeOfDay, seed, revision, firstRevision })
     for (const event of emitted) context.events.push(event)
-    const complete = this.#runAtomically(context, guard, () => this.#perform(body, context))
+    const complete = yield* this.#runAtomically(context, guard, this.#perform(body, context, pacer))
     this.#group.index = index
     this.#group.timeMs = nowMs
     this.#group.timeOfDay = timeOfDay
@@ -232,6 +273,7 @@ export class ReplicatedState<State = unknown> {
     const outcomes = complete(own)
     this.#group.keys.sweep(nowMs)
     this.#history?.applied(this, context.events)
+    pacer.endEntry()
     return { outcomes, events: context.events, failures: context.failures }
   }
 
@@ -252,7 +294,7 @@ export class ReplicatedState<State = unknown> {
 
   /** Returns an encoder of a snapshot. Entries that are applied later do not change its bytes. */
   captureSnapshot(): ChunkEncoder {
-    return snapshotEncoder(this.#machine, this.#group, this.#application)
+    return snapshotEncoder(this.#machine, this.#readableGroup, this.#readableApplication)
   }
 
   /** Replaces this state by that of a snapshot. If it throws, the state is as before. */
@@ -275,7 +317,7 @@ export class ReplicatedState<State = unknown> {
 
   /** Returns 53 bits that are equal for equal states. The cost grows with the changes since the last digest. */
   digest(): number {
-    return digestOf(allOf(digestEncoder(this.#machine, this.#group, this.#application)))
+    return digestOf(allOf(digestEncoder(this.#machine, this.#readableGroup, this.#readableApplication)))
   }
 
   #checkVersions({ versions }: ViewBody): void {
@@ -295,9 +337,14 @@ export class ReplicatedState<State = unknown> {
     return new EntryContext({ ...ofEntry, timers, effects, metadata, limits, application: this.#application })
   }
 
-  #runAtomically<T>(context: EntryContext, guard: boolean, perform: () => T): T {
+  *#runAtomically<T>(context: EntryContext, guard: boolean, steps: Steps<T>): Steps<T> {
     try {
-      return this.#run(guard, perform)
+      for (;;) {
+        const step = this.#run(guard, () => steps.next())
+        if (step.done) return step.value
+        context.endCall()
+        yield
+      }
     } catch (cause) {
       this.#undo()
       throw this.#failure(cause, context)
@@ -307,6 +354,7 @@ export class ReplicatedState<State = unknown> {
   }
 
   #undo(): void {
+    this.#history?.undone()
     this.#application.rollback()
     this.#group.timers.journal.rollback()
     this.#group.effects.journal.rollback()
@@ -314,6 +362,7 @@ export class ReplicatedState<State = unknown> {
   }
 
   #finalize(context: EntryContext): void {
+    this.#checkpoint = null
     this.#application.finalize()
     this.#group.timers.journal.finalize()
     this.#group.effects.journal.finalize()
@@ -326,19 +375,19 @@ export class ReplicatedState<State = unknown> {
   }
 
   /** Runs the machine's functions for an entry. Returns the rest of the work, which cannot fail. */
-  #perform(body: EntryBody, context: EntryContext): Completion {
+  *#perform(body: EntryBody, context: EntryContext, pacer: Pacer): Steps<Completion> {
     this.#group.timers.noteEntry(this.#group.timeMs, context.now, body.type === 'view')
     // Only one version runs in an entry. Timers that are due at a switch fire in the next entry.
     const isSwitch = body.type === 'view' && body.versions.machine !== this.#group.versions.machine
-    if (!isSwitch) this.#fireTimers(context)
+    if (!isSwitch) yield* this.#fireTimers(context, pacer)
     let complete: Completion = () => none
-    if (body.type === 'commands') complete = this.#performCommands(body, context)
-    if (body.type === 'view') complete = this.#performView(body, context)
-    this.#advanceEffects(context)
+    if (body.type === 'commands') complete = yield* this.#performCommands(body, context, pacer)
+    if (body.type === 'view') complete = yield* this.#performView(body, context, pacer)
+    yield* this.#advanceEffects(context, pacer)
     return complete
   }
 
-  #fireTimers(context: EntryContext): void {
+  *#fireTimers(context: EntryContext, pacer: Pacer): Steps<void> {
     const { timers, limits } = this.#group
     const offsetMs = context.timeOfDay - context.now
     // If the time of day was set back, some past cron times come again. So search for them again.
@@ -347,33 +396,33 @@ export class ReplicatedState<State = unknown> {
     if (timers.nextMs(offsetMs) > context.now) return
     context.beginPhase('timers')
     const due = new DueTimers(timers, context.now, offsetMs, limits.timersPerEntryMax)
-    this.#call(due, context)
+    yield* this.#call(due, context, pacer)
     due.finish()
   }
 
-  #call(commands: CommandSource, context: EntryContext): readonly CommandResponse[] {
-    const responses = this.#application.apply(commands, context)
+  *#call(commands: CommandSource, context: EntryContext, pacer: Pacer): Steps<readonly CommandResponse[]> {
+    const responses = yield* this.#application.apply(commands, context, pacer)
     this.#history?.called(context, commands.encoded(), responses)
     return responses
   }
 
   /** Runs `done` for effects that have ended, and assigns those that wait. */
-  #advanceEffects(context: EntryContext): void {
+  *#advanceEffects(context: EntryContext, pacer: Pacer): Steps<void> {
     const { effects } = this.#group
     context.beginPhase('effects')
     effects.endLeases(context.now)
     const ended = effects.ended()
-    if (ended.count > 0) this.#call(ended, context)
+    if (ended.count > 0) yield* this.#call(ended, context, pacer)
     // Each effect was removed before its `done` ran. But if `done` threw, the rollback has restored the effect.
     effects.removeEnded()
     effects.assign(context.now, () => context.takeRevision())
   }
 
-  #performCommands(body: CommandsBody, context: EntryContext): Completion {
+  *#performCommands(body: CommandsBody, context: EntryContext, pacer: Pacer): Steps<Completion> {
     const last = this.#group.sessions.get(body.origin)
     const session = last?.index === body.session ? last : undefined
     const due = session === undefined ? null : this.#dueCommands(session, body, context)
-    const responses = due === null ? none : this.#call(due, context)
+    const responses = due === null ? none : yield* this.#call(due, context, pacer)
     return (own) => {
       session?.confirm(body.lowest)
       const first = session?.next ?? 0
@@ -400,7 +449,7 @@ export class ReplicatedState<State = unknown> {
     return new KeyedCommands(batch, keys, limits, context.now)
   }
 
-  #performView(view: ViewBody, context: EntryContext): Completion {
+  *#performView(view: ViewBody, context: EntryContext, pacer: Pacer): Steps<Completion> {
     const { machine: version } = view.versions
     const isRaised = version !== this.#group.versions.machine
     const limits = isRaised ? findVersion(this.#machine, version).limits : this.#group.limits
@@ -408,7 +457,7 @@ export class ReplicatedState<State = unknown> {
     if (view.guard && !this.#group.guard) this.#application.startGuard()
     const change = membershipChange(this.#group.members, view)
     context.beginPhase('membership')
-    this.#application.changeMembership(change, context)
+    yield* this.#application.changeMembership(change, context, pacer)
     this.#history?.called(context, encodeCommand('onMembership', change))
     this.#group.effects.setMembers(change.members)
     return () => {

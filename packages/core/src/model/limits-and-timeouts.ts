@@ -31,7 +31,10 @@ export interface ReplicaLimits {
   readonly proposalsInFlightMax: number
   /** Uncommitted entries with this replica's commands. The limit bounds the size of a PROMISE (R5.19). */
   readonly uncommittedEntriesMax: number
-  /** Bytes of the proposals that a joiner queues. Must have room for all uncommitted entries of the group (R8.9). */
+  /**
+   * Bytes of the proposals that a joiner queues, and of the messages that wait for the machine (R7.8). Must have room for
+   * all uncommitted entries of the group (R8.9).
+   */
   readonly queuedBytesMax: number
   /** Entries and bytes that wait for the disk. Must have room for all uncommitted entries of the group (R9.6). */
   readonly backlogEntriesMax: number

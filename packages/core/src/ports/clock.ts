@@ -13,6 +13,11 @@ export interface Clock {
   /** Milliseconds since 1970. This clock can jump when somebody sets it. */
   wallMs(): number
   /**
+   * Like `monotonicMs`, but it must also work while the determinism guard forbids `performance.now`. It measures the
+   * machine's work. Without it, as in virtual time, the machine never pauses and is never reported as slow.
+   */
+  readonly stopwatchMs?: () => number
+  /**
    * Calls `fire` once after `delayMs`.
    *
    * @param keepsAlive false: the process may exit before the timer fires. Default: true

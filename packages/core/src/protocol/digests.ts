@@ -23,6 +23,10 @@ export function isDigestIndex(index: Index, body: EntryBody, fromMs: number, toM
   return body.type === 'view' || index % digestIntervalEntries === 0 || isLater
 }
 
+/** Whether this replica takes part in an epoch, and has not sent its digest at `index` (R13.1). */
+export const owesDigest = ({ active, installed, digests, self }: State, index: Index): boolean =>
+  active && installed !== null && index > installed.install.base && !digests.get(index)?.has(self.incarnation)
+
 export function onOwnDigest(state: State, { index, digest }: InputOf<'digest'>): void {
   if (state.group === null) return
   note(state, index, state.self.incarnation, { digest, source: state.source })

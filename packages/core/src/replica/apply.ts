@@ -1,6 +1,8 @@
 // Applies committed log entries to the machine's state. After a restart, `replay` applies the stored ones.
 
+import { channel } from 'node:diagnostics_channel'
 import { setImmediate as turn } from 'node:timers/promises'
+import { Pacer, type Steps } from '../machine/pacer.ts'
 import type { Applied, ReplicatedState } from '../machine/replicated-state.ts'
 import type { CommandOutcome } from '../machine/responses.ts'
 import type { Entry, EntryBody, Index } from '../model/entry.ts'
@@ -14,12 +16,12 @@ import type { IncomingSnapshot } from './snapshots.ts'
 import { checkProtocolVersion, restoreStored } from './stored-state.ts'
 
 export class Applier {
-  readonly outcomes: CommandOutcome[] = []
+  outcomes: CommandOutcome[] = []
   /** Digests of the state at the entries where replicas compare them. */
-  readonly digests: InputOf<'digest'>[] = []
+  digests: InputOf<'digest'>[] = []
   readonly #replicated: ReplicatedState
   readonly #own: Incarnation
-  readonly #completed: number[] = []
+  #completed: number[] = []
   /** Lowest number of a command that was passed over, and so must be sent again (R10.5); 0 if there is none. */
   #firstPassedOver = 0
 
@@ -29,12 +31,14 @@ export class Applier {
     this.#own = own
   }
 
-  apply(index: Index, body: EntryBody): Applied {
+  *apply(index: Index, body: EntryBody, pacer: Pacer): Steps<Applied> {
     const beforeMs = this.#replicated.timeMs
-    const applied = this.#replicated.apply(index, body, this.#own)
+    const applied = yield* this.#replicated.applyInSteps(index, body, this.#own, pacer)
     for (const outcome of applied.outcomes) this.#note(outcome)
-    if (isDigestIndex(index, body, beforeMs, this.#replicated.timeMs))
+    if (isDigestIndex(index, body, beforeMs, this.#replicated.timeMs)) {
       this.digests.push({ type: 'digest', index, digest: this.#replicated.digest() })
+      pacer.lap()
+    }
     return applied
   }
 
@@ -59,6 +63,14 @@ export class Applier {
     }
   }
 
+  /** Forgets what was reported. */
+  clear(): void {
+    this.outcomes = []
+    this.digests = []
+    this.#completed = []
+    this.#firstPassedOver = 0
+  }
+
   #note(outcome: CommandOutcome): void {
     const { number, type } = outcome
     if (type === 'passed-over') this.#firstPassedOver = Math.min(this.#firstPassedOver || number, number)
@@ -69,8 +81,16 @@ export class Applier {
   }
 }
 
-/** Longest time for which `replay` applies entries without a pause. */
-const sliceMs = 10
+/** A message of the diagnostics channel `quorate:replay`. It comes once a second while a replay makes progress. */
+export interface ReplayProgress {
+  /** The last entry that was applied. */
+  readonly index: Index
+  /** The last entry to apply. */
+  readonly commit: Index
+}
+
+const replayChannel = channel('quorate:replay')
+const progressEveryMs = 1000
 
 /**
  * Applies stored entries to `state`, up to the last one that is known to be committed. `state` must be new. Call this
@@ -94,16 +114,23 @@ export async function replay(
   // No caller waits for commands from before the restart, so their outcomes are not collected.
   const applier = new Applier(replicated, 0 as Incarnation)
   let bytes = 0
-  let beganMs = clock.monotonicMs()
-  while (replicated.index < record.commit) {
-    const { body, payload } = entries[replicated.index - start.index] as Entry
-    applier.apply(replicated.index + 1, body)
-    if (replicated.index === saved?.index && replicated.digest() !== saved.digest) changedAt = saved.index
-    bytes += payload.length
-    if (clock.monotonicMs() - beganMs < sliceMs) continue
+  const pacer = new Pacer(clock.stopwatchMs)
+  let reportedMs = clock.monotonicMs()
+  const pause = async (): Promise<void> => {
+    if (clock.monotonicMs() - reportedMs >= progressEveryMs) {
+      reportedMs = clock.monotonicMs()
+      replayChannel.publish({ index: replicated.index, commit: record.commit } satisfies ReplayProgress)
+    }
     await turn()
     signal?.throwIfAborted()
-    beganMs = clock.monotonicMs()
+    pacer.startSlice()
+  }
+  while (replicated.index < record.commit) {
+    const { body, payload } = entries[replicated.index - start.index] as Entry
+    for (const _ of applier.apply(replicated.index + 1, body, pacer)) await pause()
+    if (replicated.index === saved?.index && replicated.digest() !== saved.digest) changedAt = saved.index
+    bytes += payload.length
+    if (pacer.isSliceOver) await pause()
   }
   return { replicated, versions, bytes, digests: applier.digests, changedAt }
 }

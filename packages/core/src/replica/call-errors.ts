@@ -3,7 +3,7 @@
 import { inspect } from 'node:util'
 import { messageOf, type Outcome, QuorateError, Rejection } from '../errors.ts'
 import type { Machine } from '../machine/define-machine.ts'
-import { explain, type MachineFailure } from '../machine/machine-failure.ts'
+import { describeFunction, explain, type MachineFailure } from '../machine/machine-failure.ts'
 import type { Index } from '../model/entry.ts'
 import type { StoredDigest } from '../model/storage-record.ts'
 import { newVersionAdvice, type Versions } from '../model/versions.ts'
@@ -38,10 +38,7 @@ export function describeMachineFailure(index: Index, { phase, name, error }: Mac
   const why = explain(error)
   if (phase === 'migration')
     return `The state cannot be migrated: ${why}. The group keeps its version. Start a build whose migrate works`
-  const what = { timers: `The timer '${name}'`, effects: `The function 'done' of the effect '${name}'` }[
-    phase as string
-  ]
-  return `${what ?? name} failed at entry ${index}: ${why}. Its changes were undone. Fix the machine`
+  return `${describeFunction({ phase, name })} failed at entry ${index}: ${why}. Its changes were undone. Fix the machine`
 }
 
 /** The abort reason for an effect that this process may no longer perform. */

@@ -6,6 +6,7 @@ const timeoutMsMax = 2 ** 31 - 1
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
+  stopwatchMs: performance.now.bind(performance),
   setTimer(delayMs, fire, keepsAlive = true) {
     const dueMs = performance.now() + delayMs
     const start = (waitMs: number): NodeJS.Timeout => {

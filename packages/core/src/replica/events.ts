@@ -17,7 +17,7 @@ import { checkCallOptions, onGiveUp, throwIfAborted } from './call-options.ts'
 import { systemClock } from './clock.ts'
 import { describeWarning } from './describe.ts'
 import type { BlockingWork } from './loop.ts'
-import type { SilentDisk, SlowConsumer, VotersDiffer } from './supervision.ts'
+import type { SilentDisk, SlowConsumer, SlowFunction, VotersDiffer } from './supervision.ts'
 
 /** The replica that leads the group: see `replica.whileLeading`. */
 export interface Leader {
@@ -36,6 +36,7 @@ export type Warning =
   | VotersDiffer
   | VoteHeld
   | SlowConsumer
+  | SlowFunction
   | SilentDisk
   | MachineFailed
   | LeadingFailed

@@ -6,7 +6,6 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { MemoryNetwork } from '../in-process/memory-network.ts'
 import { type Incarnation, type Member, sameMember } from '../model/identity.ts'
-import type { Clock } from '../ports/clock.ts'
 import type { Channel, Transport, TransportEvent } from '../ports/transport.ts'
 import { choiceFrom } from '../seeded-random.test-support.ts'
 import { encodeBody } from '../wire/entry-bytes.ts'
@@ -18,6 +17,7 @@ import {
   oneOf,
   repairChecksum,
 } from '../wire/mutations.test-support.ts'
+import { IdleClock } from './clock.test-support.ts'
 import { type CounterReplica, counter } from './cluster.test-support.ts'
 import { openReplica } from './open-replica.ts'
 import { Outbox } from './outbox.ts'
@@ -25,33 +25,6 @@ import { Outbox } from './outbox.ts'
 const test = suite('event loop')
 const seeds = process.env['QUORATE_TEST_ALL'] === '1' ? 50 : 3
 const commandsPerRun = 100
-
-/** A clock that advances only when nothing else happens, so that a run does not depend on the speed of the host. */
-class IdleClock implements Clock {
-  #nowMs = 0
-  readonly #timers = new Set<{ readonly atMs: number; readonly fire: () => void }>()
-
-  monotonicMs(): number {
-    return this.#nowMs
-  }
-
-  wallMs(): number {
-    return 1_790_000_000_000 + this.#nowMs
-  }
-
-  setTimer(delayMs: number, fire: () => void): () => void {
-    const timer = { atMs: this.#nowMs + delayMs, fire }
-    this.#timers.add(timer)
-    return () => this.#timers.delete(timer)
-  }
-
-  advance(): void {
-    const next = [...this.#timers].reduce((first, timer) => (timer.atMs < first.atMs ? timer : first))
-    this.#timers.delete(next)
-    this.#nowMs = Math.max(this.#nowMs, next.atMs)
-    next.fire()
-  }
-}
 
 /** Voters on nodes 1 to 3. Other members may join on any of the nodes 1 to 4. */
 class Stage {

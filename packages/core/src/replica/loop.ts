@@ -1,9 +1,12 @@
 // The event loop around the protocol engine. It turns events into inputs of the engine, and carries out the engine's
 // outputs in order. The loop is synchronous and does not own a clock, so it also runs in the simulator.
+//
+// After a slice of the machine's work, the loop pauses: outputs and inputs wait until its owner resumes it (R7.8).
 
 import { isReadable } from '../machine/commands.ts'
 import type { ChunkDecoder } from '../machine/data/chunk-decoder.ts'
 import type { MachineFailure } from '../machine/machine-failure.ts'
+import { Pacer, type SlowCall, type Steps } from '../machine/pacer.ts'
 import type { ReplicatedState } from '../machine/replicated-state.ts'
 import type { CommandOutcome } from '../machine/responses.ts'
 import type { Chain, EntryBody, Index } from '../model/entry.ts'
@@ -13,6 +16,7 @@ import type { AgreedVersions } from '../model/versions.ts'
 import type { CancelTimer, Clock } from '../ports/clock.ts'
 import type { StorageWrite, Stored } from '../ports/storage.ts'
 import type { Delivery, DirectDelivery, DirectEvent, TransportEvent, View } from '../ports/transport.ts'
+import { owesDigest } from '../protocol/digests.ts'
 import { Engine } from '../protocol/engine.ts'
 import type { Input, InputOf } from '../protocol/input.ts'
 import type {
@@ -74,6 +78,11 @@ export interface LoopPorts {
    * @param isUrgent true if other replicas may be waiting for this one
    */
   wake(isUrgent: boolean): void
+  /**
+   * Asks the owner to call `resume` after a turn of the event loop, and to hold the transport's events while `isPaused`.
+   * Needed if the clock has a stopwatch.
+   */
+  paused?(): void
 }
 
 /** A migration or its trial, or the restoring of a donor's snapshot, which builds the indexes of all tables. */
@@ -93,6 +102,7 @@ export interface LoopListener {
   emitted(index: Index, events: readonly unknown[]): void
   /** A function of the machine threw an error at this entry. Its changes were undone. */
   machineFailed(index: Index, failure: MachineFailure): void
+  slow?(index: Index, call: SlowCall): void
   applied(index: Index): void
   /** Work follows that takes as long as the state is large, and cannot be interrupted. */
   busy(work: BlockingWork): void
@@ -110,14 +120,22 @@ function isApplicable(message: Message): boolean {
 
 export type LoopEngineOptions = Omit<EngineOptions, 'stored' | 'wallOffsetMs'>
 
+/** An output `apply` that is being carried out. */
+interface Applying {
+  readonly applier: Applier
+  readonly steps: Steps<void>
+  /** The outputs that wait for it. */
+  readonly outputs: Output[]
+}
+
 type Handlers<Union extends { readonly type: string }> = {
   readonly [Type in Union['type']]: (each: Extract<Union, { type: Type }>) => void
 }
 
-/** Interval at which the loop reads the wall clock (R11.4), and saves the digest of a changed state (R13.6). */
+/** Interval at which the loop reads the wall clock (R11.4), and takes the digest of a changed state (R13.1, R13.6). */
 const everySecondMs = 1000
 /** Maximum share of the time that these digests may take. */
-const saveShareMax = 0.05
+const digestShareMax = 0.05
 
 export class Loop {
   readonly engine: Engine
@@ -127,7 +145,8 @@ export class Loop {
   readonly #ports: LoopPorts
   readonly #listener: LoopListener
   readonly #outbox: Outbox
-  readonly #inputs: Input[] = []
+  readonly #pacer: Pacer
+  #inputs: Input[] = []
   readonly #events: Handlers<TransportEvent | DirectEvent> = {
     direct: (event) => this.#message(event),
     connections: (event) => this.input(event),
@@ -145,7 +164,10 @@ export class Loop {
     send: ({ message }) => this.#outbox.send(message.type, encodeMessage(this.#sender(), message)),
     'send-to': ({ to, message }) => this.#ports.sendTo?.(to, encodeMessage(this.#sender(), message)),
     persist: (output) => this.#persist(output),
-    apply: (output) => this.#apply(output),
+    apply: (output) => {
+      const applier = this.#applier()
+      this.#continue({ applier, steps: this.#apply(output, applier), outputs: [] })
+    },
     'restore-chunk': (output) => this.#restoreChunk(output),
     restore: ({ index }) => this.#restore(index),
     'drop-restore': () => {
@@ -184,6 +206,7 @@ export class Loop {
   #incoming: IncomingSnapshot | null = null
   /** True while an input is processed. New inputs wait until it is done. */
   #busy = false
+  #paused: Applying | null = null
   /** True if inputs were processed since the last `flush`. */
   #unflushed = false
   #stopped = false
@@ -192,7 +215,9 @@ export class Loop {
   #everySecondTimer: CancelTimer | undefined
   /** Index of the last digest that this loop has saved. */
   #savedIndex: Index = 0
-  #nextSaveMs = 0
+  #nextDigestMs = 0
+  /** Index of the state when its digest was last considered. */
+  #earlierIndex: Index = 0
   /** The time for the next input; `null` if the clock must be read again. */
   #nowMs: number | null = null
 
@@ -211,6 +236,7 @@ export class Loop {
     this.#migrationFailure = ports.storage?.stored?.migrationFailure ?? null
     this.replicated = this.#replayed?.replicated ?? makeState()
     this.#ports = ports
+    this.#pacer = new Pacer(ports.clock.stopwatchMs)
     this.#storage = ports.storage
     this.#listener = listener
     this.#outbox = new Outbox((bytes) => ports.send(bytes))
@@ -223,6 +249,23 @@ export class Loop {
   get clusterTimeMs(): number {
     const { state } = this.engine
     return estimateTime(state) + this.#ports.clock.monotonicMs() - state.nowMs
+  }
+
+  get isPaused(): boolean {
+    return this.#paused !== null
+  }
+
+  /** Works for another slice, if the loop has paused. */
+  resume(): void {
+    const paused = this.#paused
+    if (paused === null) return
+    this.#pacer.startSlice()
+    this.#continue(paused)
+    if (this.#paused !== null) return
+    // Callers have been told that the requests which they withdrew meanwhile will never be sent. So sending comes last.
+    this.#inputs = this.#inputs.filter(({ type }) => type !== 'time' && type !== 'flush')
+    this.#inputs.push({ type: 'time' }, { type: 'flush' })
+    this.#run(paused.outputs)
   }
 
   /** Starts the engine and reports what was replayed from the storage. To be called once, before any other method. */
@@ -273,6 +316,7 @@ export class Loop {
 
   stop(): void {
     this.#stopped = true
+    this.#paused = null
     this.#inputs.length = 0
     this.#timer?.()
     this.#everySecondTimer?.()
@@ -298,13 +342,14 @@ export class Loop {
 
   /** Carries out the outputs in `first`, and then processes all waiting inputs. */
   #run(first: readonly Output[]): void {
-    if (this.#stopped) return
+    if (this.#stopped || this.isPaused) return
     this.#busy = true
     // The clock is read once for all inputs. Reading it costs as much as a small input.
     this.#nowMs = null
     try {
       this.#perform(first)
-      for (let input = this.#inputs.shift(); input !== undefined; input = this.#inputs.shift()) {
+      while (this.#inputs.length > 0 && !this.isPaused) {
+        const input = this.#inputs.shift() as Input
         // After any input except `stored`, the engine may hold back messages or writes until `flush`.
         if (input.type !== 'stored') this.#unflushed = input.type !== 'flush'
         this.#nowMs ??= this.#ports.clock.monotonicMs()
@@ -313,6 +358,7 @@ export class Loop {
     } finally {
       this.#busy = false
     }
+    if (this.isPaused) return
     if (this.compaction !== null) this.#trySnapshot(() => this.#compact())
     this.#setTimer()
     if (this.#unflushed && !this.#stopped) this.#ports.wake(true)
@@ -322,7 +368,8 @@ export class Loop {
     for (const output of outputs) {
       if (this.#stopped) return
       const perform = this.#outputs[output.type] as (output: Output) => void
-      perform(output)
+      if (this.#paused === null) perform(output)
+      else this.#paused.outputs.push(output)
     }
   }
 
@@ -365,24 +412,44 @@ export class Loop {
     return new Applier(this.replicated, this.engine.state.self.incarnation)
   }
 
-  #apply({ first, entries }: ApplyOutput): void {
-    const applier = this.#applier()
+  *#apply({ first, entries }: ApplyOutput, applier: Applier): Steps<void> {
     let index = first - 1
+    for (const { body, payload } of entries) {
+      index += 1
+      if (this.#pacer.isSliceOver) yield
+      if (this.replicated.isMigratedBy(body)) this.#beginBlocking('migration')
+      const { events, failures } = yield* applier.apply(index, body, this.#pacer)
+      if (body.type === 'commands') this.appliedCommands += body.count
+      this.compaction?.applied(payload.length, this.replicated.versions.machine)
+      if (events.length > 0) this.#listener.emitted(index, events)
+      for (const failure of failures) this.#listener.machineFailed(index, failure)
+      this.#reportSlowCall(index)
+    }
+  }
+
+  /** Applies entries up to the next pause, and reports those that are complete. */
+  #continue(applying: Applying): void {
+    const before = this.replicated.index
+    let isDone: boolean
     try {
-      for (const { body, payload } of entries) {
-        index += 1
-        if (this.replicated.isMigratedBy(body)) this.#beginBlocking('migration')
-        const { events, failures } = applier.apply(index, body)
-        if (body.type === 'commands') this.appliedCommands += body.count
-        this.compaction?.applied(payload.length, this.replicated.versions.machine)
-        if (events.length > 0) this.#listener.emitted(index, events)
-        for (const failure of failures) this.#listener.machineFailed(index, failure)
-      }
+      isDone = applying.steps.next().done === true
     } catch (error) {
       this.#fail('machine', error as Error)
       return
     }
-    this.#report(applier, index)
+    const { index } = this.replicated
+    if (isDone || index > before) this.#report(applying.applier, index)
+    this.#paused = isDone || this.#stopped ? null : applying
+    if (this.#paused === null) return
+    applying.applier.clear()
+    this.#reportSlowCall(index + 1)
+    this.#ports.paused?.()
+  }
+
+  #reportSlowCall(index: Index): void {
+    const { slowCall } = this.#pacer
+    this.#pacer.slowCall = null
+    if (slowCall !== null) this.#listener.slow?.(index, slowCall)
   }
 
   #tryMigration(target: number): void {
@@ -490,21 +557,31 @@ export class Loop {
   #repeatEverySecond(): void {
     if (this.#stopped) return
     const run = (): void => {
+      this.#pacer.startSlice()
       // The system does not report when somebody sets the wall clock.
       this.input({ type: 'wall', offsetMs: this.#wallOffsetMs() })
-      this.#saveIfCheap()
+      this.#digestIfCheap()
       this.#repeatEverySecond()
     }
     this.#everySecondTimer = this.#ports.clock.setTimer(everySecondMs, run, false)
   }
 
   /** A digest takes long if a large collection outside of a table has changed, or contains dates or byte arrays. */
-  #saveIfCheap(): void {
+  #digestIfCheap(): void {
     const { clock } = this.#ports
     const startMs = clock.monotonicMs()
-    if (startMs < this.#nextSaveMs) return
+    if (startMs < this.#nextDigestMs) return
     this.save()
-    this.#nextSaveMs = startMs + (clock.monotonicMs() - startMs) / saveShareMax
+    this.#compareIfIdle()
+    this.#nextDigestMs = startMs + (clock.monotonicMs() - startMs) / digestShareMax
+  }
+
+  /** All replicas of an idle group rest at the same index, so they need no entry to agree on one (R13.1). */
+  #compareIfIdle(): void {
+    const { index } = this.replicated
+    if (index === this.#earlierIndex && !this.isPaused && owesDigest(this.engine.state, index))
+      this.input({ type: 'digest', index, digest: this.replicated.digest() })
+    this.#earlierIndex = index
   }
 
   #wallOffsetMs(): number {

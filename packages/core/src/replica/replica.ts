@@ -535,7 +535,7 @@ export class Replica<M extends Machine = Machine> implements BoundReplica<M>, As
     const agoMs = atMs === undefined ? 0 : this.#runtime.options.clock.wallMs() - atMs
     if (!(agoMs >= 0))
       failOnProblem('replica.reportFenced ', `needs a time that is not in the future (got ${atMs})`)
-    this.#runtime.loop.input({ type: 'fenced', nodeid, agoMs })
+    this.#runtime.reportFenced(nodeid, agoMs)
   }
 
   /**

@@ -44,6 +44,7 @@ import { Leadership, leaderIn } from './effects/leadership.ts'
 import { EffectWorker } from './effects/worker.ts'
 import { type Leader, MachineEvents, ReplicaEvents, StateSubscriptions, type Warning } from './events.ts'
 import { handOver } from './hand-over.ts'
+import { Inbox } from './inbox.ts'
 import { Loop, type LoopEngineOptions, type LoopListener, type LoopStorage } from './loop.ts'
 import { Metadata } from './metadata.ts'
 import { type CompleteOptions, completeForce, type ForceOrder } from './options.ts'
@@ -52,7 +53,7 @@ import { Reads } from './reads.ts'
 import { Reporter } from './reporter.ts'
 import { archiveOnFirstWrite, machineVersions, protocolVersions } from './stored-state.ts'
 import { Submissions } from './submissions.ts'
-import { ConsumerWatch, DiskWatch, Divergences } from './supervision.ts'
+import { ConsumerWatch, DiskWatch, Divergences, SlowFunctions } from './supervision.ts'
 import { VoterChanges } from './voter-changes.ts'
 
 /** The options of the replica, with what `openReplica` has opened so far. */
@@ -92,6 +93,12 @@ export class ReplicaRuntime {
   /** Id of the node when the replica was opened. The vote and the storage belong to this node. */
   readonly nodeid: number
   readonly #diskWatch: DiskWatch
+  readonly #slowFunctions: SlowFunctions
+  readonly #inbox = new Inbox({
+    loop: () => this.loop,
+    handle: (event) => this.#handle(event),
+    bytesMax: () => this.bounds.limits.queuedBytesMax,
+  })
   #cancelOutageWarning: CancelTimer = () => {}
   /** The voters at the last event `voters`; `null` before the replica's first epoch. */
   #reportedVoters: VoterSet | null = null
@@ -114,6 +121,7 @@ export class ReplicaRuntime {
     const source = { group, nodeid: this.nodeid }
     const input: Loop['enqueue'] = (each) => this.loop.enqueue(each)
     const warn = (warning: Warning) => this.events.publish('warning', warning)
+    this.#slowFunctions = new SlowFunctions(clock, warn)
     this.#diskWatch = new DiskWatch(clock, warn, (error) => {
       if (this.ended === null) this.#stop('StorageFailed', error)
     })
@@ -251,6 +259,19 @@ export class ReplicaRuntime {
   }
 
   event(event: TransportEvent | DirectEvent): void {
+    this.#inbox.event(event)
+  }
+
+  /** A pause of the loop must not make the fencing look more recent than it is (R5.22). */
+  reportFenced(nodeid: number, agoMs: number): void {
+    const { clock } = this.options
+    const atMs = clock.monotonicMs() - agoMs
+    this.#inbox.afterEvents(() =>
+      this.loop.input({ type: 'fenced', nodeid, agoMs: clock.monotonicMs() - atMs }),
+    )
+  }
+
+  #handle(event: TransportEvent | DirectEvent): void {
     if (this.ended !== null) return
     if (event.type === 'view') this.participation.view(event)
     if (event.type === 'down') this.participation.down(event.error)
@@ -520,9 +541,10 @@ export class ReplicaRuntime {
     const ports = {
       clock,
       storage,
-      send: (bytes: Uint8Array) => channel.send(bytes),
+      send: (bytes: Uint8Array) => this.#inbox.holdsDown || channel.send(bytes),
       sendTo: (member: Member, bytes: Uint8Array) => channel.sendTo?.(member, bytes),
       wake: (isUrgent: boolean) => this.#wake(isUrgent),
+      paused: () => this.#inbox.resumeLater(),
     }
     const listener: LoopListener = {
       numbered: (first, requests) => this.submissions.numbered(first, requests),
@@ -532,6 +554,7 @@ export class ReplicaRuntime {
       replayed: (index) => this.machineEvents.startAfter(index),
       emitted: (index, events) => this.machineEvents.emit(index, events),
       machineFailed: (index, failure) => this.#machineFailed(index, failure),
+      slow: (index, call) => this.#slowFunctions.report(index, call),
       applied: (index) => this.#applied(index),
       busy: (work) => this.events.publish('busy', { work }),
       notice: (notice) => this.#noticed(notice),

@@ -119,6 +119,8 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
   const { members, primary, obstacle, catchingUp } = runtime.participation
   const { index, timeMs, versions, effects } = loop.replicated
   const { compaction: stored } = loop
+  // During a pause, the engine does not learn of finished writes.
+  const diskKnownMs = loop.isPaused ? loop.engine.state.nowMs : runtime.options.clock.monotonicMs()
   const peers = runtime.options.channel.sendTo === undefined ? [] : members
   return {
     group: runtime.options.group,
@@ -155,7 +157,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
       last: written - backlog.entries,
       logBytes: stored.logBytes,
       waiting: { ...backlog },
-      waitingMs: oldestWriteMs(loop.engine.state, runtime.options.clock.monotonicMs()),
+      waitingMs: oldestWriteMs(loop.engine.state, diskKnownMs),
       writeMs: Math.min(writeTimes.previousMs, writeTimes.lastMs),
     },
     slowConsumers: runtime.consumerWatch.slowConsumers,

@@ -99,12 +99,12 @@ test('openReplica applies the committed entries before it joins', async () => {
 
 test('other work gets turns of the event loop while stored entries are applied', async () => {
   const stored = await loadedFrom(await usedDisk(200))
-  // A replay pauses every 10 ms. By this clock, each entry takes 1 ms. The test allows 12 entries between two pauses.
+  // A replay pauses every 50 ms. By this clock, each entry takes 5 ms. The test allows 12 entries between two pauses.
   let nowMs = 0
-  const slow: Clock = { ...systemClock, monotonicMs: () => ++nowMs }
+  const slow: Clock = { ...systemClock, stopwatchMs: () => (nowMs += 5) }
   const turns = await turnsDuring(replay(new ReplicatedState(machine), stored, slow))
   assert.ok(turns >= 200 / 12, `${turns} turns`)
-  const quick: Clock = { ...systemClock, monotonicMs: () => 0 }
+  const quick: Clock = { ...systemClock, stopwatchMs: () => 0 }
   assert.ok((await turnsDuring(replay(new ReplicatedState(machine), stored, quick))) <= 2)
 })
 

@@ -1,7 +1,10 @@
 // Notices problems that cause no error on their own: a disk that does not respond, other processes of this node that
-// hang, and a state that diverges again and again.
+// hang, slow reducers, and a state that diverges again and again.
 
 import { channel as diagnosticsChannel } from 'node:diagnostics_channel'
+import { describeFunction } from '../machine/machine-failure.ts'
+import type { SlowCall } from '../machine/pacer.ts'
+import type { Index } from '../model/entry.ts'
 import type { CancelTimer, Clock } from '../ports/clock.ts'
 import type { Channel, Consumer } from '../ports/transport.ts'
 import type { EventSource } from './events.ts'
@@ -217,6 +220,40 @@ function slowConsumer(consumer: Consumer): SlowConsumer {
     "The node's daemon keeps them in RAM. Other processes are not slowed down. Kill this process, or " +
     'let its service manager kill it when it hangs (WatchdogSec= of systemd)'
   return { notice: 'slow-consumer', ...consumer, text }
+}
+
+/** A function of the machine has blocked the event loop for a second or more. Each is reported at most once a minute. */
+export interface SlowFunction extends SlowCall {
+  readonly notice: 'slow-function'
+  /** Index of the entry at which the function ran. */
+  readonly index: Index
+  /** Explains what happened and what to do. */
+  readonly text: string
+}
+
+const repeatMs = 60_000
+
+/** Warns of slow functions of the machine, without flooding the log. */
+export class SlowFunctions {
+  readonly #clock: Clock
+  readonly #warn: (warning: SlowFunction) => void
+  readonly #quietUntilMs = new Map<string, number>()
+
+  constructor(clock: Clock, warn: (warning: SlowFunction) => void) {
+    this.#clock = clock
+    this.#warn = warn
+  }
+
+  report(index: Index, call: SlowCall): void {
+    const what = describeFunction(call)
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs < (this.#quietUntilMs.get(what) ?? nowMs)) return
+    this.#quietUntilMs.set(what, nowMs + repeatMs)
+    const text =
+      `${what} has blocked this replica for ${Math.round(call.durationMs)} ms at entry ${index}. All replicas run it, so ` +
+      'the whole group waits. Split its work into several commands, or move it into an effect'
+    this.#warn({ notice: 'slow-function', ...call, index, text })
+  }
 }
 
 /** The replica stops at this number of divergences within `divergencesWithinMs`. */

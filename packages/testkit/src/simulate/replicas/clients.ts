@@ -472,11 +472,13 @@ export class ObservedState extends ReplicatedState {
     this.#applied = applied
   }
 
-  override apply(index: Index, body: EntryBody, own: Incarnation): ReturnType<ReplicatedState['apply']> {
+  override *applyInSteps(
+    ...[index, body, own, pacer]: Parameters<ReplicatedState['applyInSteps']>
+  ): ReturnType<ReplicatedState['applyInSteps']> {
     const dueMs = this.nextTimerMs
     const origin = body.type === 'commands' ? body.origin : own
     const last = this.storedOutcomes(origin).at(-1)?.number ?? 0
-    const applied = super.apply(index, body, own)
+    const applied = yield* super.applyInSteps(index, body, own, pacer)
     const responses = this.storedOutcomes(origin)
       .filter(isStored)
       .filter(({ number }) => number > last)
