@@ -45,6 +45,7 @@ export class Installation {
         for (const [key, value] of Object.entries(totemSettings)) conf.set(`totem.${key}`, value)
         // No system compacts its history during a run, and one client makes all puts.
         conf.set('quorate.store.bytesPerClientMax', 2 ** 30)
+        conf.set('quorate.limits.stateBytesMax', 2 ** 31)
       },
     })
     try {

@@ -93,6 +93,15 @@ groups:
 
   - name: quorate-services
     rules:
+      - alert: QuorateMemoryFull
+        expr: max without (instance, code) (quorate_problems{code=~"memory-full|memory-nearly-full"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The group rejects new data, or has used 70 % of the memory for its state.
+          hint: Delete data, or give each voter a larger heap. "quorate status" shows the sizes.
+
       - alert: QuorateStoreFull
         expr: max without (instance, code) (quorate_problems{code=~"store-full|store-nearly-full"}) > 0
         for: 2m
@@ -167,7 +176,7 @@ groups:
         expr: >-
           max without (instance) (quorate_problems{
             critical="false",
-            code!~"wrong-clock|clocks-disagree|store-full|store-nearly-full|setting-rejected|job-failing|job-unrunnable|job-overdue"
+            code!~"wrong-clock|clocks-disagree|memory-full|memory-nearly-full|store-full|store-nearly-full|setting-rejected|job-failing|job-unrunnable|job-overdue"
           }) > 0
         for: 15m
         labels:

@@ -20,6 +20,7 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'key-reused': 'The `Idempotency-Key` was used for another command or input.',
   'majority-elsewhere':
     'Missing nodes report a majority, so `force` would split the group. Restore the network instead.',
+  'memory-full': 'The command would add to a state that has reached [its limit](../core/memory.md).',
   'metadata-full': "The group's identities and certificates have reached their limit.",
   'no-ca': 'TLS is not enabled, so there is no certificate authority.',
   'last-copies': 'The playground wipes a node only while the two others are up.',
@@ -64,7 +65,8 @@ export const responseMeanings: Readonly<Record<string, string>> = {
   'too-many-credentials': 'The identity has too many tokens and certificates. Revoke some.',
   'too-many-handlers': 'This node has too many handlers of jobs. Ask another node.',
   'too-many-keys': "The client's idempotency keys have reached their limit. Wait until some expire.",
-  'too-many-polls': 'The client has reached `http.pollsPerClientMax` at this node.',
+  'too-many-polls':
+    'The client has reached `http.pollsPerClientMax` at this node, or all clients have reached their total.',
   'too-many-searches': 'The client runs too many searches at this node.',
   'too-many-streams': 'The client reads too many streams from this node.',
   'too-many-watches': "The client has too many of etcd's watches at this node.",

@@ -32,7 +32,8 @@ Durations and sizes also accept units, such as \`10m\` and \`2GiB\`. Few operato
 ${sections.join('\n\n')}`
 }
 
-function formatDefault({ default: value }: Setting): string {
+function formatDefault({ name, default: value }: Setting): string {
+  if (name === 'limits.stateBytesMax') return '[by the heap](../core/memory.md#sizing)'
   if (typeof value !== 'number') return value === null ? '' : `\`${value}\``
   const mebibytes = value / 2 ** 20
   return mebibytes >= 1 && Number.isInteger(mebibytes * 2) ? `${value} (${mebibytes}Mi)` : `${value}`

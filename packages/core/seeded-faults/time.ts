@@ -120,6 +120,26 @@ export const faultsInMachine = {
     text: 'saveSession(session, { withMessages: false })',
     becomes: 'saveSession(session, { withMessages: true })',
   },
+  'keys-without-total': {
+    rule: 'R10.8',
+    fault: 'Many clients together fill the heap with idempotency keys.',
+    file: 'machine/idempotency.ts',
+    text: ' - this.#bytesByPool[pool]',
+  },
+  'state-grows-without-limit': {
+    rule: 'R10.11',
+    fault: 'Commands add to the state until all replicas run out of memory.',
+    file: 'machine/context.ts',
+    text: 'this.bytes >= this.#share(this.effects.nodes.stateBytesMax)',
+    becomes: 'false',
+  },
+  'absent-voter-loses-limit': {
+    rule: 'R10.11',
+    fault: 'While the voter with the smallest heap restarts, the state outgrows it.',
+    file: 'machine/nodes.ts',
+    text: 'withReports(kept, members)',
+    becomes: 'withReports([], members)',
+  },
   'time-of-day-by-minority': {
     rule: 'R11.4',
     fault: 'A minority of the voters can move the time of day while others are absent.',

@@ -31,7 +31,7 @@ export type QuorateErrorCode =
   | 'InvalidInput'
   /** The idempotency key was already used for another command or input. */
   | 'KeyReused'
-  /** The client's idempotency keys have reached the machine's `limits.idempotencyBytesMax`. */
+  /** The idempotency keys of this client, or of all clients together, have reached their limit. */
   | 'TooManyKeys'
   /** The records of `replica.metadata` have reached their limit. */
   | 'MetadataFull'
@@ -115,8 +115,7 @@ export class QuorateError extends Error {
  *
  * `code` and `data` are replicated state. The message is not, so it can change without a new version of the machine.
  *
- * Applications choose the codes. Two are reserved: `ctx.schedule` throws `too-many-timers`, and `ctx.start` throws
- * `too-many-effects`.
+ * Applications choose the codes. Three are reserved: `too-many-timers`, `too-many-effects` and `memory-full`.
  *
  * ```ts
  * if (state.balance < amount) throw ctx.rejection('insufficient-funds', 'The balance is too low', { amount })

@@ -10,7 +10,7 @@ export {
 } from './errors.ts'
 export { MemoryNetwork, type MemoryNetworkOptions } from './in-process/memory-network.ts'
 export { MemoryDisk } from './in-process/memory-storage.ts'
-export type { Caller } from './machine/caller.ts'
+export { type Caller, isUserName, userShare } from './machine/caller.ts'
 export {
   type Combination,
   type CombinedMachine,
@@ -61,6 +61,7 @@ export { parseInput, type Schema } from './machine/input-schemas.ts'
 export type { DrainEnd } from './machine/nodes.ts'
 export type { PendingCall, PendingEffect, PendingTimer } from './machine/pending-work.ts'
 export { isRejection, type RejectionCodeOf, type ReservedRejectionCode } from './machine/rejections.ts'
+export type { StateMemory } from './machine/replicated-state.ts'
 export type { GroupMember, MembershipChange } from './machine/sessions.ts'
 export {
   type ReadonlyTable,

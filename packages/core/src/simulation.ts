@@ -16,6 +16,7 @@ export { encodeCommand, encodeVariants, type InputVariant } from './machine/comm
 export { searchCron } from './machine/cron/cron.ts'
 export { ChunkDecoder } from './machine/data/chunk-decoder.ts'
 export { defineMachine, type Machine } from './machine/define-machine.ts'
+export { emptyGroupState } from './machine/group-state.ts'
 export type { MachineFailure } from './machine/machine-failure.ts'
 export { MachineView, type ParsedCommand } from './machine/machine-view.ts'
 export { ReplicatedState } from './machine/replicated-state.ts'

@@ -27,6 +27,7 @@ const allNodes: Subject = { title: 'Nodes', names: ['overview', 'nodes'] }
 const byCode = new Map<string, readonly Subject[]>(
   Object.entries({
     'store-full': [{ title: 'Keys', names: ['keys'] }, ...toSubjects('settings', 'store.bytesMax')],
+    'memory-full': toSubjects('settings', 'limits.stateBytesMax'),
     'share-full': toSubjects('settings', 'store.bytesPerClientMax'),
     'locks-full': [{ title: 'Locks', names: ['locks'] }, ...toSubjects('settings', 'locks.bytesMax')],
     restored: [{ title: 'Jobs', names: ['jobs'] }],

@@ -122,6 +122,13 @@ testIncident(
   ['QuorateNoQuorum', 'QuorateVoterMissing'],
 )
 
+testIncident(
+  'a full memory',
+  (nodes) => nodes.node(2).replica.tune({ limits: { stateBytesMax: 1 } }),
+  'memory-full',
+  ['QuorateMemoryFull'],
+)
+
 testIncident('a full store', (nodes) => fillStore(nodes, 1), 'store-full', ['QuorateStoreFull'])
 
 testIncident('a nearly full store', (nodes) => fillStore(nodes, 0.95), 'store-nearly-full', [

@@ -12,10 +12,11 @@
 // - States are always frozen, in production too. Otherwise `Object.isFrozen` could return different results on
 //   different replicas, and readers could change the state.
 
-import { freeze, isDraftable } from 'immer'
+import { current, freeze, isDraftable } from 'immer'
 import { QuorateError, Rejection } from '../errors.ts'
 import type { CommandSource } from './commands.ts'
 import type { EntryContext } from './context.ts'
+import { estimateBytes, estimateGrowth } from './data/size.ts'
 import type { Machine } from './define-machine.ts'
 import { failOnViolation, isGuarded } from './determinism/guard.ts'
 import { forbidWrites, registerMutables } from './determinism/mutable-values.ts'
@@ -35,6 +36,7 @@ import {
 import type { MembershipChange } from './sessions.ts'
 import { canServeAnotherCommand, checkDraft, checkState } from './state-check.ts'
 import { StateTables } from './tables/state-tables.ts'
+import type { TableTree } from './tables/table-tree.ts'
 
 const immer = createImmer({ autoFreeze: true })
 
@@ -80,6 +82,10 @@ export class ApplicationState {
   #final: object = this.#state
   #finalMachine: Machine
   #newBytes = 0
+  /** Estimated memory of `#final`, without its tables. */
+  #finalBytes = estimateBytes(this.#final)
+  /** The tables of `#state`. */
+  #trees: readonly TableTree[] = []
 
   /** The state is empty until `begin`, `restore` or `migrateFrom` fills it. */
   constructor(machine: Machine) {
@@ -94,6 +100,13 @@ export class ApplicationState {
   /** The state for readers: frozen, with tables that never change. */
   get state(): unknown {
     return this.#tables.readable(this.#state)
+  }
+
+  /** Estimated memory. Changes of tables count immediately, and all others from the next `finalize` on. */
+  get bytes(): number {
+    let bytes = this.#finalBytes
+    for (const tree of this.#trees) bytes += tree.bytes
+    return bytes
   }
 
   begin(machine: Machine): void {
@@ -152,11 +165,13 @@ export class ApplicationState {
   /** Undoes all changes since the last `finalize`. */
   rollback(): void {
     this.#state = this.#final
+    this.#trees = this.#tables.listTrees(this.#state)
     this.#machine = this.#finalMachine
     this.#tables.journal.rollback()
   }
 
   finalize(): void {
+    this.#finalBytes += estimateGrowth(this.#state, this.#final)
     this.#final = this.#state
     this.#finalMachine = this.#machine
     this.#tables.finalize()
@@ -272,12 +287,33 @@ export class ApplicationState {
     context.beginCall(place, name, commands.dueMs, commands.caller)
     const reducer = this.#reducer(name, context.phase)
     if (reducer === undefined) throw unknownReducer(name, this.#machine, context)
+    const checkGrowth = !context.mayGrow && context.isMemoryFull ? this.#forbidGrowth(draft, context) : null
     const response = resultResponse(
       this.#guarded(() => reducer(draft, commands.input, context)),
       name,
     )
+    checkGrowth?.()
     context.endCall()
     return response
+  }
+
+  /** Returns a function that rejects the running command if it has added to the state meanwhile (R10.11). */
+  #forbidGrowth(draft: object, context: EntryContext): () => void {
+    const measure = (): number => {
+      // Only a valid state has a size.
+      checkDraft(draft)
+      const state = current(draft)
+      checkState(state, this.#state, this.functions.hasParts)
+      return context.bytes + estimateGrowth(state, this.#state)
+    }
+    const before = measure()
+    return () => {
+      if (!context.mayGrow && measure() > before)
+        throw new Rejection(
+          'memory-full',
+          'The memory of the group is full (limits.stateBytesMax), and this command would add data. Delete data first, or give the nodes a larger heap',
+        )
+    }
   }
 
   #reducer(name: string, phase: Phase): ReducerFunction | undefined {
@@ -320,6 +356,7 @@ export class ApplicationState {
   #replace(state: unknown): void {
     checkIsState(state)
     this.#state = freeze(state as object, true)
+    this.#trees = this.#tables.listTrees(this.#state)
     if (isGuarded()) registerMutables(this.#state)
   }
 }

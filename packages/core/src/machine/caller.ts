@@ -12,6 +12,12 @@ export interface Caller {
   readonly claims?: Readonly<Record<string, unknown>>
 }
 
+/** Returns whether a client is a user of a service. There can be any number of users, so they have common limits. */
+export const isUserName = (name: string): boolean => name.startsWith('user:')
+
+/** Users can fill this part of the memory, the timers and the effects. The rest is reserved for other callers. */
+export const userShare = 0.8
+
 /** Name of the command that carries another command with its caller. Its input is `[caller, name, input]`. */
 const callerCommand = '$as'
 

@@ -5,13 +5,13 @@ import type { Process } from '../model/identity.ts'
 import type { TimeOfDay } from '../model/time-of-day.ts'
 import { isDate } from '../realms.ts'
 import type { MachineFunctions } from './application-state.ts'
-import type { Caller } from './caller.ts'
+import { type Caller, isUserName, userShare } from './caller.ts'
 import { encodeCommand } from './commands.ts'
 import { type MissedRuns, newCron } from './cron/cron.ts'
 import { encode } from './data/encode.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
 import type { MachineLimits } from './define-machine.ts'
-import type { Effects } from './effects/effects.ts'
+import { type Effects, isReserved } from './effects/effects.ts'
 import { type MachineFailure, type Phase, phases } from './machine-failure.ts'
 import type { MetadataRecords } from './metadata.ts'
 import { RandomStream } from './random-stream.ts'
@@ -77,6 +77,16 @@ export interface Context<
    * renewal, and never shorten what was granted.
    */
   readonly leaseMs: number
+  /**
+   * True while the state has reached `limits.stateBytesMax`. A command that adds to it is then rejected with
+   * `memory-full`. Timers and `done` are never rejected, so those that keep adding data must check this.
+   */
+  readonly isMemoryFull: boolean
+  /**
+   * Lets this command add to the state even if the memory is full. Call it in deletions that leave a tombstone, and in
+   * other commands that recovery needs. Clients must not be able to repeat this growth without end.
+   */
+  allowGrowth(): void
   /** Returns whether a node is draining (`replica.drain`). A node that drained before it stopped still counts. */
   isDraining(nodeid: number): boolean
   /** Returns a random number from 0 up to, but not including, 1. It can be predicted: never use it for secrets. */
@@ -235,8 +245,11 @@ export interface EntryContextOptions {
   readonly metadata: MetadataRecords
   readonly limits: Pick<MachineLimits, 'timersMax' | 'effectsMax'>
   readonly seed: number
-  /** Has the functions of the version that runs. */
-  readonly application: { readonly functions: Pick<MachineFunctions, 'timers' | 'placements'> }
+  /** Has the functions of the version that runs, and the estimated memory of its state. */
+  readonly application: {
+    readonly functions: Pick<MachineFunctions, 'timers' | 'placements'>
+    readonly bytes: number
+  }
   /** Highest revision before the entry. */
   readonly revision: number
   readonly firstRevision: number
@@ -267,6 +280,7 @@ export class EntryContext implements Context {
   #dueMs: number | null = null
   #isSeeded = false
   #isRunning = false
+  #mayGrow = false
   #origin: Process | null = null
   #caller: Caller | null = null
   /** The part of a combined machine whose function runs; `null` for other machines. */
@@ -300,6 +314,7 @@ export class EntryContext implements Context {
     this.#function = name
     this.#isSeeded = false
     this.#isRunning = true
+    this.#mayGrow = this.#phase !== 'commands' || isReserved(name)
     this.#part = null
   }
 
@@ -395,7 +410,31 @@ export class EntryContext implements Context {
     return this.effects.nodes.leaseMs
   }
 
+  /** Estimated memory of the state (R10.11). */
+  get bytes(): number {
+    return this.#options.application.bytes + this.timers.bytes + this.effects.bytes
+  }
+
+  get isMemoryFull(): boolean {
+    return this.bytes >= this.#share(this.effects.nodes.stateBytesMax)
+  }
+
+  /** True if the running function may add to a full state. */
+  get mayGrow(): boolean {
+    return this.#mayGrow
+  }
+
+  /** Returns the part of a limit that the caller may fill. */
+  #share(limit: number): number {
+    return this.#caller !== null && isUserName(this.#caller.name) ? userShare * limit : limit
+  }
+
   // These are properties and not methods, so that reducers can destructure the context.
+  readonly allowGrowth = (): void => {
+    this.#assertRunning('allowGrowth')
+    this.#mayGrow = true
+  }
+
   readonly isDraining = (nodeid: number): boolean => this.effects.nodes.drainEnd(nodeid) !== null
 
   readonly random = (): number => this.#stream('random').fraction()
@@ -405,15 +444,14 @@ export class EntryContext implements Context {
   readonly schedule = (...[key, when, timer, input]: Scheduled<AnyTimers>): void => {
     this.#assertRunning('schedule')
     const { timers, limits, application } = this.#options
-    const { timersMax } = limits
     if (typeof key !== 'string') badOption(`schedule(${inspect(key)}, …): the key must be a string`)
     const fullKey = this.#full(key)
     if (!application.functions.timers.has(this.#full(timer)))
       badOption(`schedule('${key}', …, '${timer}'): the machine has no such function in its timers`)
-    if (!timers.has(fullKey) && timers.size >= timersMax)
+    if (!timers.has(fullKey) && timers.size >= this.#share(limits.timersMax))
       throw new Rejection(
         'too-many-timers',
-        `${timersMax} timers are scheduled already. The machine can allow more with limits.timersMax, in a new version`,
+        `${timers.size} timers are scheduled already. The machine can allow more with limits.timersMax, in a new version`,
       )
     // encodeCommand returns a part of a larger buffer. Without the copy, the timer would keep the buffer in memory.
     const command = encodeCommand(this.#full(timer), input).slice()
@@ -462,10 +500,10 @@ export class EntryContext implements Context {
     const name = this.#full(effect)
     const place = application.functions.placements.get(name)
     if (place === undefined) badOption(`start('${key}', '${effect}'): the machine has no such effect`)
-    if (effects.get(fullKey) === undefined && effects.size >= limits.effectsMax)
+    if (effects.get(fullKey) === undefined && effects.size >= this.#share(limits.effectsMax))
       throw new Rejection(
         'too-many-effects',
-        `${limits.effectsMax} effects have started and not ended. The machine can allow more with limits.effectsMax, in a ` +
+        `${effects.size} effects have started and not ended. The machine can allow more with limits.effectsMax, in a ` +
           'new version',
       )
     const placement = place(input)

@@ -1,5 +1,9 @@
 import { encode } from './data/encode.ts'
+import { estimateBytes } from './data/size.ts'
 import { EntryHash } from './tables/table-tree.ts'
+
+/** Estimated memory with which this map and the queues of its owner refer to a value. */
+const entryBytes = 100
 
 /**
  * A map of immutable values with a hash of all of them. A replica takes a digest every second (R13.6), so the hash must
@@ -11,6 +15,7 @@ export class HashedMap<Value> {
   /** For each key that has changed since the last `fingerprint`, the value that `#hash` contains. */
   readonly #hashed = new Map<string, Value | undefined>()
   readonly #save: (value: Value) => unknown
+  #bytes = 0
 
   /** @param save returns the form of a value that snapshots contain. It must include the key */
   constructor(save: (value: Value) => unknown = (value) => value) {
@@ -19,6 +24,11 @@ export class HashedMap<Value> {
 
   get size(): number {
     return this.#values.size
+  }
+
+  /** Estimated memory of the values. */
+  get bytes(): number {
+    return this.#bytes
   }
 
   has(key: string): boolean {
@@ -35,7 +45,10 @@ export class HashedMap<Value> {
 
   /** Sets a value, or deletes it if `value` is `undefined`. */
   put(key: string, value: Value | undefined): void {
-    if (!this.#hashed.has(key)) this.#hashed.set(key, this.#values.get(key))
+    const before = this.#values.get(key)
+    if (before !== undefined) this.#bytes -= entryBytes + estimateBytes(before)
+    if (value !== undefined) this.#bytes += entryBytes + estimateBytes(value)
+    if (!this.#hashed.has(key)) this.#hashed.set(key, before)
     else if (this.#hashed.get(key) === value) this.#hashed.delete(key)
     if (value === undefined) this.#values.delete(key)
     else this.#values.set(key, value)

@@ -11,6 +11,7 @@ import type { Process } from '../model/identity.ts'
 import { commandsOf } from './commands.ts'
 import type { EntryContext } from './context.ts'
 import { frozenCopy } from './data/frozen-copy.ts'
+import { estimateBytes } from './data/size.ts'
 import { isReserved } from './effects/effects.ts'
 import { explain, type Phase } from './machine-failure.ts'
 import type { MachineView } from './machine-view.ts'
@@ -323,7 +324,7 @@ export class HistoryLog {
       this.#add(
         replicated,
         events,
-        entryBytes + newBytes([this.#calls, events], undefined) + newBytes(state, before),
+        entryBytes + estimateBytes([this.#calls, events]) + newBytes(state, before),
       )
     else this.#calls = []
   }
@@ -430,19 +431,19 @@ function outcomeOf(response: CommandResponse, error: string | undefined): Record
 }
 
 /** Estimated memory of an entry without its calls and state. */
-const entryBytes = 1000
+const entryBytes = 200
 
 /** Estimates the memory of a frozen value, without what it shares with `before`. */
 function newBytes(value: unknown, before: unknown): number {
   if (value === before) return 0
-  if (typeof value === 'string' || value instanceof Uint8Array) return value.length
   if (value instanceof Table) return writtenBytes(value) - writtenBytes(before)
+  if (typeof value === 'string' || value instanceof Uint8Array) return estimateBytes(value)
   if (typeof value !== 'object' || value === null) return 0
+  if (typeof before !== 'object') return estimateBytes(value)
   const parts = value instanceof Map || value instanceof Set ? value.entries() : Object.entries(value)
   let bytes = 0
   for (const [key, part] of parts) {
-    // `before[key]` could throw if the key is an object. The state has no such keys (state-check.ts). A command's
-    // result can have them, but `before` is undefined for results, so `?.` skips the lookup.
+    // `before[key]` could throw if the key is an object. The state has no such keys (state-check.ts).
     const partBefore = before instanceof Map ? before.get(key) : (before as Record<string, unknown>)?.[key]
     bytes += 16 + newBytes(part, partBefore)
   }

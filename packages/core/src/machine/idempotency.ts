@@ -3,7 +3,7 @@
 // of its command, and responds to every copy with this outcome.
 
 import { QuorateError, type Rejection } from '../errors.ts'
-import { type Caller, readCaller } from './caller.ts'
+import { type Caller, isUserName, readCaller } from './caller.ts'
 import type { Command, CommandSource } from './commands.ts'
 import { Reader, read } from './data/decode.ts'
 import { encodeAll } from './data/encode.ts'
@@ -58,6 +58,14 @@ const messageLengthMax = 400
 /** Each message counts with this size, because its real length may differ between replicas (R13.8). */
 const messageBytes = 2 * messageLengthMax
 
+/** Totals for the keys of all users, and of all other clients, relative to the limit of the state. */
+const poolShares = { users: 1 / 4, others: 1 / 2 }
+
+/** A lower limit of the state does not lower the totals. Deletions need keys, too. */
+const stateBytesMin = 16 * 1024 * 1024
+
+const poolOf = (client: string): keyof typeof poolShares => (isUserName(client) ? 'users' : 'others')
+
 /** An idle group drops expired keys after this delay, so that it needs at most one entry in this time for them. */
 const sweepDelayMs = 10_000
 
@@ -94,6 +102,7 @@ export class IdempotencyKeys {
   /** Messages of the remembered rejections. The fingerprint does not cover them (R13.8). */
   readonly #messages: TableTree
   readonly #bytesByClient = new Map<string, number>()
+  readonly #bytesByPool = { users: 0, others: 0 }
   #firstExpiryMs: number
 
   constructor([keys, messages]: SavedKeys = [new TableTree(), new TableTree()]) {
@@ -115,6 +124,17 @@ export class IdempotencyKeys {
   /** Returns the response that a key remembers. */
   respond(id: string, [, , response]: Remembered): CommandResponse {
     return decodeResponse(Buffer.from(response, 'latin1'), String(this.#messages.get(id) ?? ''))
+  }
+
+  /** Estimated memory of all keys. */
+  get bytes(): number {
+    return this.#bytesByPool.users + this.#bytesByPool.others
+  }
+
+  /** Returns how much is left of the total to which a client's keys count. */
+  freeBytes(client: string, stateBytesMax: number): number {
+    const pool = poolOf(client)
+    return poolShares[pool] * Math.max(stateBytesMax, stateBytesMin) - this.#bytesByPool[pool]
   }
 
   bytesOf(client: string): number {
@@ -163,6 +183,7 @@ export class IdempotencyKeys {
 
   #count(id: string, change: number): void {
     const client = clientOf(id)
+    this.#bytesByPool[poolOf(client)] += change
     const bytes = this.bytesOf(client) + change
     if (bytes === 0) this.#bytesByClient.delete(client)
     else this.#bytesByClient.set(client, bytes)
@@ -195,16 +216,24 @@ export class KeyedCommands implements CommandSource {
   readonly #keys: IdempotencyKeys
   readonly #limits: MachineLimits
   readonly #nowMs: number
+  readonly #stateBytesMax: number
   /** By place. A command can be read several times, and must get the same verdict each time. */
   readonly #verdicts = new Map<number, Verdict>()
   readonly #firstCopies = new Map<string, FirstCopy>()
 
-  constructor(commands: CommandSource, keys: IdempotencyKeys, limits: MachineLimits, nowMs: number) {
+  constructor(
+    commands: CommandSource,
+    keys: IdempotencyKeys,
+    limits: MachineLimits,
+    nowMs: number,
+    stateBytesMax: number,
+  ) {
     this.count = commands.count
     this.#commands = commands
     this.#keys = keys
     this.#limits = limits
     this.#nowMs = nowMs
+    this.#stateBytesMax = stateBytesMax
   }
 
   read(place: number): void {
@@ -250,7 +279,10 @@ export class KeyedCommands implements CommandSource {
     if (lateMs > 0) return reject(lateMs > graceMs ? '$forgotten' : '$late')
     if (-lateMs > aheadMsMax) return reject('$early')
     // Keys count from the next entry on, because the sizes of their outcomes are not known yet.
-    if (this.#keys.bytesOf(client) >= this.#limits.idempotencyBytesMax) return reject('$full')
+    // A client may use as much as is still free, so it always leaves room for others.
+    const freeBytes = this.#keys.freeBytes(client, this.#stateBytesMax)
+    if (this.#keys.bytesOf(client) >= Math.min(this.#limits.idempotencyBytesMax, freeBytes))
+      return reject('$full')
     const expiresAtMs =
       notAfterMs === null ? this.#nowMs + this.#limits.idempotencyKeyMs : notAfterMs + graceMs
     this.#firstCopies.set(id, { place, digest, expiresAtMs })
@@ -316,7 +348,7 @@ const rejections = {
   $full: [
     'TooManyKeys',
     'unapplied',
-    'The idempotency keys of this client have reached limits.idempotencyBytesMax. Try again when some have expired',
+    'The idempotency keys of this client have reached limits.idempotencyBytesMax, or their share of the memory. Try again when some have expired',
   ],
 } as const
 

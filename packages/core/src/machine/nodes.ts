@@ -1,5 +1,6 @@
-// Replicated facts about the nodes: how long their transports take to notice a failure, and which of them are
-// draining. The first determines the default TTL of all leases (R14.7). The second keeps effects away (R14.12).
+// Replicated facts about the nodes: how long their transports take to notice a failure, which of them are
+// draining, and how much state they can hold. The first determines the default TTL of all leases (R14.7). The second
+// keeps effects away (R14.12). The third limits the state (R10.11).
 
 import type { Process } from '../model/identity.ts'
 import type { Journal } from './journal.ts'
@@ -24,10 +25,12 @@ export interface ProcessReport {
   readonly failureDetectionMs: number
   /** Whether the process drains because it is about to end. */
   readonly isStopping: boolean
+  /** The process's `limits.stateBytesMax`; `null` if it has not reported it. */
+  readonly stateBytesMax: number | null
 }
 
 /** Stands for the report of a process that has not sent one. */
-const noReport: ProcessReport = { failureDetectionMs: 0, isStopping: false }
+const noReport: ProcessReport = { failureDetectionMs: 0, isStopping: false, stateBytesMax: null }
 
 /** The input of `$drain`. */
 export interface DrainOrder {
@@ -46,18 +49,22 @@ export interface SavedNodes {
   readonly drained: readonly number[]
   /** Nodes whose last member left while it was stopping, in ascending order. They are expected back. */
   readonly stopped: readonly number[]
+  /** The last `stateBytesMax` that each voter has reported, also if the voter is absent. */
+  readonly capacities: ReadonlyMap<number, number>
 }
 
-export const noNodes: SavedNodes = { members: [], drained: [], stopped: [] }
+export const noNodes: SavedNodes = { members: [], drained: [], stopped: [], capacities: new Map() }
 
 export class Nodes {
   readonly #journal: Journal
   readonly #changed: () => void
   #saved: SavedNodes
+  #stateBytesMax: number
 
   /** @param changed called after each change, and after a change was undone */
   constructor(saved: SavedNodes, journal: Journal, changed: () => void) {
     this.#saved = saved
+    this.#stateBytesMax = Math.min(...saved.capacities.values())
     this.#journal = journal
     this.#changed = changed
   }
@@ -66,6 +73,11 @@ export class Nodes {
   get failureDetectionMs(): number {
     const voters = this.#saved.members.filter(({ role }) => role === 'voter')
     return Math.max(0, ...voters.map(({ failureDetectionMs }) => failureDetectionMs))
+  }
+
+  /** The lowest limit of a voter; infinite if none has reported one. */
+  get stateBytesMax(): number {
+    return this.#stateBytesMax
   }
 
   /** The default TTL of a lease. */
@@ -101,30 +113,41 @@ export class Nodes {
     return this.#saved.drained.includes(process.nodeid) || this.lastReport(process).isStopping
   }
 
-  report({ incarnation }: NodeProcess, { failureDetectionMs, isStopping }: ProcessReport): void {
+  report(
+    { incarnation }: NodeProcess,
+    { failureDetectionMs, isStopping, stateBytesMax }: ProcessReport,
+  ): void {
     const members = this.#saved.members.map((member) =>
-      member.incarnation === incarnation ? { ...member, failureDetectionMs, isStopping } : member,
+      member.incarnation === incarnation
+        ? { ...member, failureDetectionMs, isStopping, stateBytesMax }
+        : member,
     )
-    this.#set({ ...this.#saved, members })
+    this.#set({ ...this.#saved, members, capacities: withReports(this.#saved.capacities, members) })
   }
 
   /** Drains or resumes a node. Resuming also ends the wait for a node that has stopped. */
   drain({ nodeid, isDraining }: DrainOrder): void {
-    const { members, drained, stopped } = this.#saved
+    const { drained, stopped } = this.#saved
     const without = (nodeids: readonly number[]) => nodeids.filter((each) => each !== nodeid)
-    if (isDraining) this.#set({ members, drained: ascending([...drained, nodeid]), stopped })
-    else this.#set({ members, drained: without(drained), stopped: without(stopped) })
+    if (isDraining) this.#set({ ...this.#saved, drained: ascending([...drained, nodeid]) })
+    else this.#set({ ...this.#saved, drained: without(drained), stopped: without(stopped) })
   }
 
-  setMembers(present: readonly GroupMember[]): void {
+  setMembers(present: readonly GroupMember[], voters: readonly number[]): void {
     const { members: before, drained, stopped } = this.#saved
     const members = present.map(({ nodeid, incarnation, role }) => {
-      const { failureDetectionMs, isStopping } = this.lastReport({ nodeid, incarnation })
-      return { nodeid, incarnation, role, failureDetectionMs, isStopping }
+      const { failureDetectionMs, isStopping, stateBytesMax } = this.lastReport({ nodeid, incarnation })
+      return { nodeid, incarnation, role, failureDetectionMs, isStopping, stateBytesMax }
     })
     const stopping = before.filter(({ isStopping }) => isStopping).map(({ nodeid }) => nodeid)
     const isAbsent = (nodeid: number): boolean => !present.some((member) => member.nodeid === nodeid)
-    this.#set({ members, drained, stopped: ascending([...stopped, ...stopping].filter(isAbsent)) })
+    const kept = [...this.#saved.capacities].filter(([nodeid]) => voters.includes(nodeid))
+    this.#set({
+      members,
+      drained,
+      stopped: ascending([...stopped, ...stopping].filter(isAbsent)),
+      capacities: withReports(kept, members),
+    })
   }
 
   #set(saved: SavedNodes): void {
@@ -135,8 +158,19 @@ export class Nodes {
 
   #put(saved: SavedNodes): void {
     this.#saved = saved
+    this.#stateBytesMax = Math.min(...saved.capacities.values())
     this.#changed()
   }
+}
+
+function withReports(
+  known: Iterable<[number, number]>,
+  members: SavedNodes['members'],
+): SavedNodes['capacities'] {
+  const capacities = new Map(known)
+  for (const { nodeid, role, stateBytesMax } of members)
+    if (role === 'voter' && stateBytesMax !== null) capacities.set(nodeid, stateBytesMax)
+  return capacities
 }
 
 const ascending = (nodeids: readonly number[]): number[] => [...new Set(nodeids)].sort((a, b) => a - b)

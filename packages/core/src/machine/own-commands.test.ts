@@ -121,11 +121,12 @@ test('a malformed report about an effect changes nothing', () => {
 })
 
 test('a malformed report about a process, or order to drain, changes nothing', () => {
-  const report = { failureDetectionMs: 8_000, isStopping: false }
+  const report = { failureDetectionMs: 8_000, isStopping: false, stateBytesMax: null }
   const times = nonsense.filter((value) => value !== 1e15)
   assertIgnored('$report', [
     ...withEach(report, 'failureDetectionMs', times),
     ...withEach(report, 'isStopping', nonsense),
+    ...withEach(report, 'stateBytesMax', [undefined, -1, Number.NaN, '1', {}]),
   ])
   const order = { nodeid: 1, isDraining: true }
   assertIgnored('$drain', [
@@ -136,7 +137,7 @@ test('a malformed report about a process, or order to drain, changes nothing', (
 
 test('no report makes a lease last longer than an hour', () => {
   const group = new Group()
-  group.submit('$report', { failureDetectionMs: 1e15, isStopping: false })
+  group.submit('$report', { failureDetectionMs: 1e15, isStopping: false, stateBytesMax: null })
   assert.is(group.replicated.effects.nodes.leaseMs, 3_600_000)
 })
 

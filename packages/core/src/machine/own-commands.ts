@@ -38,8 +38,9 @@ export const ownCommands: ReadonlyMap<string, ReducerFunction> = new Map(
       effects.settle(origin as Process, settlement, now)
     },
     $report(_: unknown, report: ProcessReport, { effects, origin }: EntryContext) {
-      const { failureDetectionMs, isStopping } = report
+      const { failureDetectionMs, isStopping, stateBytesMax } = report
       check(isUpTo(Number.MAX_SAFE_INTEGER, failureDetectionMs) && typeof isStopping === 'boolean')
+      check(stateBytesMax === null || isUpTo(Number.MAX_SAFE_INTEGER, stateBytesMax))
       effects.nodes.report(origin as Process, report)
     },
     $drain(_: unknown, order: DrainOrder, { effects }: EntryContext) {

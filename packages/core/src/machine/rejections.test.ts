@@ -87,6 +87,7 @@ test('a combined machine has the codes of all its parts', () => {
   same<RejectionCodeOf<typeof both>, 'pool-full' | 'not-found' | 'locked' | ReservedRejectionCode>(true)
   equal(both.rejections?.toSorted(), [
     'locked',
+    'memory-full',
     'not-found',
     'pool-full',
     'too-many-effects',

@@ -7,9 +7,9 @@ import { badOption, QuorateError, Rejection } from '../errors.ts'
 import type { ReducerFunction } from './application-state.ts'
 import type { Machine } from './define-machine.ts'
 
-const reservedCodes = ['too-many-timers', 'too-many-effects'] as const
+const reservedCodes = ['too-many-timers', 'too-many-effects', 'memory-full'] as const
 
-/** The codes with which `ctx.schedule` and `ctx.start` reject a command of any machine. */
+/** The codes with which Quorate rejects a command of any machine at a limit. */
 export type ReservedRejectionCode = (typeof reservedCodes)[number]
 
 /** The codes that a machine declares in `rejections`, and the reserved ones. `string` if it has no `rejections`. */

@@ -10,7 +10,7 @@
 import { digestOf } from '../digest.ts'
 import { QuorateError } from '../errors.ts'
 import type { CommandsBody, EntryBody, Index, ViewBody } from '../model/entry.ts'
-import { type GroupId, sameGroup } from '../model/group.ts'
+import { allVoters, type GroupId, sameGroup } from '../model/group.ts'
 import type { Incarnation } from '../model/identity.ts'
 import { type TimeOfDay, timeOfDayAfter } from '../model/time-of-day.ts'
 import type { AgreedVersions } from '../model/versions.ts'
@@ -53,6 +53,16 @@ export interface Applied {
   readonly failures: readonly MachineFailure[]
 }
 
+/** Estimated memory of the replicated state, in bytes. It is equal on all replicas. */
+export interface StateMemory {
+  /** The machine's state, timers and effects. */
+  readonly bytes: number
+  /** From this size on, commands cannot add to `bytes`. It is the lowest `limits.stateBytesMax` of a voter. */
+  readonly bytesMax: number
+  /** The idempotency keys, which have separate limits. */
+  readonly idempotencyBytes: number
+}
+
 /** Updates the group's state after an entry, and returns the outcomes of the commands that `own` submitted. */
 type Completion = (own: Incarnation) => readonly CommandOutcome[]
 
@@ -69,7 +79,11 @@ export class ReplicatedState<State = unknown> {
   /** The result of a trial, until the state changes. */
   #trial: Migration | null = null
   /** The state before the current entry; `null` unless that entry can pause. */
-  #checkpoint: { readonly group: GroupState; readonly application: ReadableApplication } | null = null
+  #checkpoint: {
+    readonly group: GroupState
+    readonly application: ReadableApplication
+    readonly memory: StateMemory
+  } | null = null
 
   /** @param options `guard`: initial setting of the determinism guard. The first VIEW entry or snapshot replaces it */
   constructor(
@@ -169,6 +183,17 @@ export class ReplicatedState<State = unknown> {
     return this.#group.versions
   }
 
+  /** `bytesMax` is infinite until a voter has reported its limit. */
+  get memory(): StateMemory {
+    if (this.#checkpoint !== null) return this.#checkpoint.memory
+    const { timers, effects, keys } = this.#group
+    return {
+      bytes: this.#application.bytes + timers.bytes + effects.bytes,
+      bytesMax: effects.nodes.stateBytesMax,
+      idempotencyBytes: keys.bytes,
+    }
+  }
+
   get openCommandsMax(): number {
     return this.#group.limits.openCommandsMax
   }
@@ -219,6 +244,7 @@ export class ReplicatedState<State = unknown> {
     this.#checkpoint = {
       group: checkpointGroupState(this.#group),
       application: this.#application.checkpoint(),
+      memory: this.memory,
     }
     return yield* this.#apply(index, body, own, pacer)
   }
@@ -446,7 +472,7 @@ export class ReplicatedState<State = unknown> {
       to - body.first,
       versions.machine,
     )
-    return new KeyedCommands(batch, keys, limits, context.now)
+    return new KeyedCommands(batch, keys, limits, context.now, context.effects.nodes.stateBytesMax)
   }
 
   *#performView(view: ViewBody, context: EntryContext, pacer: Pacer): Steps<Completion> {
@@ -459,7 +485,7 @@ export class ReplicatedState<State = unknown> {
     context.beginPhase('membership')
     yield* this.#application.changeMembership(change, context, pacer)
     this.#history?.called(context, encodeCommand('onMembership', change))
-    this.#group.effects.setMembers(change.members)
+    this.#group.effects.setMembers(change.members, allVoters(view.voters))
     return () => {
       const { group: id, versions, guard } = view
       Object.assign(this.#group, { id, versions, limits, guard, members: change.members })

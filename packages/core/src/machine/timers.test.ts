@@ -114,7 +114,7 @@ test('a timer keeps only the bytes of its command in memory, not the buffer arou
     limits: defaultMachineLimits,
     seed: 1,
     revision: 0,
-    application: { functions: { timers: new Map([['end', () => {}]]), placements: new Map() } },
+    application: { bytes: 0, functions: { timers: new Map([['end', () => {}]]), placements: new Map() } },
   })
   context.beginCall(0, 'test')
   context.schedule('a', { afterMs: 10 }, 'end', 'input'.repeat(100))

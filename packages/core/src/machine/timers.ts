@@ -73,6 +73,11 @@ export class Timers {
     return this.#byKey.size
   }
 
+  /** Estimated memory. */
+  get bytes(): number {
+    return this.#byKey.bytes
+  }
+
   /** Returns the cluster time of the next timer, or `Infinity`. `offsetMs` is the time of day minus cluster time. */
   nextMs(offsetMs: number): number {
     const { cluster, day, lease } = this.#queues

@@ -1,3 +1,5 @@
+import { getHeapStatistics } from 'node:v8'
+
 /** Timeouts of a replica in milliseconds. */
 export interface ReplicaTimeouts {
   /**
@@ -60,6 +62,11 @@ export interface ReplicaLimits {
   readonly openBytesMax: number
   /** Maximum number of events that a reader of `events()` may leave unread. */
   readonly unreadEventsMax: number
+  /**
+   * Estimated memory of the state from which on commands cannot add to it. The lowest value of a voter applies to the
+   * group (R10.11). The default follows from the heap of this process: see docs/core/memory.md.
+   */
+  readonly stateBytesMax: number
 }
 
 /** All limits and timeouts of a replica. */
@@ -79,6 +86,15 @@ export const defaultReplicaTimeouts: ReplicaTimeouts = {
   noQuorumMs: 1000,
 }
 
+/**
+ * Returns a quarter of the heap that the code, the caches and young objects leave. The other quarters are for
+ * tombstones, idempotency keys, the second state during a transfer, and errors of the estimate.
+ */
+function defaultStateBytesMax(): number {
+  const heapMib = getHeapStatistics().heap_size_limit / 2 ** 20
+  return Math.max(8, Math.floor((heapMib - 192) / 4)) * 2 ** 20
+}
+
 /** Limits of a replica that is opened without the option `limits`. */
 export const defaultReplicaLimits: ReplicaLimits = {
   batchCommandsMax: 512,
@@ -96,4 +112,5 @@ export const defaultReplicaLimits: ReplicaLimits = {
   openCommandsMax: 16_384,
   openBytesMax: 16 * 1024 * 1024,
   unreadEventsMax: 10_000,
+  stateBytesMax: defaultStateBytesMax(),
 }

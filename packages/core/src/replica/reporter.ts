@@ -1,7 +1,9 @@
-// Tells the group what only this process knows: the failure detection time of its transport, and whether it is
-// stopping. The group forgets a report when the process leaves, so the reporter compares after each change.
+// Tells the group what only this process knows: the failure detection time of its transport, its limit for the
+// state, and whether it is stopping. The group forgets a report when the process leaves, so the reporter compares after
+// each change.
 
 import type { ProcessReport } from '../machine/nodes.ts'
+import type { StateMemory } from '../machine/replicated-state.ts'
 import type { CancelTimer, Clock } from '../ports/clock.ts'
 
 interface ReporterOptions {
@@ -15,6 +17,16 @@ interface ReporterOptions {
 
 /** Pause before a report is submitted again after an error, such as the end of this process's session. */
 const pauseMs = 1000
+
+/** Returns the report of a process. While the state is tiny, the limit alone is not worth a log entry. */
+export function makeReport(
+  facts: ProcessReport & { readonly stateBytesMax: number },
+  { bytes, idempotencyBytes, bytesMax }: StateMemory,
+): ProcessReport {
+  const isTiny = bytes + idempotencyBytes < facts.stateBytesMax / 100
+  const isNeeded = !isTiny || Number.isFinite(bytesMax) || facts.failureDetectionMs > 0
+  return isNeeded ? facts : { ...facts, stateBytesMax: null }
+}
 
 export class Reporter {
   readonly #options: ReporterOptions
@@ -32,7 +44,12 @@ export class Reporter {
     const { clock, present, known, submit } = this.#options
     if (this.#ended) return
     const [report, last] = [present(), this.#inFlight ?? known()]
-    if (report.failureDetectionMs === last.failureDetectionMs && report.isStopping === last.isStopping) return
+    if (
+      report.failureDetectionMs === last.failureDetectionMs &&
+      report.isStopping === last.isStopping &&
+      report.stateBytesMax === last.stateBytesMax
+    )
+      return
     this.#cancelPause()
     this.#inFlight = report
     const onResponse = (): void => {

@@ -50,7 +50,7 @@ import { Metadata } from './metadata.ts'
 import { type CompleteOptions, completeForce, type ForceOrder } from './options.ts'
 import { Participation } from './participation.ts'
 import { Reads } from './reads.ts'
-import { Reporter } from './reporter.ts'
+import { makeReport, Reporter } from './reporter.ts'
 import { archiveOnFirstWrite, machineVersions, protocolVersions } from './stored-state.ts'
 import { Submissions } from './submissions.ts'
 import { ConsumerWatch, DiskWatch, Divergences, SlowFunctions } from './supervision.ts'
@@ -143,10 +143,15 @@ export class ReplicaRuntime {
     const self = () => this.loop.engine.state.self
     this.reporter = new Reporter({
       clock,
-      present: () => ({
-        failureDetectionMs: options.failureDetection?.ms ?? 0,
-        isStopping: this.drains.isStopping,
-      }),
+      present: () =>
+        makeReport(
+          {
+            failureDetectionMs: options.failureDetection?.ms ?? 0,
+            isStopping: this.drains.isStopping,
+            stateBytesMax: limits().stateBytesMax,
+          },
+          this.loop.replicated.memory,
+        ),
       known: () => effects().nodes.lastReport(self()),
       submit: (command, report) => this.submissions.submitOwn(command, report),
     })
@@ -347,6 +352,7 @@ export class ReplicaRuntime {
     const changed = changedNames(bounds, this.bounds)
     if (changed.length === 0) return
     this.loop.input({ type: 'tune', ...this.#engineBounds })
+    this.reporter.update()
     this.submissions.admitQueued()
     this.participation.restartGraceTimer()
     this.events.publish('tuned', { changed, ...this.bounds })

@@ -1,5 +1,6 @@
 import type { QuorateError } from '../errors.ts'
 import type { DrainEnd } from '../machine/nodes.ts'
+import type { StateMemory } from '../machine/replicated-state.ts'
 import { describeBallot } from '../model/ballot.ts'
 import type { Index } from '../model/entry.ts'
 import { unite, type VoterSet } from '../model/group.ts'
@@ -75,6 +76,8 @@ export interface ReplicaStatus {
   readonly hasDisputedClock: boolean
   /** Versions of the protocol and the machine that the group runs. */
   readonly versions: Versions
+  /** Size of the replicated state, and its limit. */
+  readonly memory: StateMemory
   /** Calls on this replica that have no response yet. */
   readonly pending: {
     readonly commands: number
@@ -117,7 +120,7 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     loop.engine.state
   const standbys = installed?.install.participants.filter((each) => each.role === 'standby') ?? []
   const { members, primary, obstacle, catchingUp } = runtime.participation
-  const { index, timeMs, versions, effects } = loop.replicated
+  const { index, timeMs, versions, effects, memory } = loop.replicated
   const { compaction: stored } = loop
   // During a pause, the engine does not learn of finished writes.
   const diskKnownMs = loop.isPaused ? loop.engine.state.nowMs : runtime.options.clock.monotonicMs()
@@ -145,6 +148,9 @@ export function statusOf(runtime: ReplicaRuntime): ReplicaStatus {
     hasWrongClock: judgeClock(loop.engine.state) === 'wrong',
     hasDisputedClock: judgeClock(loop.engine.state) === 'disputed',
     versions: { protocol: versions.protocol, machine: versions.machine },
+    memory: Number.isFinite(memory.bytesMax)
+      ? memory
+      : { ...memory, bytesMax: runtime.bounds.limits.stateBytesMax },
     ended,
     self: { nodeid: self.nodeid, pid: self.pid },
     applied: index,

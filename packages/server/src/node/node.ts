@@ -26,6 +26,7 @@ import { readValue } from '../admin/settings/fields.ts'
 import { LocalMap, type NodeMap } from '../admin/settings/local-map.ts'
 import { Settings } from '../admin/settings/settings.ts'
 import { GroupStatus } from '../admin/status/group-status.ts'
+import { watchMemory } from '../admin/status/memory.ts'
 import { nameNodes } from '../admin/status/operator-messages.ts'
 import { recordReplica } from '../admin/status/replica-events.ts'
 import { Timeline } from '../admin/status/timeline.ts'
@@ -262,6 +263,7 @@ async function open<M extends Machine>(
   const app = keep(served.app)
   endpoint = served.endpoint
   watchCredentials(service, served.endpoint)
+  watchMemory(service)
   settings.start()
   // End the reports before anything else closes. Otherwise, nodes that shut down together would report missing nodes.
   keep({ close: endReport })

@@ -19,6 +19,9 @@ type Queues = Readonly<Record<Stage, Task[]>>
 /** The client of all work for which no client is known. */
 export const nobody = ''
 
+/** Starts the names of clients that are users of a service. */
+const userPrefix = 'identity user:'
+
 /** The connection or the call for which a task runs. A client's name alone stands for one that never closes. */
 export type Requester = string | { readonly client: string; readonly isOpen: boolean }
 
@@ -27,7 +30,10 @@ export const hasLeft = (requester: Requester): boolean => typeof requester !== '
 
 export class FairScheduler {
   /** Waiting work by client. The first client is next. */
-  readonly #waiting = new Map<string, Queues>()
+  readonly #users = new Map<string, Queues>()
+  readonly #others = new Map<string, Queues>()
+  /** The two kinds of clients go first in turn. Otherwise, each further user would delay the group's own identities. */
+  readonly #lines = [this.#users, this.#others]
   /** End of this turn; `null` until work is done in it. */
   #endMs: number | null = null
   #client: Requester = nobody
@@ -69,12 +75,16 @@ export class FairScheduler {
   }
 
   #givesWayToConnections(): boolean {
-    const mayBeMore = this.#hasAccepted && this.#waiting.size > 0
+    const mayBeMore = this.#hasAccepted && this.#hasWaiting
     this.#hasAccepted = false
     this.#acceptUntilMs ??= performance.now() + turnMs
     if (mayBeMore && performance.now() < this.#acceptUntilMs) return true
     this.#acceptUntilMs = null
     return false
+  }
+
+  get #hasWaiting(): boolean {
+    return this.#users.size + this.#others.size > 0
   }
 
   #startTurn(): void {
@@ -84,7 +94,7 @@ export class FairScheduler {
 
   /** Returns whether new work can start immediately: this turn has time, and no work waits. */
   isFree(): boolean {
-    return this.hasTime() && this.#waiting.size === 0
+    return this.hasTime() && !this.#hasWaiting
   }
 
   #runFor<T>(client: Requester, task: () => T): T {
@@ -99,27 +109,36 @@ export class FairScheduler {
 
   #enqueue(requester: Requester, stage: Stage, task: Task): void {
     const client = typeof requester === 'string' ? requester : requester.client
-    const queues = this.#waiting.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
+    const line = client.startsWith(userPrefix) ? this.#users : this.#others
+    const queues = line.get(client) ?? { send: [], encode: [], resume: [], handle: [], begin: [] }
     queues[stage].push(() => this.#runFor(requester, task))
-    this.#waiting.set(client, queues)
+    line.set(client, queues)
   }
 
   /** Gives the turn to the next client, and what it leaves to those after it. So clients get equal time, not equal tasks. */
   readonly #nextTurn = async (): Promise<void> => {
     if (this.#givesWayToConnections()) return void setImmediate(this.#nextTurn)
     this.#endMs = null
-    if (this.#waiting.size > 0) this.#startTurn()
-    for (const [client, queues] of this.#waiting) {
+    if (this.#hasWaiting) this.#startTurn()
+    for (const line of this.#lines.reverse()) {
+      if (line.size === 0) continue
+      await this.#serve(line)
+      if (!this.hasTime()) return
+    }
+  }
+
+  async #serve(line: Map<string, Queues>): Promise<void> {
+    for (const [client, queues] of line) {
       for (let task = takeTask(queues); task !== undefined; task = takeTask(queues)) {
         task()
         // A task continues in promises. They must run first, or their time would not count.
         await new Promise((resolve) => process.nextTick(resolve))
         if (this.hasTime()) continue
-        this.#waiting.delete(client)
-        if (stages.some((stage) => queues[stage].length > 0)) this.#waiting.set(client, queues)
+        line.delete(client)
+        if (stages.some((stage) => queues[stage].length > 0)) line.set(client, queues)
         return
       }
-      this.#waiting.delete(client)
+      line.delete(client)
     }
   }
 }

@@ -1,8 +1,9 @@
 // Limits of one node's HTTP interface. Those in `httpLimits` can change while the node runs.
 
 import type { Identity } from '@quorate/client'
+import { isUserName } from '@quorate/core'
 import { z } from 'zod'
-import type { RequestError } from '../adapters/http/failures.ts'
+import { RequestError } from '../adapters/http/failures.ts'
 
 /** Maximum size of a request's body, in bytes. */
 export const bodyBytesMax = 64 * 1024
@@ -37,11 +38,16 @@ export type HttpLimits = Readonly<z.infer<typeof httpLimits>>
 
 export const defaultHttpLimits: HttpLimits = httpLimits.parse({})
 
-/** Limits how many requests of one kind, such as event streams, each client has open at the same time. */
+/**
+ * Limits how many requests of one kind, such as event streams, each client has open at the same time. All users together
+ * may have 10 times as many, and all other clients 50 times. So users cannot lock out the group's own identities.
+ */
 export class Quota {
   readonly #most: () => number
   readonly #reject: (client: string, most: number) => RequestError
   readonly #used = new Map<string, number>()
+  readonly #users = { used: 0, shares: 10 }
+  readonly #others = { used: 0, shares: 50 }
 
   constructor(most: () => number, reject: (client: string, most: number) => RequestError) {
     this.#most = most
@@ -52,8 +58,21 @@ export class Quota {
   take(client: string): () => void {
     const [used, most] = [this.#used.get(client) ?? 0, this.#most()]
     if (used >= most) throw this.#reject(client, most)
+    const pool = isUserName(client) ? this.#users : this.#others
+    if (pool.used >= pool.shares * most) {
+      const { status, code } = this.#reject(client, most)
+      throw new RequestError(
+        status,
+        code,
+        `All clients together already have ${pool.used} such requests here. Ask another node`,
+      )
+    }
+    pool.used += 1
     this.#used.set(client, used + 1)
-    return () => this.#giveBack(client)
+    return () => {
+      pool.used -= 1
+      this.#giveBack(client)
+    }
   }
 
   #giveBack(client: string): void {

@@ -221,6 +221,16 @@ export class MachineStage<M extends AnyMachine> {
     this.#submit(this.#nodeids[0] as number, '$drain', { nodeid, isDraining })
   }
 
+  /** Lets the memory count as full, whatever the size of the state, or ends this. */
+  setMemoryFull(isFull: boolean): void {
+    const stateBytesMax = isFull ? 0 : Number.MAX_SAFE_INTEGER
+    this.#submit(this.#nodeids[0] as number, '$report', {
+      failureDetectionMs: 0,
+      isStopping: false,
+      stateBytesMax,
+    })
+  }
+
   /** Sets the clocks of all nodes, and so the time of day, to cluster time plus `aheadMs`. */
   setClocks(aheadMs: number): void {
     this.#clocksAheadMs = aheadMs

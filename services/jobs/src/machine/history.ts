@@ -91,7 +91,10 @@ function record(state: Draft, ctx: Context, job: Job, run: Run, ending: Ending):
   saveRun(state, ended)
   const event = eventOf(state, ended)
   if (event !== null) noteEvent(state, ctx, job, { on: event, run: run.id, message: ended.message })
+  const endedBefore = state.runs.size - state.openRuns - 1
   forgetOld(state, ended, policyOf(job.spec).keepRuns)
+  // Nothing rejects a scheduled run. So while the memory is full, its record replaces the oldest one.
+  if (ctx.isMemoryFull) forgetExcess(state, Math.max(endedBefore, state.jobs.size))
 }
 
 const endOf = ({ spec }: Job, endedMs: number): Pick<Run, 'endedMs' | 'keepUntilMs'> => ({

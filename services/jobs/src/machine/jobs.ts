@@ -242,6 +242,7 @@ export interface RemoveInput extends RunInput {
 /** Deletes a job and its history, and ends its runs. */
 export function remove(state: Draft, { name, condition }: RemoveInput, ctx: Context): void {
   const job = findJob(state, name, condition) ?? reject('not-found', `There is no job '${name}'`)
+  ctx.allowGrowth()
   ctx.cancel(dueTimer(name))
   ctx.cancel(`overdue ${name}`)
   state.jobs.delete(name)

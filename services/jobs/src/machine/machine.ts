@@ -21,7 +21,7 @@ import {
 } from './attempts.ts'
 import { type Config, config, timersMax } from './config.ts'
 import { overdue } from './dependents.ts'
-import { clientName, due, put, remove, run, setPaused, startAfter } from './jobs.ts'
+import { clientName, due, type PauseInput, put, remove, run, setPaused, startAfter } from './jobs.ts'
 import { announce, labelsOf, noteMembers, resumeRestored } from './nodes.ts'
 import { addOutput } from './output.ts'
 import { reject, rejections } from './rejections.ts'
@@ -97,7 +97,10 @@ export const jobs = defineMachine({
   reducers: {
     put,
     remove,
-    setPaused,
+    setPaused(state, input: PauseInput, ctx) {
+      ctx.allowGrowth()
+      setPaused(state, input, ctx)
+    },
     run,
     announce,
     resumeRestored,
@@ -111,6 +114,7 @@ export const jobs = defineMachine({
       const run = state.runs.get(runKey(id))
       if (run === undefined || !prefixes.some((prefix) => run.job.startsWith(prefix)))
         reject('not-found', `There is no run ${id}`)
+      ctx.allowGrowth()
       if (isOpen(run)) stop(state, ctx, run, { status: 'stopped', message: `Stopped by ${clientName(by)}` })
     },
 
@@ -119,10 +123,11 @@ export const jobs = defineMachine({
       // If a forged list has no length, the sum is NaN. This condition rejects NaN, but `>` would accept it.
       if (!(begun.length + output.length <= reportPartsMax))
         reject('invalid', `A report can have at most ${reportPartsMax} parts`)
+      ctx.allowGrowth()
       const accepted = begun.filter((each) => noteBegun(state, each, ctx)).map(({ run }) => run)
       for (const { run: id, token, text } of output) {
         const run = state.runs.get(runKey(id))
-        if (run?.token === token && typeof text === 'string') addOutput(state, run, text)
+        if (run?.token === token && typeof text === 'string') addOutput(state, run, text, ctx.isMemoryFull)
       }
       return { begun: accepted }
     },

@@ -71,8 +71,9 @@ export function checkLabels(labels: readonly string[]): void {
 export function announce(
   state: Draft,
   { labels, host, groupId }: Pick<JobNode, 'labels' | 'host'> & { readonly groupId?: number | null },
-  { origin }: Context,
+  { origin, allowGrowth }: Context,
 ): void {
+  allowGrowth()
   checkLabels(labels)
   if (typeof groupId === 'number') state.groupId ??= groupId
   if (origin !== null)

@@ -26,9 +26,15 @@ export function lastLinesOf(state: Pick<ReadonlyJobsState, 'outputs'>, run: Run,
   return text.slice(text.trimEnd().indexOf('\n') + 1).slice(-lengthMax)
 }
 
-/** Adds to the output of a run, and drops the oldest output if a limit is exceeded. */
-export function addOutput(state: Draft, { id, output, account }: Run, text: string): void {
+/** Adds to the output of a run, and drops the oldest output if a limit is exceeded or the memory is full. */
+export function addOutput(
+  state: Draft,
+  { id, output, account }: Run,
+  text: string,
+  isMemoryFull = false,
+): void {
   if (text === '') return
+  const room = isMemoryFull ? Math.max(state.outputSize, outputSizeMax) : Number.POSITIVE_INFINITY
   const added = text.slice(-outputSizeMax)
   const [last] = state.outputs.prefix(runKey(id), { reverse: true, limit: 1 })
   const isExtended = last !== undefined && last[1].length + added.length <= pieceSize
@@ -48,7 +54,7 @@ export function addOutput(state: Draft, { id, output, account }: Run, text: stri
       dropOutput(state, run)
     }
   for (const [key] of state.outputs) {
-    if (state.outputSize <= state.config.outputSizeMax) break
+    if (state.outputSize <= Math.min(room, state.config.outputSizeMax)) break
     dropPiece(state, key)
   }
 }

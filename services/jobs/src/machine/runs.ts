@@ -76,6 +76,9 @@ function startRun(state: Draft, ctx: Context, job: Job, occasion: Occasion): num
     (isFull(state, job) || roomOf(state, occasion.account, 'openRuns') <= 0
       ? 'Too many runs have not ended. Stop some of them, or wait'
       : null) ??
+    (ctx.isMemoryFull && first !== undefined && decision !== 'replace'
+      ? 'The memory of the group is full, so a job gets only one run at a time'
+      : null) ??
     (decision === 'skip'
       ? `Run ${first?.id} has not finished. Stop it, wait, or change the job's overlap`
       : null)

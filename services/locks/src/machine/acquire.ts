@@ -85,6 +85,8 @@ export function release(state: Draft, name: RequestName, ctx: LockContext): { re
   checkGeneration(state, name)
   const request = state.requests.get(requestKey(name.session, name.id))
   if (request === undefined) return { released: false }
+  // The next holders may take more memory than this request frees.
+  ctx.allowGrowth()
   if (request.tokens === null) drop(state, ctx, request, 'cancelled')
   else {
     unhold(state, request)

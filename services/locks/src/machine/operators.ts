@@ -114,12 +114,14 @@ function* waitedFor({ queues }: Draft, from: string): Iterable<string> {
 
 function record(
   state: Draft,
-  { now: atMs }: LockContext,
+  { now: atMs, allowGrowth }: LockContext,
   by: string,
   action: string,
   details: AuditRecord['details'],
 ): void {
   checkName('by', by, idLengthMax)
+  // Operators must be able to act while the memory is full, and `auditMax` bounds the records.
+  allowGrowth()
   state.audit.set(ordinal(++state.audited), { atMs, by, action, details })
   while (state.audit.size > state.config.auditMax)
     state.audit.delete((state.audit.first() as [string, unknown])[0])

@@ -84,6 +84,7 @@ export const expire = (state: Draft, id: string, ctx: LockContext): void =>
 
 /** Ends a session. Later commands for it have no effect. Its locks go to the next waiters: see `clearSession`. */
 export function terminate(state: Draft, ctx: LockContext, id: string, reason: SessionEnd): void {
+  ctx.allowGrowth()
   const session = state.sessions.get(id) as Session
   state.sessions.delete(id)
   state.ended.set(id, reason === 'closed' ? { ...session, lockDelayMs: 0 } : session)

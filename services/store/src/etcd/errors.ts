@@ -31,13 +31,14 @@ const errors = {
 export const etcdError = (name: keyof typeof errors): RpcError =>
   new RpcError(errors[name][0], `etcdserver: ${errors[name][1]}`)
 
-const rejections: { readonly [Code in RejectionCode]?: keyof typeof errors } = {
+const rejections: { readonly [Code in RejectionCode | 'memory-full']?: keyof typeof errors } = {
   compacted: 'compacted',
   'future-revision': 'futureRevision',
   'not-found': 'keyNotFound',
   'lease-not-found': 'leaseNotFound',
   'lease-exists': 'leaseExists',
   full: 'noSpace',
+  'memory-full': 'noSpace',
 }
 
 /** Returns `null` for a bug. Rejections that etcd does not have keep our own messages. */

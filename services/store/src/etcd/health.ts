@@ -3,8 +3,8 @@
 
 import { QuorateError } from '@quorate/core'
 import { allow, type Routes, RpcError } from '@quorate/server'
-import { isFull } from '../machine/changes.ts'
 import type { StoreNode } from '../server/key-value-store.ts'
+import { hasNoSpace } from '../server/problems.ts'
 import { etcdError } from './errors.ts'
 import { etcdVersion } from './maintenance.ts'
 import type { Methods } from './messages.ts'
@@ -61,7 +61,7 @@ export function healthRoutes(app: Routes, node: StoreNode): void {
 
 /** Returns etcd's reason why a node is not healthy; an empty string if it is. */
 async function findProblem(node: StoreNode, query: Query): Promise<string> {
-  if (isFull(node.state) && !isExcluded(query, 'NOSPACE')) return 'ALARM NOSPACE'
+  if (hasNoSpace(node) && !isExcluded(query, 'NOSPACE')) return 'ALARM NOSPACE'
   return query.serializable === 'true' || (await canRead(node)) ? '' : 'RAFT NO LEADER'
 }
 

@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto'
 import type { ReplicaStatus } from '@quorate/core'
 import { checkRole, checkUnrestricted, type Identity, Quota, RequestError, RpcError } from '@quorate/server'
-import { isFull } from '../machine/changes.ts'
 import { checkRevision } from '../machine/compaction.ts'
 import { type Pausable, scan } from '../machine/reads.ts'
 import { keyBytes, positionAt, type StoreState } from '../machine/state.ts'
+import { hasNoSpace } from '../server/problems.ts'
 import { etcdError } from './errors.ts'
 import { type Etcd, type Int64, type Methods, toNumber } from './messages.ts'
 import { encodeSnapshot } from './snapshot.ts'
@@ -55,7 +55,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
     Alarm: {
       async respond({ action, alarm }: { readonly action: number; readonly alarm: number }, call) {
         // `etcdctl endpoint health` lists the alarms, and must notice a hung Corosync.
-        const [wasFull] = await Promise.all([node.read(isFull), node.probe()])
+        const [wasFull] = await Promise.all([node.read(() => hasNoSpace(node)), node.probe()])
         const isChange = action !== actions.list && alarm !== alarms.none
         if (isChange && alarm !== alarms.noSpace)
           throw new RpcError('unimplemented', 'The only alarm is NOSPACE')
@@ -73,7 +73,7 @@ export function maintenanceMethods({ store, header }: Etcd): Methods {
         const { primary, committed, applied, role } = replica.status
         const errors = [
           ...(primary ? [] : [etcdError('noLeader').message]),
-          ...(isFull(state) ? [`memberID:${node.nodeid} alarm:NOSPACE `] : []),
+          ...(hasNoSpace(node) ? [`memberID:${node.nodeid} alarm:NOSPACE `] : []),
         ]
         return {
           ...{

@@ -96,6 +96,8 @@ export class Revision {
 
   /** @param key must exist */
   delete(key: Key): void {
+    // The history keeps the value and a tombstone until the next compaction.
+    this.#ctx.allowGrowth()
     const { keys, deleted } = this.#state
     const previous = keys.get(key) as Position
     const { lease } = findKey(this.#state, key) as Change

@@ -36,6 +36,7 @@ export function compact(state: State, { revision }: { readonly revision: number 
   if (!Number.isSafeInteger(revision)) reject('future-revision', `There is no revision ${revision}`)
   checkRevision(state, revision)
   if (revision === state.compacted) rejectCompacted(revision, revision)
+  ctx.allowGrowth()
   mark(state, revision, ctx)
   return state.revision
 }

@@ -5,7 +5,7 @@
 // replica, and values do not pile up in the replicated outcomes of commands.
 
 import type { Context } from '@quorate/core'
-import { checkRoom, findKey, Revision } from './changes.ts'
+import { checkRoom, findKey, Revision, roomAdvice } from './changes.ts'
 import { checkRevision } from './compaction.ts'
 import { touchedBytesMax } from './config.ts'
 import { getLease } from './leases.ts'
@@ -172,6 +172,10 @@ export interface TransactionInput extends Transaction {
 
 export function transact(state: State, input: TransactionInput, ctx: Context): TransactionOutcome {
   const base = state.revision
+  const plan = prepare(state, input, input.caller)
+  // A deletion allows growth, which must not let a put slip through.
+  if (ctx.isMemoryFull && flatten(plan).some(({ type }) => type === 'put'))
+    throw ctx.rejection('memory-full', `The memory of the group is full. ${roomAdvice}`)
   const revision = new Revision(state, ctx, input.caller.name)
   const perform = (step: Step): number => {
     if (step.type === 'range') return 0
@@ -191,7 +195,7 @@ export function transact(state: State, input: TransactionInput, ctx: Context): T
     )
     return 1
   }
-  return { base, ...run(prepare(state, input, input.caller), perform) }
+  return { base, ...run(plan, perform) }
 }
 
 /** Deletes the first keys of a range, as many as one request may change. */

@@ -1,8 +1,14 @@
 // Tells operators that the store is nearly full, and shows its size to monitors.
 
 import { addGauges, checkQuota, type FoundProblem } from '@quorate/server'
-import { roomAdvice } from '../machine/changes.ts'
+import { isFull, roomAdvice } from '../machine/changes.ts'
 import type { StoreNode } from './key-value-store.ts'
+
+/** Returns whether etcd's alarm `NOSPACE` applies: the store or the memory of the group is full. */
+export function hasNoSpace({ state, replica }: StoreNode): boolean {
+  const { bytes, bytesMax } = replica.status.memory
+  return isFull(state) || bytes >= bytesMax
+}
 
 export function monitorStore(node: StoreNode): void {
   addGauges(node.metrics, 'quorate_store_', {

@@ -153,12 +153,12 @@ function* buildObject(object: Record<string, unknown>, count: number, takes: Tak
 function* buildTable(): Builder {
   const [count, low, high] = [asInteger(yield 'plain'), asInteger(yield 'plain'), asInteger(yield 'plain')]
   if (count < 0) malformed('a count is below 0')
-  const tree = new TableTree(undefined, new EntryHash(low, high))
+  const tree = new TableTree(undefined, new EntryHash(low, high), asInteger(yield 'plain'))
   for (let left = count; left > 0; left--)
     if (!tree.append(asKey(yield 'plain'), yield 'packed')) malformed('the keys of a table are out of order')
   return tree
 }
 
 function asInteger(item: unknown): number {
-  return Number.isSafeInteger(item) ? (item as number) : malformed('a table starts without three integers')
+  return Number.isSafeInteger(item) ? (item as number) : malformed('a table starts without four integers')
 }

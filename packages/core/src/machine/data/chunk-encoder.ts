@@ -132,7 +132,7 @@ function* objectItems(object: Readonly<Record<string, unknown>>, writer: Writer)
 /** @param tree a snapshot, which never changes */
 function* tableItems(tree: TableTree, writer: Writer): Items {
   writer.headWithoutCount(tag.table)
-  for (const number of [tree.size, tree.hash.low, tree.hash.high]) writer.primitive(number)
+  for (const number of [tree.size, tree.hash.low, tree.hash.high, tree.entryBytes]) writer.primitive(number)
   for (const [key, value] of tree.packedPairs()) {
     writer.string(key)
     writer.path.push(key)

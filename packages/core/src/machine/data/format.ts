@@ -43,8 +43,8 @@ export const tag = {
   /** Like `object`, for objects without a prototype. */
   bare: 0x8f,
   /**
-   * For a `Table` of the state. Only in snapshots. Three encoded numbers: the count, and the two halves of the table's
-   * hash. Then alternating keys and values, sorted by key.
+   * For a `Table` of the state. Only in snapshots. Four encoded numbers: the count, the two halves of the table's
+   * hash, and its estimated memory. Then alternating keys and values, sorted by key.
    */
   table: 0x90,
 } as const

@@ -161,6 +161,11 @@ export class Effects {
     return this.#byKey.size
   }
 
+  /** Estimated memory. */
+  get bytes(): number {
+    return this.#byKey.bytes
+  }
+
   /** Next cluster time at which a lease expires or an effect can be assigned; infinite if there is none. */
   get nextMs(): number {
     let nextMs = this.#assignable().minKey()?.waitsUntilMs ?? Number.POSITIVE_INFINITY
@@ -282,8 +287,8 @@ export class Effects {
   }
 
   /** Records the members of the group. A worker that has left keeps its effects until its lease expires. */
-  setMembers(members: readonly GroupMember[]): void {
-    this.nodes.setMembers(members)
+  setMembers(members: readonly GroupMember[], voters: readonly number[]): void {
+    this.nodes.setMembers(members, voters)
     for (const worker of [...this.#workers.values()]) {
       const isMember = members.some(({ incarnation }) => incarnation === worker.incarnation)
       if (!isMember && worker.keys.length === 0) this.#setWorker(worker.incarnation, undefined)

@@ -100,6 +100,15 @@ export class StateTables {
     return indexes
   }
 
+  listTrees(state: object): TableTree[] {
+    const trees: TableTree[] = []
+    this.#mapTables(state, (table) => {
+      trees.push(internalsOf(table).tree)
+      return table
+    })
+    return trees
+  }
+
   /** Makes all changes so far final, and releases the readers' state if it is outdated. */
   finalize(): void {
     this.journal.finalize()

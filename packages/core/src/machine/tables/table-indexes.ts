@@ -5,6 +5,7 @@
 // indexes.
 
 import { badOption, messageOf } from '../../errors.ts'
+import { estimateBytes } from '../data/size.ts'
 import { lendMutables } from '../determinism/mutable-values.ts'
 import { BTree } from '../sorted-tree.ts'
 
@@ -47,8 +48,11 @@ interface TableIndex {
 
 export class TableIndexes {
   readonly #all: readonly TableIndex[]
+  /** Estimated memory of all indexes. */
+  bytes: number
 
-  constructor(all: readonly TableIndex[]) {
+  constructor(all: readonly TableIndex[], bytes = 0) {
+    this.bytes = bytes
     this.#all = all
   }
 
@@ -62,8 +66,8 @@ export class TableIndexes {
     for (const [at, { tree }] of this.#all.entries()) {
       const [before, after] = [from?.[at] ?? none, to?.[at] ?? none]
       if (isEqual(before, after)) continue
-      for (const by of before) tree.delete({ by, key })
-      for (const by of after) tree.set({ by, key }, undefined)
+      for (const by of before) if (tree.delete({ by, key })) this.bytes -= bytesOfItem(by, key)
+      for (const by of after) if (tree.set({ by, key }, undefined)) this.bytes += bytesOfItem(by, key)
     }
   }
 
@@ -82,9 +86,14 @@ export class TableIndexes {
   }
 
   copy(): TableIndexes {
-    return new TableIndexes(this.#all.map((index) => ({ ...index, tree: index.tree.clone() })))
+    return new TableIndexes(
+      this.#all.map((index) => ({ ...index, tree: index.tree.clone() })),
+      this.bytes,
+    )
   }
 }
+
+const bytesOfItem = (by: IndexKey, key: string): number => 16 + estimateBytes(by) + estimateBytes(key)
 
 const none: readonly IndexKey[] = []
 

@@ -36,10 +36,10 @@ function decoded(bytes: Uint8Array, chunkBytes = bytes.length): TableTree {
 }
 
 /** An encoded table: its kind, the count, the two halves of the hash, and then alternating keys and values. */
-const golden = '900384aeaabe748492080ca486000086026131028604f09f988002'
+const golden = '900384aeaabe748492080ca484c400000086000086026131028604f09f988002'
 /** A snapshot of a state without tables. */
 const tableless =
-  '8b06860d71756f726174652d73746174650e86036f6c64018c12860269648c02860672616e646f6d01860a67656e65726174696f' +
+  '8b06860d71756f726174652d73746174650f86036f6c64018c12860269648c02860672616e646f6d01860a67656e65726174696f' +
   '6e8c0386066e756d6265720086066e6f6465696401860b696e6361726e6174696f6e018605696e64657801860674696d654d7384' +
   'e803000086087265766973696f6e8440420f00860d66697273745265766973696f6e8441420f00860974696d654f664461798c03' +
   '8606766f746572738c0286076e6f64656964738b01018606706f6c69637986086d616a6f726974798606636c6f636b738b008608' +
@@ -48,12 +48,13 @@ const tableless =
   '73696f6e734d61788400040000860f6f70656e436f6d6d616e64734d61788400000100860974696d6572734d617884a086010086' +
   '0a656666656374734d617884a086010086106964656d706f74656e63794b65794d738480ee360086136964656d706f74656e6379' +
   '42797465734d61788400000008860567756172648386076d656d626572738b018c0486066e6f6465696401860370696465860b69' +
-  '6e6361726e6174696f6e018604726f6c658605766f74657286046b6579738b029000000090000000860873657373696f6e738b01' +
-  '8b090165010181018b008b008b00860674696d6572738b0086097363686564756c65640086097374616c6c65644d730086076566' +
-  '66656374738c04860773746172746564008607656666656374738b008607776f726b6572738b0086056e6f6465738c0386076d65' +
-  '6d626572738b018c0586066e6f6465696401860b696e6361726e6174696f6e018604726f6c658605766f74657286126661696c75' +
-  '7265446574656374696f6e4d7300860a697353746f7070696e67828607647261696e65648b00860773746f707065648b0086086d' +
-  '657461646174618d008c0286016e0186046c6973748b028601618d018601628a0000000000001440'
+  '6e6361726e6174696f6e018604726f6c658605766f74657286046b6579738b0290000000009000000000860873657373696f6e73' +
+  '8b018b090165010181018b008b008b00860674696d6572738b0086097363686564756c65640086097374616c6c65644d73008607' +
+  '656666656374738c04860773746172746564008607656666656374738b008607776f726b6572738b0086056e6f6465738c048607' +
+  '6d656d626572738b018c0686066e6f6465696401860b696e6361726e6174696f6e018604726f6c658605766f7465728612666169' +
+  '6c757265446574656374696f6e4d7300860a697353746f7070696e6782860d737461746542797465734d6178818607647261696e' +
+  '65648b00860773746f707065648b00860a636170616369746965738d0086086d657461646174618d008c0286016e0186046c6973' +
+  '748b028601618d018601628a0000000000001440'
 
 test('the encoded form of a table has not changed', () => {
   const table = treeOf('a1', '', '😀')
@@ -88,14 +89,14 @@ test('encode and decode refuse tables, which only snapshots can contain', () => 
 test('damaged tables are refused', () => {
   const head = (...numbers: unknown[]) => [Uint8Array.of(0x90), ...numbers.map(encode)]
   const damaged: readonly (readonly [Uint8Array[], RegExp])[] = [
-    [head(2, 0, 0, 'b', 1, 'a', 1), /the keys of a table are out of order/],
-    [head(2, 0, 0, 'a', 1, 'a', 1), /the keys of a table are out of order/],
-    [head(1, 0, 0, 5, 1), /a key is not a string/],
-    [head(-1, 0, 0), /a count is below 0/],
-    [head(1, 'x', 0), /a table starts without three integers/],
-    [head(0.5, 0, 0), /a table starts without three integers/],
-    [head(2, 0, 0, 'a', 1), /they end too early/],
-    [head(0, 0, 0, 'a'), /left over/],
+    [head(2, 0, 0, 0, 'b', 1, 'a', 1), /the keys of a table are out of order/],
+    [head(2, 0, 0, 0, 'a', 1, 'a', 1), /the keys of a table are out of order/],
+    [head(1, 0, 0, 0, 5, 1), /a key is not a string/],
+    [head(-1, 0, 0, 0), /a count is below 0/],
+    [head(1, 'x', 0), /a table starts without four integers/],
+    [head(0.5, 0, 0, 0), /a table starts without four integers/],
+    [head(2, 0, 0, 0, 'a', 1), /they end too early/],
+    [head(0, 0, 0, 0, 'a'), /left over/],
   ]
   for (const [parts, message] of damaged) {
     const { code, message: said } = errorOf(() => decoded(Buffer.concat(parts)))
@@ -117,13 +118,13 @@ test('the encoded form of a snapshot without tables has not changed', () => {
   restored.restore(Buffer.from(tableless, 'hex'))
   assert.is(restored.digest(), replicated.digest())
   for (const [format, expected] of [
-    [13, 'VersionTooOld'],
-    [15, 'VersionTooNew'],
+    [14, 'VersionTooOld'],
+    [16, 'VersionTooNew'],
   ] as const) {
     const other = encode(['quorate-state', format])
     const { code, message } = errorOf(() => replicated.restore(other))
     assert.is(code, expected)
-    assert.match(message, `has format ${format}, but this build reads only format 14`)
+    assert.match(message, `has format ${format}, but this build reads only format 15`)
   }
 })
 

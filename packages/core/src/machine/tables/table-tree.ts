@@ -8,6 +8,7 @@ import { mix } from '../../digest.ts'
 import { Reader, read } from '../data/decode.ts'
 import { encode, encodeAll } from '../data/encode.ts'
 import { PackedValue } from '../data/frozen-copy.ts'
+import { estimateBytes } from '../data/size.ts'
 import { BTree, countBelow, diffTrees } from '../sorted-tree.ts'
 import {
   emptyIndexes,
@@ -42,6 +43,9 @@ export interface EntryChange {
 /** Estimated memory of the shared nodes that a write copies. */
 const nodeBytes = 2000
 
+/** Returns the estimated memory of an entry, with its share of the tree. */
+const bytesOfEntry = (key: string, value: unknown): number => 16 + estimateBytes(key) + estimateBytes(value)
+
 /** Stored in place of the value `undefined`, to distinguish it from a missing key. */
 const storedUndefined = Symbol('undefined')
 
@@ -54,21 +58,34 @@ export class TableTree {
   /** Snapshot of the current entries; `null` if none was taken. */
   #snapshot: TableTree | null = null
   #writtenBytes = 0
+  #entryBytes: number
 
   constructor(
     tree: Tree = emptyTree(),
     hash: EntryHash = new EntryHash(),
+    entryBytes = 0,
     indexes: TableIndexes | null = null,
     isSnapshot = false,
   ) {
     this.#tree = tree
     this.hash = hash
+    this.#entryBytes = entryBytes
     this.#indexes = indexes
     this.#isSnapshot = isSnapshot
   }
 
   get size(): number {
     return this.#tree.size
+  }
+
+  /** Estimated memory of the entries. Snapshots contain it, so that their values can stay encoded. */
+  get entryBytes(): number {
+    return this.#entryBytes
+  }
+
+  /** Estimated memory of the entries and their indexes. */
+  get bytes(): number {
+    return this.#entryBytes + (this.#indexes?.bytes ?? 0)
   }
 
   /**
@@ -103,9 +120,11 @@ export class TableTree {
     const stored = this.#tree.get(key)
     const move = this.#moveOf(key, stored, toStored(value))
     this.#noteEntry(log, key, stored, move)
-    if (stored !== undefined) this.hash.remove(encodeEntry(key, unstored(stored)))
+    if (stored !== undefined) this.#subtract(key, unstored(stored))
     this.hash.add(entry)
-    this.#writtenBytes += entry.length + nodeBytes
+    const bytes = bytesOfEntry(key, value)
+    this.#entryBytes += bytes
+    this.#writtenBytes += bytes + nodeBytes
     this.#put(key, value)
     if (move !== null) this.#indexes?.move(move)
   }
@@ -115,7 +134,7 @@ export class TableTree {
     if (stored === undefined) return false
     const move = this.#moveOf(key, stored, undefined)
     this.#noteEntry(log, key, stored, move)
-    this.hash.remove(encodeEntry(key, unstored(stored)))
+    this.#subtract(key, unstored(stored))
     this.#tree.delete(key)
     this.#writtenBytes += nodeBytes
     this.#snapshot = null
@@ -132,6 +151,7 @@ export class TableTree {
     })
     this.#tree = emptyTree()
     Object.assign(this.hash, { low: 0, high: 0 })
+    this.#entryBytes = 0
     this.#snapshot = null
     if (this.#indexes !== null) this.#indexes = emptyIndexes(this.#indexes.functions)
   }
@@ -214,9 +234,14 @@ export class TableTree {
     return true
   }
 
+  #subtract(key: string, value: unknown): void {
+    this.hash.remove(encodeEntry(key, value))
+    this.#entryBytes -= bytesOfEntry(key, value)
+  }
+
   #copy(indexes: TableIndexes | null, isSnapshot = false): TableTree {
     const hash = new EntryHash(this.hash.low, this.hash.high)
-    const copy = new TableTree(this.#tree.clone(), hash, indexes, isSnapshot)
+    const copy = new TableTree(this.#tree.clone(), hash, this.#entryBytes, indexes, isSnapshot)
     copy.#writtenBytes = this.#writtenBytes
     return copy
   }
@@ -232,11 +257,14 @@ export class TableTree {
     })
   }
 
-  /** Returns a function that restores the current hash and snapshot. */
+  /** Returns a function that restores the current hash, size and snapshot. */
   #restorer(): () => void {
-    const [{ low, high }, snapshot] = [this.hash, this.#snapshot]
+    const { low, high } = this.hash
+    const entryBytes = this.#entryBytes
+    const snapshot = this.#snapshot
     return () => {
       Object.assign(this.hash, { low, high })
+      this.#entryBytes = entryBytes
       this.#snapshot = snapshot
     }
   }

@@ -131,6 +131,9 @@ const clientFailures: { readonly [Code in QuorateErrorCode]?: Omit<Failure, 'mes
   TooManyKeys: { status: 429, code: 'too-many-keys', headers: retry },
 }
 
+/** A rejection that the commands of every service can get. */
+const memoryFull = { status: 507, code: 'memory-full' }
+
 function failureOf(error: FastifyError, request: CallRequest): Failure {
   const { code, message, statusCode } = Object(error) as FastifyError
   // An earlier copy of a request with a key may have been applied through a node with another build.
@@ -141,7 +144,8 @@ function failureOf(error: FastifyError, request: CallRequest): Failure {
   }
   if (error instanceof Rejection) {
     const { statuses = {} } = request.routeOptions.config
-    const rejected = { status: statuses[code] ?? 409, code, message, details: error.data as object }
+    const status = code === memoryFull.code ? memoryFull.status : (statuses[code] ?? 409)
+    const rejected = { status, code, message, details: error.data as object }
     return keyedRequests.has(request) ? { ...rejected, outcome: 'unapplied' } : rejected
   }
   const failure = error instanceof QuorateError ? clientFailures[error.code] : undefined

@@ -16,6 +16,8 @@ const descriptions = {
     openCommandsMax: 'Commands that this node has in flight. Reads have the same limit',
     openBytesMax: 'Bytes of the commands that this node has in flight',
     unreadEventsMax: "Events of the machine that a reader in this node's process may leave unread",
+    stateBytesMax:
+      'Size of the replicated state at which it stops growing. The lowest value of a voter applies',
   } satisfies Partial<Record<keyof ReplicaLimits, string>>,
   timeouts: {
     snapshotMs: 'A snapshot is written once the last one is this old',

@@ -72,7 +72,13 @@ test('`tune` changes every limit and timeout that the protocol uses and `replica
   }
   const constant = [...seen].filter(([, values]) => values.size === 1).map(([name]) => name)
   const fixed = ['chunkBytesMax', 'chunksInFlightMax']
-  const unusedByProtocol = ['openCommandsMax', 'openBytesMax', 'unreadEventsMax', 'noQuorumMs']
+  const unusedByProtocol = [
+    'openCommandsMax',
+    'openBytesMax',
+    'unreadEventsMax',
+    'stateBytesMax',
+    'noQuorumMs',
+  ]
   assert.equal(constant, [...fixed, ...unusedByProtocol])
 })
 

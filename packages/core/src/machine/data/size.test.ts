@@ -1,0 +1,60 @@
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { frozenCopy } from './frozen-copy.ts'
+import { estimateBytes, estimateGrowth } from './size.ts'
+
+setFlagsFromString('--expose-gc')
+const collect = runInNewContext('gc') as () => void
+
+const times = <T>(length: number, make: (place: number) => T): T[] =>
+  Array.from({ length }, (_, place) => make(place))
+
+const shapes: Record<string, (id: number) => unknown> = {
+  fraction: (id) => id + 0.5,
+  bigint: (id) => BigInt(id) << 2000n,
+  string: (id) => `${id}`.padEnd(1000),
+  'wide string': (id) => `€${id}`.padEnd(1000),
+  'short wide string': (id) => `€${id}`.padEnd(31),
+  bytes: () => new Uint8Array(1),
+  date: (id) => new Date(id),
+  'nested arrays': () => [[[[]]]],
+  list: (id) => times(id % 50, String),
+  record: (id) => ({ id, name: `${id}`, tags: ['a'], more: {} }),
+  'object with a unique key': (id) => ({ [`k${id}`]: 0 }),
+  'object with unique keys': (id) => Object.fromEntries(times(15, (place) => [`${id} ${place}`, 0])),
+  dictionary: (id) => Object.fromEntries(times(200, (place) => [`${id} ${place}`, 0])),
+  'sparse object': () => ({ 1000: 0, 2400: 0 }),
+  map: (id) => new Map(times(id % 50, (place) => [place + id, place % 2 ? undefined : `${id}`])),
+  set: (id) => new Set(times(id % 50, String)),
+}
+
+/** If the values of one test were collected during the next, they would hide its growth. */
+const kept: unknown[] = []
+
+function usedBytes(): number {
+  // V8 keeps unused hidden classes for two collections.
+  for (let count = 0; count < 3; count++) collect()
+  return process.memoryUsage().heapUsed
+}
+
+for (const [name, make] of Object.entries(shapes))
+  test(`${name}: the heap holds at most three times the estimate`, () => {
+    const count = Math.ceil(2e6 / estimateBytes(make(25)))
+    const create = () => frozenCopy(times(count, make), name)
+    const before = usedBytes()
+    const values = create()
+    kept.push(values)
+    const ratio = (usedBytes() - before) / estimateBytes(values)
+    assert.ok(ratio < 3, `${ratio}`)
+  })
+
+test('the growth is the difference of the estimates', () => {
+  const values = Object.values(shapes).flatMap((make) => [make(10), make(13), { a: make(10) }, [make(13)]])
+  for (const after of values)
+    for (const before of values)
+      assert.is(estimateGrowth(after, before), estimateBytes(after) - estimateBytes(before))
+})
+
+test.run()

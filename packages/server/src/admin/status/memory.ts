@@ -1,0 +1,32 @@
+// Shows the size of the replicated state, and warns before it reaches its limit (docs/core/memory.md).
+
+import { formatBytes } from '@quorate/client/base'
+import { type StateMemory, userShare } from '@quorate/core'
+import type { ServiceNode } from '../../node/service-node.ts'
+import { addGauges } from '../monitoring/metrics.ts'
+import type { FoundProblem } from './problems.ts'
+
+/** The warning starts at this part of the limit, which is below `userShare`. */
+const nearlyFull = 0.7
+
+export function watchMemory(node: Pick<ServiceNode, 'addProblems' | 'metrics' | 'replica'>): void {
+  const read = (): StateMemory => node.replica.status.memory
+  addGauges(node.metrics, 'quorate_', {
+    state_bytes: ['Estimated memory of the replicated state', () => read().bytes],
+    state_limit_bytes: ['Size at which the group rejects commands that add data', () => read().bytesMax],
+    idempotency_bytes: ['Estimated memory of the idempotency keys', () => read().idempotencyBytes],
+  })
+  node.addProblems(() => checkMemory(read()))
+}
+
+function checkMemory({ bytes, bytesMax }: StateMemory): FoundProblem[] {
+  if (bytes < nearlyFull * bytesMax) return []
+  const size = `The replicated state takes ${formatBytes(bytes)} of ${formatBytes(bytesMax)}`
+  const hint =
+    'Delete data, or restart each voter with a larger heap (NODE_OPTIONS=--max-old-space-size=MB). See the setting limits.stateBytesMax'
+  if (bytes >= bytesMax)
+    return [{ code: 'memory-full', message: `${size}. Commands that add data are rejected`, hint }]
+  const message =
+    bytes < userShare * bytesMax ? size : `${size}. Only the group's own identities can add data`
+  return [{ code: 'memory-nearly-full', message, hint }]
+}

@@ -1,0 +1,46 @@
+// A service can have any number of users, so a limit for each client is not enough.
+
+import { test } from 'uvu'
+import { equal, is, ok } from 'uvu/assert'
+import { RequestError } from '../adapters/http/failures.ts'
+import { FairScheduler } from './fair-scheduler.ts'
+import { Quota } from './limits.ts'
+
+test('users and the identities of the group have separate totals', () => {
+  const quota = new Quota(
+    () => 2,
+    () => new RequestError(429, 'too-many-streams', ''),
+  )
+  const giveBacks: (() => void)[] = []
+  const fill = (prefix: string): number => {
+    for (let count = 0; count < 1000; count++)
+      try {
+        giveBacks.push(quota.take(`${prefix}${count}`))
+      } catch (error) {
+        is((error as RequestError).code, 'too-many-streams')
+        return count
+      }
+    return Number.POSITIVE_INFINITY
+  }
+  equal([fill('user:'), fill('token')], [20, 100])
+  for (const giveBack of giveBacks.splice(0, 3)) giveBack()
+  equal([fill('other'), fill('user:other')], [0, 3])
+})
+
+for (const [many, one] of [
+  ['identity user:', 'identity root'],
+  ['identity token', 'identity user:ann'],
+] as const)
+  test(`'${one}' does not wait for the turn of each '${many}…'`, async () => {
+    const scheduler = new FairScheduler()
+    const order: string[] = []
+    const useTurn = (client: string) =>
+      scheduler.call(client, 'handle', () => {
+        order.push(client)
+        while (scheduler.hasTime());
+      })
+    await Promise.all([...[...'0123456789'].map((name) => many + name), one].map(useTurn))
+    ok(order.indexOf(one) <= 2, `${order}`)
+  })
+
+test.run()

@@ -1,0 +1,36 @@
+import type { Rejection } from '@quorate/core'
+import { MachineStage } from '@quorate/testkit'
+import { test } from 'uvu'
+import { is, throws } from 'uvu/assert'
+import { store } from './machine.ts'
+import { oneKey } from './state.ts'
+import { only } from './transactions.ts'
+
+test('while the memory is full, all renewals and deletions work, but no put does', () => {
+  const stage = new MachineStage(store)
+  const { submit } = stage
+  const caller = { name: 'ann', hasShare: true }
+  const value = new Uint8Array(1)
+  const input = { caller, value, condition: 'any', ttlMs: 60_000 } as const
+  for (const key of 'abc') submit.put({ ...input, key })
+  const { id } = submit.grant({ id: null, ttlMs: 60_000, caller })
+  const put = { type: 'put', key: 'd', value, lease: id } as const
+  const deletion = { type: 'delete', range: oneKey('b') } as const
+  submit.transact({ ...only(put), caller })
+
+  stage.setMemoryFull(true)
+  const isFull = ({ code }: Rejection) => code === 'memory-full'
+  throws(() => submit.put({ ...input, key: 'a' }), isFull)
+  throws(() => submit.transact({ ...only(put), success: [deletion, put], caller }), isFull)
+  submit.renew({ ...input, key: 'a', ttlMs: 1e10 })
+  submit.keepAlive({ id, caller })
+  submit.configure({ keepHistoryMs: 1e10 })
+  submit.delete({ ...input, key: 'a' })
+  submit.transact({ ...only(deletion), caller })
+  submit.revoke({ id, caller })
+  submit.deleteFirst({ range: { from: '' }, caller })
+  submit.compact({ revision: stage.state.revision })
+  is(stage.state.keys.size, 0)
+})
+
+test.run()
