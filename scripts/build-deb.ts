@@ -46,8 +46,13 @@ export async function buildDeb(folder: string): Promise<string> {
 
 /** Fills a folder with a copy of debian/, the package's Node.js in debian/node, and the program in build/quorate. */
 export async function buildProgram(source: string): Promise<void> {
-  cpSync(join(root, 'debian'), join(source, 'debian'), { recursive: true })
+  await installNode(source)
   await bundle(join(source, 'build/quorate'))
+}
+
+/** Fills a folder with a copy of debian/, and installs the package's Node.js in debian/node. */
+export async function installNode(source: string): Promise<void> {
+  cpSync(join(root, 'debian'), join(source, 'debian'), { recursive: true })
   await run('npm', ['ci', '--no-audit', '--no-fund', '--prefix', 'debian/node'], source)
 }
 

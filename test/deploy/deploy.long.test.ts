@@ -20,6 +20,7 @@ import './hosts/pcs.ts'
 import './hosts/two-hosts.ts'
 import './hosts/policy.ts'
 import './hosts/quorums.ts'
+import './hosts/bursts.ts'
 import { casesNotRun, hostSuite } from './hosts/set-up.ts'
 
 const test = hostSuite('pages')

@@ -131,7 +131,10 @@ for (const [name, start] of Object.entries(bursts))
   })
 
 test("… which fails with the seeded fault 'no-pauses'", async () => {
-  await using replica = await open({}, (await importFaulty('no-pauses', 'replica/open-replica.ts')).openReplica)
+  await using replica = await open(
+    {},
+    (await importFaulty('no-pauses', 'replica/open-replica.ts')).openReplica,
+  )
   await assertNoticed('no-pauses', () => responsive(() => burst(replica)))
 })
 

@@ -134,7 +134,7 @@ test('the signal ends a replay, and the storage is closed', async () => {
   const disk = await usedDisk(50)
   const { signal, abort } = abortable()
   let nowMs = 0
-  const clock: Clock = { ...systemClock, monotonicMs: () => (nowMs += 4) }
+  const clock: Clock = { ...systemClock, stopwatchMs: () => (nowMs += 20) }
   applied = 0
   setImmediate(abort)
   const storage = disk.open()

@@ -13,7 +13,7 @@ import { Tls } from '../adapters/tls/files.ts'
 import { drainBeforeStop } from '../admin/members/drains.ts'
 import { openOperatorSocket } from '../admin/members/force.ts'
 import { watchDisk } from '../admin/status/disk.ts'
-import { openNode, type Service } from '../node/node.ts'
+import { type NodeOptions, openNode, type Service } from '../node/node.ts'
 import { limitGarbage } from '../overload/garbage.ts'
 import type { DefinedService } from '../service/define-service.ts'
 import { duration } from './command-line/duration.ts'
@@ -31,7 +31,8 @@ import { defaultSocket } from './command-line/nodes.ts'
 import { isJournal, type LogFormat, openLog } from './log.ts'
 import { servePlayground } from './playground/serve.ts'
 import { openMemoryStage } from './playground/stage.ts'
-import { notifySystemd } from './systemd/index.ts'
+import { respondDuringReplay } from './replay-probes.ts'
+import { notifyReplay, notifySystemd } from './systemd/index.ts'
 import { addVerbs } from './verbs.ts'
 
 /** `Own` is the type of the options that only this service has. */
@@ -262,7 +263,7 @@ async function runOne<M extends Machine>(
   const interrupted = interruption()
   await using map = await Cmap.open().catch(suggestDev)
   const operator = givenSocket ?? (access.insecure ? undefined : prepareSocket(access.group))
-  const node = await openNode(service, {
+  const options: NodeOptions = {
     ...access,
     map,
     policy,
@@ -274,7 +275,9 @@ async function runOne<M extends Machine>(
     addresses: await readAddresses(map),
     ...(path !== undefined && { storage: await openStorage({ path: resolve(path) }) }),
     ...(prefix !== undefined && { prefix: prefix.endsWith('.') ? prefix : `${prefix}.` }),
-  }).catch((error) => {
+  }
+  const open = () => notifyReplay(() => openNode(service, options))
+  const node = await respondDuringReplay({ port, host, log }, open).catch((error) => {
     // SIGTERM or Ctrl-C during the start is a normal stop.
     if (error instanceof QuorateError && error.code === 'Aborted') return null
     throw error

@@ -8,6 +8,7 @@ import { callerOf } from '../access/users.ts'
 import type { CallRequest } from '../adapters/http/read-requests.ts'
 import type { ServiceNode } from '../node/service-node.ts'
 import { fillPage, type PageEntry } from '../service/pages.ts'
+import { reportIfSlow } from './slow-queries.ts'
 import type { Listener, Topics } from './topics.ts'
 
 /** The parts of a service on one node that all its calls share. */
@@ -18,6 +19,8 @@ export interface Host<M extends Machine = Machine, Context = unknown> {
 }
 
 export interface CallOptions {
+  /** Name of the operation. */
+  readonly name: string
   readonly request: CallRequest
   /** The reply to the request, or to its batch. */
   readonly reply: FastifyReply
@@ -74,7 +77,8 @@ export class Call<M extends Machine = Machine, Context = unknown> {
 
   /** Reads as `ServiceNode.read` does, or from this node's own state if the client has asked for `stale`. */
   async read<T>(select: (state: StateOf<M>) => T): Promise<Awaited<T>> {
-    return await this.node.readMaybeStale(this.#options.isStale, select)
+    const { isStale, name } = this.#options
+    return await this.node.readMaybeStale(isStale, reportIfSlow(this.node, name, select))
   }
 
   /**

@@ -18,12 +18,12 @@ import type { CommandDefinition, FindNames, Kind, WatchDefinition } from '../ser
 import { TurnCache } from '../service/turn-cache.ts'
 import { Call, type CallOptions, type Host, type StreamHandle, WatchCall } from './call.ts'
 import { type Input, parseInput, schemaFailed } from './inputs.ts'
+import { reportIfSlow } from './slow-queries.ts'
 
 /** One request, for the version that the group runs. */
 export interface Exchange extends CallOptions {
   readonly host: Host
   readonly machine: Machine
-  readonly name: string
   readonly input: Input
   readonly codec: Codec
 }
@@ -85,8 +85,10 @@ export const watching = (name: string, rule: Rule, select: Select, formatFor = s
   kind: 'watches',
   summary: `Reports the current state of ${name}, and then each change`,
   isResumable: true,
-  respond: (exchange) =>
-    sendHistory(exchange, reportSelected(bindSelect(select, exchange), formatFor(exchange))),
+  respond(exchange) {
+    const selected = reportIfSlow(exchange.host.node, exchange.name, bindSelect(select, exchange))
+    return sendHistory(exchange, reportSelected(selected, formatFor(exchange)))
+  },
 })
 
 /** Follows the machine's events. */

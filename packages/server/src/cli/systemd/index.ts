@@ -1,4 +1,5 @@
 export {
+  notifyReplay,
   notifySystemd,
   type SystemdNotifier,
   type WatchedReplica,

@@ -1,5 +1,5 @@
 import { channel } from 'node:diagnostics_channel'
-import type { Replica, ReplicaEventMap, ReplicaEventName, ReplicaStatus } from '@quorate/core'
+import type { ReplayProgress, Replica, ReplicaEventMap, ReplicaEventName, ReplicaStatus } from '@quorate/core'
 import { sendUnixDatagram } from '@quorate/corosync-ffi'
 
 /** The parts of a replica that `notifySystemd` needs. */
@@ -60,6 +60,35 @@ export function notifySystemd(replica: WatchedReplica): SystemdNotifier {
   const socket = process.env['NOTIFY_SOCKET']
   if (socket === undefined || socket === '') return { stopping: () => {} }
   return new Notifier(replica, senderTo(socket), watchdogUsec())
+}
+
+const replayChannel = channel('quorate:replay')
+
+/** Longest time for which a replay may make no progress. It is systemd's default of `TimeoutStartSec=`. */
+const replayStepUsec = 90_000_000
+
+/**
+ * Runs `open`, and extends systemd's start timeout for as long as the replay of the stored log makes progress. Without
+ * this, systemd would kill a replica with a long replay at each start.
+ *
+ * ```ts
+ * const replica = await notifyReplay(() => openReplica(options))
+ * ```
+ */
+export async function notifyReplay<T>(open: () => Promise<T>): Promise<T> {
+  const socket = process.env['NOTIFY_SOCKET']
+  if (socket === undefined || socket === '') return open()
+  const send = senderTo(socket)
+  const onProgress = (progress: unknown): void => {
+    const { index, commit } = progress as ReplayProgress
+    send({ STATUS: `replaying the log, at entry ${index} of ${commit}`, EXTEND_TIMEOUT_USEC: replayStepUsec })
+  }
+  replayChannel.subscribe(onProgress)
+  try {
+    return await open()
+  } finally {
+    replayChannel.unsubscribe(onProgress)
+  }
 }
 
 class Notifier implements SystemdNotifier {

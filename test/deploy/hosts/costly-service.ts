@@ -1,0 +1,23 @@
+// A user's service whose command takes as long as its client says. bursts.ts bundles it.
+
+import { defineMachine } from '@quorate/core'
+import { defineService, serve } from '@quorate/server'
+import { z } from 'zod'
+
+const never = new Int32Array(new SharedArrayBuffer(4))
+
+const machine = defineMachine({
+  name: 'costly',
+  version: 1,
+  initial: () => ({ done: 0 }),
+  inputs: { work: z.number() },
+  reducers: {
+    work(state, costMs) {
+      // Blocks like a computation, but leaves the CPU to the other hosts of the test.
+      Atomics.wait(never, 0, 0, costMs)
+      state.done += 1
+    },
+  },
+})
+
+await serve(defineService({ machine, commands: { work: 'client' }, queries: { done: ({ done }) => done } }))

@@ -1,0 +1,19 @@
+// The Debian package ships a newer Node.js than the tests may run on. It has more methods that must work on drafts.
+
+import { join } from 'node:path'
+import { test } from 'uvu'
+import { match } from 'uvu/assert'
+import { installNode } from '../../scripts/build-deb.ts'
+import { temporaryFolder } from '../../scripts/temporary-folder.ts'
+import { run } from '../../scripts/tools.ts'
+
+test("the sweep of all methods of Map, Set and Array passes on the package's Node.js", async () => {
+  const folder = temporaryFolder('node')
+  await installNode(folder)
+  const node = join(folder, `debian/node/node_modules/node-linux-${process.arch}/bin/node`)
+  const sweep = 'packages/core/src/machine/drafts.test.ts'
+  const output = await run(node, ['--import', 'tsx', '--conditions=@quorate/source', sweep])
+  match(output, /Total: +([1-9]\d+)\s+Passed: +\1\s+Skipped: +0/)
+})
+
+test.run()
