@@ -394,7 +394,8 @@ test("the CLI of a user's service has the command status", async ({ group }) => 
   addVerbs(cli, service, { port: 8080, group: 'mail', prefixKinds: [] })
   const { write } = process.stdout
   let output = ''
-  process.stdout.write = (text) => {
+  process.stdout.write = (text: string | Uint8Array, done?: unknown) => {
+    if (typeof done === 'function') process.nextTick(done)
     output += text
     return true
   }
