@@ -3,12 +3,12 @@
 import { defineMachine, Rejection } from '@quorate/core'
 import { z } from 'zod'
 import { allow } from './access/rules.ts'
-import { eventText } from './adapters/http/event-streams.ts'
 import { handleRejections } from './adapters/http/failures.ts'
 import { idempotencyHeaders } from './adapters/http/idempotency.ts'
 import { events, failures, hold, type Routes, stale, strict } from './adapters/http/schemas.ts'
+import { eventText } from './dispatch/event-streams.ts'
 import { DevGroup, type DevOptions } from './node/dev-group.ts'
-import type { ServiceNode } from './node/service-node.ts'
+import type { ServiceNode } from './service/service-node.ts'
 
 export const settings = z.object({ most: z.number().int().default(1_000) })
 

@@ -16,12 +16,6 @@ export {
 export type { AccessOptions, ServiceRoutes } from './adapters/http/app.ts'
 export type {} from './adapters/http/bound-clients.ts'
 export { condition, conditionOf, tagOf } from './adapters/http/conditions.ts'
-export {
-  type EventFeed,
-  type EventStreams,
-  eventText,
-  type StreamOptions,
-} from './adapters/http/event-streams.ts'
 export { handleRejections, RequestError } from './adapters/http/failures.ts'
 export { idempotencyHeaders } from './adapters/http/idempotency.ts'
 export { listen } from './adapters/http/listen.ts'
@@ -54,11 +48,15 @@ export { interruption, type ServiceCli, serve, serveCommand } from './cli/serve.
 export type {} from './dispatch/audit.ts'
 export { describeRequest, writeAudit } from './dispatch/audit.ts'
 export type { Call, Collector, WatchCall } from './dispatch/call.ts'
+export {
+  type EventFeed,
+  type EventStreams,
+  eventText,
+  type StreamOptions,
+} from './dispatch/event-streams.ts'
 export type { Polls } from './dispatch/polls.ts'
-export { Topics } from './dispatch/topics.ts'
 export { DevGroup, type DevOptions } from './node/dev-group.ts'
 export { type NodeOptions, type OpenNode, openNode, type Service } from './node/node.ts'
-export { ServiceNode, type SharedConfig } from './node/service-node.ts'
 export { limitGarbage } from './overload/garbage.ts'
 export { type HttpLimits, hasShare, Quota, searchMs } from './overload/limits.ts'
 export {
@@ -70,3 +68,5 @@ export {
 } from './service/define-service.ts'
 export { type Feed, type Operation, type OperationBuilder, operationsOf } from './service/operation.ts'
 export { type PageEntry, pageFields, pageLengthMax, pageOf } from './service/pages.ts'
+export { ServiceNode, type SharedConfig } from './service/service-node.ts'
+export { Topics } from './service/topics.ts'

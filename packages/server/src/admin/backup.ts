@@ -8,8 +8,8 @@ import { checkProven } from '../access/admission.ts'
 import { allow } from '../access/rules.ts'
 import { RequestError } from '../adapters/http/failures.ts'
 import { failures, type Routes } from '../adapters/http/schemas.ts'
-import type { ServiceNode } from '../node/service-node.ts'
 import { Quota } from '../overload/limits.ts'
+import type { ServiceNode } from '../service/service-node.ts'
 
 /** Backups that one operator may read from a node at the same time. Each keeps a past state in memory until it ends. */
 export const backupsMax = 4

@@ -6,10 +6,10 @@ import type { FastifyReply } from 'fastify'
 import { Scope } from '../access/prefixes.ts'
 import { callerOf } from '../access/users.ts'
 import type { CallRequest } from '../adapters/http/read-requests.ts'
-import type { ServiceNode } from '../node/service-node.ts'
 import { fillPage, type PageEntry } from '../service/pages.ts'
+import type { ServiceNode } from '../service/service-node.ts'
+import type { Listener, Topics } from '../service/topics.ts'
 import { reportIfSlow } from './slow-queries.ts'
-import type { Listener, Topics } from './topics.ts'
 
 /** The parts of a service on one node that all its calls share. */
 export interface Host<M extends Machine = Machine, Context = unknown> {

@@ -5,19 +5,13 @@ import type { Codec } from '@quorate/client/base'
 import { type Caller, type Machine, QuorateError, Rejection, type Schema } from '@quorate/core'
 import type { FastifyReply } from 'fastify'
 import type { Role } from '../access/rules.ts'
-import { eventText } from '../adapters/http/event-streams.ts'
 import { RequestError, reportBug, ServiceBug } from '../adapters/http/failures.ts'
-import {
-  type Format,
-  HistoryFeed,
-  type Report,
-  reportEvents,
-  reportSelected,
-} from '../service/history-feed.ts'
 import type { CommandDefinition, FindNames, Kind, WatchDefinition } from '../service/operation.ts'
-import { TurnCache } from '../service/turn-cache.ts'
 import { Call, type CallOptions, type Host, type StreamHandle, WatchCall } from './call.ts'
+import { eventText } from './event-streams.ts'
+import { type Format, HistoryFeed, type Report, reportEvents, reportSelected } from './history-feed.ts'
 import { type Input, parseInput, schemaFailed } from './inputs.ts'
+import { TurnCache } from './turn-cache.ts'
 import { reportIfSlow } from './slow-queries.ts'
 
 /** One request, for the version that the group runs. */

@@ -31,11 +31,11 @@ import {
   submitting,
   watching,
 } from '../dispatch/endpoints.ts'
-import { Topics } from '../dispatch/topics.ts'
 import type { Service } from '../node/node.ts'
-import type { ServiceNode } from '../node/service-node.ts'
 import { limitErrors } from '../overload/log-limits.ts'
 import type { FindNames, InputOf, Kind, Operation, OutputOf } from './operation.ts'
+import type { ServiceNode } from './service-node.ts'
+import { Topics } from './topics.ts'
 
 /** A function of the state that also takes an input: see `query`. */
 export interface Query<State, S extends Schema, Result> {

@@ -3,7 +3,7 @@
 
 import type { Idempotency } from '@quorate/core'
 import { z } from 'zod'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import { keyedRequests, RequestError } from './failures.ts'
 import type { CallRequest } from './read-requests.ts'
 import { failures, type Routes } from './schemas.ts'

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LogRecord } from '@quorate/client'
 import type { History, HistoryBatch } from '@quorate/core'
-import type { EventFeed } from '../../adapters/http/event-streams.ts'
+import type { EventFeed } from '../../dispatch/event-streams.ts'
 import { recordsOf } from './records.ts'
 
 /** Pause between two batches. */

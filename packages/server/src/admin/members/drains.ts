@@ -7,7 +7,7 @@ import { z } from 'zod'
 import { allow } from '../../access/rules.ts'
 import { RequestError } from '../../adapters/http/failures.ts'
 import { failures, type Routes, strict } from '../../adapters/http/schemas.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import { drain } from '../status/schemas.ts'
 
 const params = strict({ nodeid: z.coerce.number().int().min(1).describe('Node id') })

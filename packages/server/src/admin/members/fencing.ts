@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { allow } from '../../access/rules.ts'
 import { RequestError } from '../../adapters/http/failures.ts'
 import { failures, type Routes, strict } from '../../adapters/http/schemas.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 
 export function fencingRoute(app: Routes, { replica }: ServiceNode): void {
   app.post(

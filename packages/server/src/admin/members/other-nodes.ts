@@ -6,7 +6,7 @@ import { errorOf, Node, NoResponse } from '@quorate/client/base'
 import { RequestError } from '../../adapters/http/failures.ts'
 import { findCa } from '../../adapters/tls/ca.ts'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 
 /** `/healthz` takes up to 2 s. */
 const responseTimeoutMs = 5_000

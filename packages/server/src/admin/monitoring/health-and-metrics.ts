@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { allow } from '../../access/rules.ts'
 import { RequestError } from '../../adapters/http/failures.ts'
 import { failures, type Routes } from '../../adapters/http/schemas.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import { whyNot } from '../status/operator-messages.ts'
 
 export function monitoringRoutes(app: Routes, node: ServiceNode): void {

@@ -5,7 +5,7 @@ import { QuorateError, type Replica } from '@quorate/core'
 import type { FileStorage } from '@quorate/storage'
 import type { FastifyInstance } from 'fastify'
 import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from 'prom-client'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import { notices } from '../status/warnings.ts'
 
 /** Metrics by name, each with its help text and a function that returns its value. */

@@ -2,7 +2,7 @@
 
 import { statfs } from 'node:fs/promises'
 import { formatBytes } from '@quorate/client/base'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import type { FoundProblem } from './problems.ts'
 
 /** A disk is nearly full if less than this share is free. A new snapshot needs as much room as the old one. */

@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import { allow } from '../../access/rules.ts'
 import { events, failures, type Routes } from '../../adapters/http/schemas.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import type { GroupStatus } from './group-status.ts'
 import { groupEvent, sample, status } from './schemas.ts'
 import type { Timeline } from './timeline.ts'

@@ -2,7 +2,7 @@
 
 import type { GroupEvent, Identity } from '@quorate/client'
 import type { FastifyBaseLogger } from 'fastify'
-import { type EventFeed, eventText } from '../../adapters/http/event-streams.ts'
+import { type EventFeed, eventText } from '../../dispatch/event-streams.ts'
 
 /** An event before it is recorded. */
 export interface NewEvent extends Pick<GroupEvent, 'kind' | 'level' | 'message'> {

@@ -12,7 +12,7 @@ import { failures, nothing, type Routes, strict } from '../../adapters/http/sche
 import { deleteCa, ensureCa, findCa, loadCertificates } from '../../adapters/tls/ca.ts'
 import type { Certified } from '../../adapters/tls/certificates.ts'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import { credentialFields, identityInfo, identityName, readPermissions } from '../tokens/operations.ts'
 
 const enabled = z.object({

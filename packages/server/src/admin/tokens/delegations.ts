@@ -10,7 +10,7 @@ import { RequestError } from '../../adapters/http/failures.ts'
 import { failures, nothing, type Routes, strict } from '../../adapters/http/schemas.ts'
 import { findCa } from '../../adapters/tls/ca.ts'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import { credentialFields, readPermissions, sha256 } from './operations.ts'
 
 /** The TTL of a delegation. It is longer than any difference of clocks that the nodes accept without a warning. */

@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { IdentityInfo } from '@quorate/client'
 import type { Endpoint } from '../../adapters/tls/endpoint.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 import type { FoundProblem } from '../status/problems.ts'
 
 const dayMs = 86_400_000

@@ -8,7 +8,7 @@ import { delegationPrefix } from '../../access/identities.ts'
 import { allow, identityRoles } from '../../access/rules.ts'
 import { RequestError } from '../../adapters/http/failures.ts'
 import { failures, type Routes, stale, strict } from '../../adapters/http/schemas.ts'
-import type { ServiceNode } from '../../node/service-node.ts'
+import type { ServiceNode } from '../../service/service-node.ts'
 
 // A colon is not allowed, because it ends the client's name in session ids such as `ann:backup`.
 export const identityName = z

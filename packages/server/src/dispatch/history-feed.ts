@@ -2,8 +2,8 @@
 // states in its history. So a client only needs to know its position in the log: any node can continue from there.
 
 import { type History, type HistoryEntry, type ReadonlyTable, type Replica, Table } from '@quorate/core'
-import { type EventFeed, eventText } from '../adapters/http/event-streams.ts'
 import { RequestError } from '../adapters/http/failures.ts'
+import { type EventFeed, eventText } from './event-streams.ts'
 import { TurnCache } from './turn-cache.ts'
 
 /** Returns a value as a server-sent event. */

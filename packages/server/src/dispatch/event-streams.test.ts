@@ -6,8 +6,8 @@ import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { test } from 'uvu'
 import { equal, is, throws } from 'uvu/assert'
-import { FairScheduler } from '../../overload/fair-scheduler.ts'
-import { defaultHttpLimits, type HttpLimits } from '../../overload/limits.ts'
+import { FairScheduler } from '../overload/fair-scheduler.ts'
+import { defaultHttpLimits, type HttpLimits } from '../overload/limits.ts'
 import { type EventFeed, EventStreams } from './event-streams.ts'
 
 const streamsOf = (limits: Partial<HttpLimits> = {}): EventStreams =>

@@ -4,10 +4,10 @@
 import { Readable } from 'node:stream'
 import type { Replica } from '@quorate/core'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { FairScheduler } from '../../overload/fair-scheduler.ts'
-import { type HttpLimits, Quota } from '../../overload/limits.ts'
-import { findClient } from './bound-clients.ts'
-import { RequestError } from './failures.ts'
+import { findClient } from '../adapters/http/bound-clients.ts'
+import { RequestError } from '../adapters/http/failures.ts'
+import type { FairScheduler } from '../overload/fair-scheduler.ts'
+import { type HttpLimits, Quota } from '../overload/limits.ts'
 
 /** Formats one server-sent event. */
 export const eventText = (name: string, data: unknown): string =>
